@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
+from itertools import islice
 from typing import Final
 
 from ..errors import PlatformError
@@ -15,11 +16,12 @@ from ..model.paths import make_relative_path
 from .files.reading import may_be_planted
 from .git import git_command
 from .processes import RunProcess
-from .repositories import resolve_git_file
+from .repositories import find_repository, resolve_git_file
 
 _TRUNKS: Final = ("main", "master", "develop", "HEAD")
 _REMOTE: Final = "refs/remotes/origin"
 _MAX_OUTPUT: Final = 64 << 20  # bytes that git may print
+_MAX_VERSIONS: Final = 50  # of a file that are read, each by one git process
 _TIMEOUT: Final = 30  # seconds
 
 
@@ -99,6 +101,41 @@ def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
     answers = _run_git(top, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b""
     found = (branch for (branch, _), answer in zip(files, answers.split(b"\n"), strict=False) if answer == b"blob")
     return next(found, None)
+
+
+def iterate_unmerged_versions(top: str, path: str) -> Iterator[tuple[Branch, bytes]]:
+    """Yield each version of a file on the branches that the checked-out commit lacks.
+
+    The main branches come first, then the user's, then the other remote ones; the latest of each first.
+    """
+    arguments = ("--no-merged=HEAD", "--sort=-committerdate", "--format=%(refname)", "refs/heads", "refs/remotes")
+    refs = os.fsdecode(_run_git(top, "for-each-ref", *arguments) or b"").split()
+    trunks = [f"{place}/{name}" for place in (_REMOTE, "refs/heads") for name in _TRUNKS]
+    ordered = [*(ref for ref in trunks if ref in refs), *sorted(refs, key=lambda ref: ref.startswith("refs/remotes/"))]
+    return _iterate_versions(top, path, [ref for ref in ordered if not ref.endswith("/HEAD")])
+
+
+def read_fetched_versions(top: str, path: str) -> list[bytes]:
+    """Return the versions of a file on the remote's main branches, as of the last fetch."""
+    repository = find_repository(top) or top
+    if not any(os.path.exists(os.path.join(repository, name)) for name in (_REMOTE, "packed-refs", "reftable")):
+        return []
+    return [raw for _, raw in _iterate_versions(top, path, [f"{_REMOTE}/{name}" for name in _TRUNKS])]
+
+
+def _iterate_versions(top: str, path: str, refs: Sequence[str]) -> Iterator[tuple[Branch, bytes]]:
+    """Yield each version of a file once, with the first of these branches that has it."""
+    if not refs or "\n" in path or may_be_planted(os.path.join(top, ".git"), os.curdir):
+        return
+    branches = [Branch(top, ref) for ref in refs]
+    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch in branches))
+    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
+    blobs: dict[str, Branch] = {}
+    for branch, answer in zip(branches, answers.split(b"\n"), strict=False):
+        if answer.startswith(b"blob "):
+            blobs.setdefault(answer[5:].decode(), branch)
+    for blob, branch in islice(blobs.items(), _MAX_VERSIONS):
+        yield branch, _run_git(top, "cat-file", "blob", blob) or b""
 
 
 def _run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:

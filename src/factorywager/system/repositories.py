@@ -42,6 +42,15 @@ def list_search_path(directory: str) -> list[str]:
     return found
 
 
+def find_repository(top: str) -> str | None:
+    """The directory that a worktree shares with the repository's other worktrees; ``None`` if there is none."""
+    path = os.path.join(top, ".git")
+    try:
+        return path if os.path.isdir(path) else resolve_git_file(path)
+    except OSError:
+        return None
+
+
 def resolve_git_file(git_file: str) -> str | None:
     """The repository that a ``.git`` file leads to; ``None`` if there is none.
 

@@ -7,11 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from factorywager import Secrets
 from factorywager.flow import Deadline, blocking
+from factorywager.model import Ref, Secret
 from factorywager.stores.choice import FixedChoice
 from factorywager.stores.memory import ProcessMemory
 from factorywager.stores.store import Terms
-from factorywager.stores.team.admin import TeamStatus
+from factorywager.stores.team.admin import Removal, TeamStatus
 from factorywager.stores.team.store import TeamStore
 
 
@@ -41,11 +43,44 @@ class Member:
     def init(self, name: str) -> None:
         blocking.run(self.store.admin.init(name, self.terms()))
 
-    def add(self, name: str, key: str) -> None:
-        blocking.run(self.store.admin.add(name, key, self.terms()))
+    def add(self, name: str, key: str | None, profile: str | None = None) -> None:
+        blocking.run(self.store.admin.add(name, key, self.terms(), profile))
 
-    def remove(self, name: str) -> None:
-        blocking.run(self.store.admin.remove(name, self.terms()))
+    def remove(self, name: str, profile: str | None = None) -> Removal:
+        return blocking.run(self.store.admin.remove(name, self.terms(), profile))
+
+    def restrict(self, profile: str, *names: str) -> list[Ref]:
+        return blocking.run(self.store.admin.restrict(profile, names, self.terms()))
+
+    def trust(self) -> None:
+        blocking.run(self.store.admin.trust(self.terms()))
+
+    def get(self, ref: Ref) -> str | None:
+        return Secrets(self.store).get(*ref)
+
+    def set(self, ref: Ref, value: str) -> None:
+        Secrets(self.store).set(*ref, value)
+
+    def find_older(self, *refs: Ref) -> dict[Ref, str]:
+        return blocking.run(self.store.checkout.find_older_entries(refs, self.terms()))
+
+    def find_replaced(self, ref: Ref, value: str | None) -> str | None:
+        """Why this value must not be deployed."""
+        values = {ref: None if value is None else Secret(value)}
+        return blocking.run(self.store.checkout.find_replaced_values(values, self.terms())).get(ref)
+
+    def commit(self) -> dict[str, bytes]:
+        """The team files in the clone."""
+        return {file.name: file.read_bytes() for file in self.place.glob("*.team")}
+
+    def check_out(self, *commits: dict[str, bytes]) -> None:
+        """Check out one commit, or the union merge of several, and start a new process."""
+        for file in self.place.glob("*.team"):
+            file.unlink()
+        for name in {name for commit in commits for name in commit}:
+            rows = [row for commit in commits for row in commit.get(name, b"").splitlines(keepends=True)]
+            (self.place / name).write_bytes(b"".join(dict.fromkeys(rows)))
+        self.store.close()
 
     def team(self) -> TeamStatus:
         return blocking.run(self.store.admin.status(self.terms()))
@@ -64,3 +99,14 @@ def member(tmp_path: Path) -> Iterator[Callable[..., Member]]:
     for each in made:
         each.store.close()
         each.own.clear()
+
+
+@pytest.fixture
+def clone(member: Callable[..., Member], tmp_path: Path) -> Callable[[str], Member]:
+    """Makes members who each have a folder of their own."""
+
+    def make(name: str) -> Member:
+        (tmp_path / name).mkdir()
+        return member(tmp_path / name)
+
+    return make

@@ -142,12 +142,16 @@ def test_what_a_lost_key_opens_is_listed_after_its_owner_has_a_new_one(alice: Me
     assert alice.team().former == []
     _set(new, "made-up-replaced")
     assert alice.team().exposed == []
-    _set(new, "made-up-two", "later")
-    alice.remove("bob")
-    alice.add("bob", new.key)
-    assert alice.team().exposed == []  # this key can read them again
     with pytest.raises(AccessDeniedError):
         _get(old)
+
+
+def test_nothing_is_listed_once_a_member_is_back_with_the_same_key(alice: Member, member: Make) -> None:
+    key = member().key
+    alice.add("bob", key)
+    alice.remove("bob")
+    alice.add("bob", key)
+    assert alice.team().exposed == []
 
 
 def test_the_last_member_stays(alice: Member) -> None:
@@ -236,7 +240,7 @@ def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice
             assert _get(alice) == "made-up-one"
         with pytest.raises(ConflictError, match="could read anything you store in it") as caught:
             _set(alice, "made-up-two")
-        assert "git checkout" in str(caught.value.hint)
+        assert "older than one that you have used" in str(caught.value.hint)
         assert (alice.place / TEAM_FILE_NAME).read_bytes() == version
     (alice.place / TEAM_FILE_NAME).write_bytes(present)
     _set(alice, "made-up-two")

@@ -1,8 +1,8 @@
-"""The trusted key of a team file is found under every spelling of its path, as any release recorded it."""
+"""The team that was seen in a file is found under every spelling of its path, as any release recorded it."""
 
 from __future__ import annotations
 
-import shlex
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 
@@ -11,10 +11,11 @@ import pytest
 from factorywager.errors import AuthenticationError, BestPracticeWarning, ConflictError
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
 from factorywager.model.ref import TEAM_KEYS_SERVICE
 from factorywager.stores.choice import FixedChoice
 from factorywager.stores.store import PLAIN
-from factorywager.stores.team.file import TEAM_FILE_NAME
+from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file
 from factorywager.stores.team.store import TeamStore
 
 from .conftest import Member
@@ -45,8 +46,15 @@ def _store_token(person: Member) -> None:
     blocking.run(person.store.set(TOKEN, Secret("made-up"), person.terms(), PLAIN))
 
 
-def _delete_record(person: Member, name: str) -> None:
-    assert blocking.run(person.own.delete(Ref(TEAM_KEYS_SERVICE, name), person.terms()))
+def _use_1_5(person: Member, place: Path, *key_ids: str) -> None:
+    """Leave only what 1.5.0 recorded after a write by this path: the file's keys, unless others are given."""
+    if not key_ids:
+        key_ids = (decode_team_file((place / TEAM_FILE_NAME).read_bytes()).lines["alice",][0].key,)
+    shutil.rmtree(records_directory("team-seen", ""))
+    for suffix, text in (("", key_ids[0]), (" before", " ".join(key_ids[1:]))):
+        if text:
+            record = Ref(TEAM_KEYS_SERVICE, f"{place / TEAM_FILE_NAME}{suffix}")
+            blocking.run(person.own.set(record, Secret(text), person.terms(), PLAIN))
 
 
 def _replace_team(place: Path, victim: Member, member: Make) -> None:
@@ -74,7 +82,7 @@ def test_a_key_seen_at_the_real_path_holds_through_a_link(member: Make, real: Pa
 def test_a_record_that_1_5_named_after_a_link_is_found(member: Make, real: Path, link: Path) -> None:
     alice = member(link)
     alice.init("alice")
-    _delete_record(alice, str(real / TEAM_FILE_NAME))  # which 1.5.0 did not write
+    _use_1_5(alice, link)
     _replace_team(real, alice, member)
     _require_rejection(alice, link)
     _require_rejection(alice, real)
@@ -112,15 +120,34 @@ def test_another_checkout_s_record_does_not_count(member: Make, real: Path) -> N
     _store_token(alice)
 
 
+@pytest.mark.parametrize("release", ["this", "1.5.0"])
 @pytest.mark.parametrize("used", ["real", "link"])
-def test_the_hint_deletes_the_record_of_every_spelling(member: Make, real: Path, link: Path, used: str) -> None:
+def test_trust_holds_for_every_spelling(member: Make, real: Path, link: Path, used: str, release: str) -> None:
     alice = member(link)
     alice.init("alice")
+    if release == "1.5.0":
+        _use_1_5(alice, link)
     _replace_team(real, alice, member)
-    hint = str(_require_rejection(alice, real.with_name(used)).hint)
-    for command in hint.split("`")[1::2]:
-        _delete_record(alice, shlex.split(command)[-1])
-    _store_token(alice)
+    assert "`fw team trust`" in str(_require_rejection(alice, real.with_name(used)).hint)
+    differences = blocking.run(alice.store.admin.compare_with_record(alice.terms()))
+    assert (differences.foreign_files, differences.new_readers) == ([""], {"": ["stranger"]})
+    blocking.run(alice.store.admin.trust(alice.terms()))
+    for place in (real, link):
+        _enter(alice, place)
+        _store_token(alice)
+
+
+def test_a_removal_that_1_5_recorded_holds_in_other_checkouts(member: Make, real: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    alice.add("bob", member(real).key)
+    old = Path(shutil.copytree(real, real.with_name("old")))
+    alice.remove("bob")
+    files = [decode_team_file((place / TEAM_FILE_NAME).read_bytes()) for place in (real, old)]
+    _use_1_5(alice, real, *(file.lines["alice",][0].key for file in files))
+    _enter(alice, old)
+    with pytest.warns(BestPracticeWarning, match="before a member was removed"), pytest.raises(ConflictError):
+        _store_token(alice)
 
 
 def test_a_removal_through_a_link_outdates_the_old_file(member: Make, real: Path, link: Path) -> None:

@@ -20,7 +20,7 @@ from ...stores.team.other_branches import reject_second_team
 from ...system.git import read_committed_file
 
 if TYPE_CHECKING:
-    from ...stores.team.admin import TeamAdmin, TeamStatus
+    from ...stores.team.admin import Removal, TeamAdmin, TeamStatus
     from ...stores.team.store import TeamStore
 
 T = TypeVar("T")
@@ -76,7 +76,7 @@ class TeamOperations:
         """Give a new member access to everything; see `TeamAdmin.add`."""
         return self._administer(Verb.REKEY, lambda admin, terms: admin.add(name, public, terms))
 
-    def remove(self, name: str) -> Flow[None]:
+    def remove(self, name: str) -> Flow[Removal]:
         """Remove a member, and re-encrypt everything for the others; see `TeamAdmin.remove`."""
         return self._administer(Verb.REKEY, lambda admin, terms: admin.remove(name, terms))
 

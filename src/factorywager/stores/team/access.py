@@ -1,9 +1,14 @@
-"""`TeamAccess`: a team file, opened with this user's identity, and written by one process at a time."""
+"""`TeamAccess`: a team file, opened with this user's identity, and written by one process at a time.
+
+`MainAccess` and `ProfileAccess` add what differs between the main file and a restricted profile's.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import (
@@ -13,22 +18,19 @@ from ...errors import (
     ConflictError,
     CorruptError,
     LockedError,
-    NotFoundError,
+    StoreError,
     UnavailableError,
     warn,
 )
 from ...flow import Flow, Lock, Work, forks
 from ...flow.abandoned_calls import run_after_abandoned_calls
-from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import TEAM_KEYS_SERVICE, format_ref_arguments
-from ...model.settings import DELIVERED_VARIABLE, TEAM_IDENTITY_FILE
-from ..store import PLAIN, Store, Terms
+from ...system.repositories import find_worktree_root
+from ..store import Terms
 from . import storage
 from .file import (
     STORE,
     TEAM_FILE_NAME,
-    LineNames,
     TeamFileContents,
     TeamLine,
     decode_keys,
@@ -37,77 +39,114 @@ from .file import (
     make_damage_error,
     parse_line_names,
 )
-from .identity import IDENTITY_REF, TeamIdentity, needs_plugin, read_team_identities
-from .trusted_keys import TrustedKeys
+from .identity import TeamIdentity, needs_plugin
+from .profiles import MAIN
+from .seen import SeenRecord
 from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members
 
 if TYPE_CHECKING:
     from contextlib import ExitStack
 
-    from ...model.settings import Settings
-    from ..choice import StoreChoice
+    from .own_keys import OwnKeys
+    from .seen_files import SeenFiles
 
 T = TypeVar("T")
 
 _OUTDATED_MESSAGE: Final = "is an old version from before a member was removed"
 
 
-class TeamAccess:
-    """Finds, decrypts and locks a team file.
+class TeamAccess(ABC):
+    """Decrypts, checks and locks one of a team's files.
 
-    Args:
-        where: see `storage.find`.
-        key_store: selects the store that holds this user's identity and the ID of the last team key that they saw.
+    Attributes:
+        profile: the restricted profile that the file holds, or `MAIN`.
     """
 
-    def __init__(self, where: str, settings: Settings, key_store: Callable[[], StoreChoice]) -> None:
-        self._where = where
-        self._settings = settings
-        self._make_key_store = key_store
-        self._key_store: StoreChoice | None = None
+    def __init__(self, own_keys: OwnKeys, profile: str) -> None:
+        self.own_keys = own_keys
+        self.profile = profile
         self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str, set[TeamLine]] | None = None
         self._parsed: tuple[bytes, TeamFileContents] | None = None  # the file as it was last read, still encrypted
-        self._opened_path = ""
-        self._trusted_keys: TrustedKeys | None = None  # a machine without a store of its own has none
+        self._checked: tuple[str, bytes] | None = None  # the path and the bytes that were last found in order
+        self._warned: tuple[str, str] | None = None  # the path and the key that were last reported as old
+        self._has_observed_fetched = False
         self.after_fork()
         forks.reset_in_child(self)
 
     @property
+    @abstractmethod
     def path(self) -> str:
         """The path of the file, which may not be there yet."""
-        return storage.find(self._where)
+
+    @abstractmethod
+    def open_records(self, terms: Terms) -> Flow[SeenFiles]:
+        """Return this user's records of the team."""
+
+    @abstractmethod
+    def _check_origin(self, path: str, opened: UnlockedTeamFile, terms: Terms, *, is_writing: bool) -> Flow[None]:
+        """Reject a file that does not belong here, and pass any other to `_record_file`."""
 
     @property
     def exists(self) -> bool:
         """Whether there is a file."""
         return os.path.lexists(self.path)
 
-    def has_any_entry(self, names: Iterable[LineNames], terms: Terms) -> Flow[bool]:
-        """Whether the file has lines about any of these entries, which can be seen without a key.
+    def read_bytes(self, terms: Terms, path: str | None = None) -> Flow[bytes]:
+        """The file's bytes; see `storage.read`."""
+        raw: bytes = yield Work(lambda: storage.read(path or self.path), terms.deadline)
+        return raw
 
-        Raises:
-            UnavailableError: there is no file.
-        """
-        _, contents = yield from self._read_contents(self.path, terms)
-        return bool(contents.damaged) or not contents.lines.keys().isdisjoint(names)
+    def read_contents(self, terms: Terms) -> Flow[TeamFileContents]:
+        """The file's lines, which anybody can have written. No key is needed."""
+        return (yield from self._read_contents(self.path, terms))[1]
 
     def read(self, terms: Terms) -> Flow[UnlockedTeamFile]:
-        """The file, opened.
+        """The file, opened, and added to the record of what this user has seen.
 
         Raises:
             UnavailableError: there is none.
             AccessDeniedError: this user is not a member.
-            AuthenticationError: the team's key does not follow from the one that this user has seen.
+            AuthenticationError: its key does not follow from the one that this user has seen.
         """
         path = self.path
-        raw, contents = yield from self._read_contents(path, terms)
-        if self._opened is None or self._opened[0] != contents.envelopes or self._opened_path != path:
-            identities = yield from self.identities(terms)
+        opened = yield from self.unlock(terms, path)
+        if self._checked != (path, opened.raw):
+            yield from self._check_origin(path, opened, terms, is_writing=False)
+            self._checked = path, opened.raw
+        return opened
+
+    def unlock(self, terms: Terms, path: str | None = None) -> Flow[UnlockedTeamFile]:
+        """The file, opened without a look at the record. Only `fw team trust` may use one that `read` rejects."""
+        raw, contents = yield from self._read_contents(path or self.path, terms)
+        if self._opened is None or self._opened[0] != contents.envelopes:
+            if self.profile == MAIN:  # the user may have a new key by now
+                self.own_keys.forget()
+            identities = yield from self.own_keys.recall_identities(terms)
             keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
-            self._trusted_keys = yield from self._check_trusted_keys(path, list(keys), terms)
-            self._opened_path = path
             self._opened = contents.envelopes, keys, public, set()
         return UnlockedTeamFile(raw, contents, *self._opened[1:])
+
+    def read_for_write(self, terms: Terms) -> Flow[UnlockedTeamFile]:
+        """The file, opened to change it.
+
+        Raises:
+            ConflictError: a member has left since, and could read what is stored there.
+            StoreError: the record of what this user has seen cannot be read or written.
+        """
+        opened = yield from self.read(terms)
+        path = self.path
+        yield from self._check_origin(path, opened, terms, is_writing=True)
+        yield from self.observe_fetched(terms)
+        record = yield from self.load_record(terms)
+        if record.is_older(self.profile, opened.keys):
+            from .advice import advise_update
+
+            raise ConflictError(
+                f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
+                hint=(yield from advise_update(path, record.keys[self.profile][0], terms)),
+                store=STORE,
+            )
+        return opened
 
     def write(
         self, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms, *, dry_run: bool = False
@@ -120,25 +159,62 @@ class TeamAccess:
         """
         path = self.path
         if dry_run:
-            opened = yield from self._read_for_write(path, terms)
+            opened = yield from self.read_for_write(terms)
             yield Work(lambda: storage.check_replace(path), terms.deadline)
             return change(opened)[1]
         locks = yield from self._acquire_write_lock(path, terms)
         try:
-            opened = yield from self._read_for_write(path, terms)
-            yield from self._save_trusted_key(opened, terms)
+            opened = yield from self.read_for_write(terms)
             contents, result = change(opened)
             if contents is not opened.contents:
-                if len(contents.envelopes) > 1:  # two branches have each added a member
-                    members = opened.members().values()
-                    # Only a change of members may run the plugins that the file names.
-                    if not any(needs_plugin(key) for line in members for key in line.public_keys):
-                        contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
-                yield Work(lambda: storage.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
+                raw = self._encode_change(opened, contents, (yield from self.load_record(terms)))
+                yield Work(lambda: storage.replace(path, opened.raw, raw), terms.deadline)
+                with suppress(StoreError):  # the change is made; the next read records it
+                    yield from self.read(terms)
         finally:
             run_after_abandoned_calls(locks.close)
             self._writing.release()
         return result
+
+    def load_record(self, terms: Terms) -> Flow[SeenRecord]:
+        """Return what this user has seen of the team, in any process."""
+        records = yield from self.open_records(terms)
+        record: SeenRecord = yield Work(records.load_record, terms.deadline)
+        records.warn_if_unreadable()
+        return record
+
+    def observe_fetched(self, terms: Terms) -> Flow[None]:
+        """Record the file on the remote's main branch: a user may fetch a change and never run `fw` beside it."""
+        if not self._has_observed_fetched:
+            for raw in (yield from self.read_fetched(terms)):
+                yield from self.observe_copy(raw, terms)
+            self._has_observed_fetched = True
+
+    def read_fetched(self, terms: Terms) -> Flow[list[bytes]]:
+        """Return the file's versions on the remote's main branches, as of the last fetch."""
+        path = self.path
+        top = find_worktree_root(os.path.dirname(path))
+        if top is None:
+            return []
+        from ...system.branches import read_fetched_versions
+
+        versions: list[bytes] = yield Work(lambda: read_fetched_versions(top, path), terms.deadline)
+        return versions
+
+    def observe_copy(self, raw: bytes, terms: Terms) -> Flow[None]:
+        """Record a version of the file that is not in use, if it continues the known one and opens without a prompt."""
+        record = yield from self.load_record(terms)
+        if record.has_tried(raw) or not record.keys.get(self.profile):
+            return
+        copy = yield from self._unlock_copy(raw, terms)
+
+        def observe(record: SeenRecord) -> None:
+            if copy is not None and record.is_related(self.profile, list(copy.keys)):
+                record.observe_file(self.profile, copy)
+            else:
+                record.mark_tried(raw)
+
+        yield from (yield from self.open_records(terms)).update_record(observe, is_optional=True)
 
     def repair(self, committed: bytes | None, terms: Terms) -> Flow[list[str]]:
         """Restore damaged lines from an older state of the file. Lines that are damaged in both are dropped.
@@ -159,7 +235,7 @@ class TeamAccess:
                 yield Work(lambda: storage.replace(path, None, committed), terms.deadline)
             raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
             contents, committed_contents = _decode_or_empty(raw), _decode_or_empty(committed or b"")
-            identities = yield from self.identities(terms)
+            identities = yield from self.own_keys.list_identities(terms)
             try:
                 keys, public = _decrypt_team_keys(contents, identities)
             except CorruptError:
@@ -169,9 +245,8 @@ class TeamAccess:
                 except CorruptError:
                     raise CorruptError(
                         f"no readable keys in {path} or in its last committed version",
-                        hint=f"look for an intact version with `git log -p {TEAM_FILE_NAME}`, or ask another member "
-                        f"for their "
-                        f"copy",
+                        hint=f"look for an intact version with `git log -p {os.path.basename(path)}`, or ask another "
+                        "member for their copy",
                         store=STORE,
                     ) from None
             current = UnlockedTeamFile(raw, contents, keys, public, set())
@@ -214,52 +289,6 @@ class TeamAccess:
             run_after_abandoned_calls(locks.close)
             self._writing.release()
 
-    def trust_current_key(self, terms: Terms) -> Flow[None]:
-        """Save the current team key's ID in the user's store. From now on, only that key and its successors are
-        trusted.
-        """
-        yield from self._save_trusted_key((yield from self.read(terms)), terms)
-
-    def identities(self, terms: Terms, generate: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
-        """This user's identities; there is at least one.
-
-        Args:
-            generate: makes one, which is stored, if there is none.
-
-        Raises:
-            NotFoundError: there is none.
-        """
-        file = self._settings.team_identity_file
-        if file:
-            found: Sequence[TeamIdentity] = yield Work(
-                lambda: read_team_identities(storage.read_private_key(file), file, may_prompt=terms.interactive),
-                terms.deadline,
-            )
-            return found
-        store = yield from self._store(terms)
-        key = yield from store.get(IDENTITY_REF, terms)
-        if key is None and generate is not None:
-            yield from store.set(IDENTITY_REF, generate(), terms, PLAIN)
-            key = yield from store.get(IDENTITY_REF, terms)
-        if key is None:
-            hint = "run `fw team key` to create one, then ask a member to add you with `fw team add`"
-            if DELIVERED_VARIABLE in os.environ:
-                hint = (
-                    f"set {TEAM_IDENTITY_FILE.variable} for this command too: `fw run` does not pass it on; or {hint}"
-                )
-            raise NotFoundError("you do not have a team key yet", hint=hint, store=STORE)
-        return read_team_identities(key, f"the secret {IDENTITY_REF} in the {store.name} store", may_prompt=False)
-
-    def locate_record_key(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
-        """Return the store and entry that hold the key for this user's records about the team's secrets.
-
-        It is kept in the user's own store. In the team file it would be missing on another branch, and a rotation's
-        undo data would be lost with it.
-        """
-        opened = yield from self.read(terms)
-        first = list(opened.keys)[-1]  # which stays the same when a member leaves
-        return (yield from self._store(terms)), Ref(TEAM_KEYS_SERVICE, f"{first}/{ref.name}")
-
     def after_fork(self) -> None:
         """Forget the parent's keys, and replace the lock, which a thread of the parent may hold."""
         self.forget()
@@ -268,19 +297,16 @@ class TeamAccess:
     def forget(self) -> None:
         """Forget the keys; the next operation obtains them again."""
         self._opened = None  # a buffer wipes itself at its last use
-
-    def close(self) -> None:
-        """Forget the keys, and close the store that keeps the identity."""
-        self.forget()
-        if self._key_store is not None:
-            self._key_store.close()
+        self._checked = None
+        self._has_observed_fetched = False
 
     def _read_contents(self, path: str, terms: Terms) -> Flow[tuple[bytes, TeamFileContents]]:
         """Read the file, and parse it if it has changed."""
-        raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
+        raw = yield from self.read_bytes(terms, path)
         parsed = self._parsed
         if parsed is None or parsed[0] != raw:
-            parsed = self._parsed = raw, decode_team_file(raw)
+            name = TEAM_FILE_NAME if self.profile == MAIN else os.path.basename(path)
+            parsed = self._parsed = raw, decode_team_file(raw, name)
         return parsed
 
     def _acquire_write_lock(self, path: str, terms: Terms) -> Flow[ExitStack]:
@@ -292,45 +318,58 @@ class TeamAccess:
             self._writing.release()
             raise
 
-    def _read_for_write(self, path: str, terms: Terms) -> Flow[UnlockedTeamFile]:
-        """The file, opened to change it.
-
-        Raises:
-            ConflictError: a member has left since, and could read what is stored there.
-        """
-        opened = yield from self.read(terms)
-        unmatched = [] if self._trusted_keys is None else self._trusted_keys.list_unmatched(opened.keys)
-        if unmatched:
-            raise ConflictError(
-                f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
-                hint=f"get the current version with `git checkout BRANCH -- {TEAM_FILE_NAME}`; to keep using this one, "
-                f"run {_format_delete_commands(unmatched)}",
-                store=STORE,
-            )
-        return opened
-
-    def _check_trusted_keys(self, path: str, keys: Sequence[str], terms: Terms) -> Flow[TrustedKeys | None]:
-        """Compare the file's keys, the current one first, with the one that this user has seen last."""
-        if self._settings.team_identity_file:
-            return None
-        trusted_keys = TrustedKeys((yield from self._store(terms)), path)
-        yield from trusted_keys.load(keys, terms)
-        unmatched = trusted_keys.list_unmatched(keys)
-        for record in unmatched:
-            if not (yield from trusted_keys.is_previous_key(record, keys[0], terms)):
-                raise _make_untrusted_key_error(unmatched)
-        if unmatched:
+    def _record_file(self, path: str, opened: UnlockedTeamFile, terms: Terms, *, is_writing: bool) -> Flow[None]:
+        """Compare the file's keys with those that this user has seen, and add it to the record."""
+        record = yield from self.load_record(terms)
+        if not record.is_related(self.profile, list(opened.keys)):
+            raise make_foreign_error(opened.contents.name)
+        state = path, next(iter(opened.keys))
+        if record.is_older(self.profile, opened.keys) and self._warned != state:
             warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
-        return trusted_keys
+            self._warned = state
+        records = yield from self.open_records(terms)
+        if not record.has_seen(opened.raw) or (is_writing and records.has_unsaved):
+            yield from records.update_record(
+                lambda latest: latest.observe_file(self.profile, opened), is_optional=not is_writing
+            )
 
-    def _save_trusted_key(self, opened: UnlockedTeamFile, terms: Terms) -> Flow[None]:
-        if self._trusted_keys is not None:
-            yield from self._trusted_keys.save(list(opened.keys), terms)
+    def _unlock_copy(self, raw: bytes, terms: Terms) -> Flow[UnlockedTeamFile | None]:
+        try:
+            contents = decode_team_file(raw)
+            if self._opened is not None and self._opened[0] == contents.envelopes:
+                return UnlockedTeamFile(raw, contents, *self._opened[1:])
+            identities = yield from self.own_keys.recall_identities(terms)
+            quiet = [identity for identity in identities if not identity.is_plugin]
+            keys, public = yield Work(lambda: _decrypt_team_keys(contents, quiet), terms.deadline)
+        except StoreError:
+            return None
+        return UnlockedTeamFile(raw, contents, keys, public, set())
 
-    def _store(self, terms: Terms) -> Flow[Store]:
-        if self._key_store is None:
-            self._key_store = self._make_key_store()
-        return (yield from self._key_store.choose(terms))
+    def _encode_change(self, opened: UnlockedTeamFile, contents: TeamFileContents, record: SeenRecord) -> bytes:
+        from .exposure import list_values_to_note, note_exposed_values
+
+        if contents.envelopes == opened.contents.envelopes:  # a removal, which changes the key, has noted them all
+            changed = opened._replace(contents=contents)
+            contents = note_exposed_values(changed, list_values_to_note(record, self.profile, changed))
+        if len(contents.envelopes) > 1:  # two branches have each added a member
+            members = opened.members().values()
+            # Only a change of members may run the plugins that the file names.
+            if not any(needs_plugin(key) for line in members for key in line.public_keys):
+                contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
+        own_lines = {
+            names: [line for line in lines if line.key not in opened.main_keys]
+            for names, lines in contents.lines.items()
+        }
+        return encode_team_file(contents._replace(lines=own_lines))
+
+
+def make_foreign_error(name: str) -> AuthenticationError:
+    """The error for a file whose key does not follow from the one that this user has seen."""
+    return AuthenticationError(
+        f"the key of {name} is not derived from the one you used before, so the file may have been replaced",
+        hint=f"look at `git log {name}` and check with your teammates; to trust the new file, run `fw team trust`",
+        store=STORE,
+    )
 
 
 def _decode_or_empty(raw: bytes) -> TeamFileContents:
@@ -359,12 +398,8 @@ def _decrypt_team_keys(
                 break
     if not texts:
         if contents.damaged or not contents.envelopes:
-            where = (
-                f"line {min(contents.damaged)} of {TEAM_FILE_NAME} is damaged"
-                if contents.damaged
-                else f"{TEAM_FILE_NAME} contains no keys"
-            )
-            error = error or make_damage_error(where)
+            no_keys = make_damage_error(f"{contents.name} contains no keys", contents.name)
+            error = error or (contents.make_damage_error() if contents.damaged else no_keys)
         if error is not None:
             raise error
         device = ", or your key's device is not connected" if any(each.is_plugin for each in identities) else ""
@@ -376,21 +411,9 @@ def _decrypt_team_keys(
     found = sorted(((decode_keys(text), public) for text, public in texts), key=lambda each: len(each[0]))
     if any(not keys.keys() <= found[-1][0].keys() for keys, _ in found):
         raise CorruptError(
-            f"{TEAM_FILE_NAME} contains two conflicting team keys",
+            f"{contents.name} contains two conflicting team keys",
             hint="this happens when two branches each remove a member. Keep one branch's file (`git checkout "
             "--ours`), remove the other member again, then set any secrets that the other branch changed",
             store=STORE,
         )
     return found[-1]
-
-
-def _format_delete_commands(records: Sequence[Ref]) -> str:
-    return " and ".join(f"`fw delete --internal {format_ref_arguments(record)}`" for record in records)
-
-
-def _make_untrusted_key_error(records: Sequence[Ref]) -> AuthenticationError:
-    return AuthenticationError(
-        "the team key is not derived from the one you used before, so the team file may have been replaced",
-        hint=f"check with your teammates; to trust the new file, run {_format_delete_commands(records)}",
-        store=STORE,
-    )

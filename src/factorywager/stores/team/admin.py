@@ -1,55 +1,40 @@
-"""`TeamAdmin`: manages a team's members, and replaces the team key when one is removed."""
+"""`TeamAdmin`: manages a team's members and its restricted profiles."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
+from typing import TYPE_CHECKING
 
 from ...errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError, UnavailableError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
-from ...model.suggestions import suggest_name
 from ..store import Terms
-from .access import TeamAccess
-from .file import (
-    STORE,
-    TEAM_FILE_NAME,
-    LineNames,
-    TeamFileContents,
-    TeamLine,
-    compute_key_id,
-    encrypt_line,
-    join_keys,
-    new_key,
-)
+from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, compute_key_id, new_key
 from .identity import check_public_keys, generate_identity
+from .profiles import MAIN
+from .status import RestrictedProfile, TeamStatus, describe_profile, read_status
 from .unlocked_file import UnlockedTeamFile, decrypt_value, encrypt_keys_to_members
 
-T = TypeVar("T")
+if TYPE_CHECKING:
+    from .access import TeamAccess
+    from .main_access import MainAccess
+    from .profile_access import ProfileAccess
+    from .trusting import RecordDifferences
+
+__all__ = ["Removal", "RestrictedProfile", "TeamAdmin", "TeamStatus"]
 
 
-class TeamStatus(NamedTuple):
-    """The state of a team.
+class Removal(NamedTuple):
+    """The result of removing a member.
 
     Attributes:
-        path: the team file's path.
-        me: the current user's member name.
-        members: the current members, sorted by name.
-        former: the removed members.
-        exposed: entries whose values a former member could read, and that have not changed since.
-        conflicts: entries with more than one value, or one that no member vouches for, and their writers.
-        damaged: a description of each unreadable part of the file.
+        files: the profiles whose files the member has left; an empty name is the main file.
+        unfinished: the profiles that the member may still read, because this user cannot change their files.
     """
 
-    path: str
-    me: str
-    members: Sequence[TeamLine]
-    former: Sequence[TeamLine]
-    exposed: Sequence[Ref]
-    conflicts: Sequence[tuple[Ref, Sequence[str]]]
-    damaged: Sequence[str] = ()
+    files: Sequence[str]
+    unfinished: Sequence[RestrictedProfile]
 
 
 class TeamAdmin:
@@ -61,7 +46,7 @@ class TeamAdmin:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, access: TeamAccess, *, dry_run: bool = False) -> None:
+    def __init__(self, access: MainAccess, *, dry_run: bool = False) -> None:
         self._access = access
         self._dry_run = dry_run
 
@@ -79,7 +64,8 @@ class TeamAdmin:
             ``None`` if a dry run would have made one.
         """
         try:
-            public = (yield from self._access.identities(terms, None if self._dry_run else generate_identity))[0].public
+            generate = None if self._dry_run else generate_identity
+            public = (yield from self._access.own_keys.list_identities(terms, generate))[0].public
         except NotFoundError:
             if self._dry_run:
                 return None
@@ -114,94 +100,119 @@ class TeamAdmin:
         yield from self._access.create(
             encrypt_keys_to_members(opened.contents.with_lines([line]), [key], [line]), terms
         )
-        yield from self._access.trust_current_key(terms)
 
     def status(self, terms: Terms) -> Flow[TeamStatus]:
         """The members of the team, and the entries that need attention."""
-        return _build_status(self._access.path, (yield from self._access.read(terms)))
+        return read_status(self._access, terms)
 
-    def add(self, name: str, public: str, terms: Terms) -> Flow[None]:
-        """Add a member, who can read everything from now on.
+    def add(self, name: str, public: str | None, terms: Terms, profile: str | None = None) -> Flow[None]:
+        """Add a member, who can read everything in the main file from now on.
 
         Args:
-            public: the member's public keys, one on each line.
+            public: the member's public keys, one on each line. For a member of the team, it may be ``None``.
+            profile: a restricted profile, which the member joins too. It is ignored if the team has none.
 
         Raises:
-            ArgumentValueError: it is not a public key.
+            ArgumentValueError: it is not a public key, or the profile is not restricted.
             ConflictError: a member has this name, or this key.
         """
-        publics = check_public_keys(public).splitlines()
+        from .membership import add_member, make_not_member_error
 
-        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, None]:
-            members = opened.members()
-            if name in members:
-                raise ConflictError(
-                    f"{name} is already a member",
-                    hint="to change a member's key, remove the member and add them again",
-                    store=STORE,
-                )
-            other = next((each for each, line in members.items() if {*line.public_keys} & {*publics}), None)
-            if other is not None:
-                raise ConflictError(
-                    f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
-                )
-            line = opened.build_replacement(TeamLine((name,), public=join_keys(publics)))
-            return encrypt_keys_to_members(
-                _record_member(opened.contents, line), opened.keys.values(), [*members.values(), line]
-            ), None
+        publics = None if public is None else check_public_keys(public).splitlines()
+        access = yield from self._select_profile(profile, terms)
+        members = (yield from self._access.read(terms)).members()
+        if publics is None:
+            if name not in members:
+                raise make_not_member_error(name, members, " of the team, so their public key is needed")
+            publics = members[name].public_keys
+        files: list[TeamAccess] = [self._access]
+        if access is not None:
+            yield from access.reject_leavers(terms)
+            is_in_team = name in members and {*members[name].public_keys} == {*publics}
+            files = [access] if is_in_team else [self._access, access]  # whoever is in a profile is in the team
+        yield from self._change_files(files, lambda _access, opened: add_member(opened, name, publics), terms)
 
-        yield from self._change(change, terms)
+    def remove(self, name: str, terms: Terms, profile: str | None = None) -> Flow[Removal]:
+        """Remove a member from every file that this user can change, and give each a new key.
 
-    def remove(self, name: str, terms: Terms) -> Flow[None]:
-        """Remove a member, and re-encrypt everything with a new key for the others.
+        Args:
+            profile: the one restricted profile that the member leaves. It is ignored if the team has none.
 
         Raises:
             NotFoundError: there is no such member.
-            ArgumentValueError: it is the last one, or the member who asks.
+            ArgumentValueError: it is the last one or the member who asks, or the profile is not restricted.
         """
+        from .membership import make_not_member_error, remove_member
 
-        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, None]:
-            members = opened.members()
-            if members.pop(name, None) is None:
-                suggestion = suggest_name(name, members)
-                hint = f"did you mean `{suggestion}`?" if suggestion else "run `fw team list` to see the members"
-                raise NotFoundError(f"{name} is not a member", hint=hint, store=STORE)
-            if not members:
-                raise ArgumentValueError(
-                    "cannot remove the last member: nobody would be able to read the secrets",
-                    hint="add another member first",
-                    store=STORE,
-                )
-            if name == opened.find_own_name():  # whoever generates the new key could keep it
-                raise ArgumentValueError(
-                    "you cannot remove yourself, because you would generate the new team key and so still know it",
-                    hint=f"ask another member to run `fw team remove {name}`",
-                    store=STORE,
-                )
-            return _rekey(opened, name), None
+        only = yield from self._select_profile(profile, terms)
+        if only is None:
+            files, unfinished = yield from self._find_memberships(name, terms)
+        else:
+            members = (yield from only.read(terms)).members()
+            if name not in members:
+                raise make_not_member_error(name, members, f" of the profile {only.profile}")
+            files = [only]
+            unfinished = []
+        records = yield from self._access.open_records(terms)
 
-        yield from self._change(change, terms)
+        def change(access: TeamAccess, opened: UnlockedTeamFile) -> TeamFileContents:
+            return remove_member(opened, name, records.load_record().list_fingerprints(access.profile))
 
-    def repair(self, committed: bytes | None, terms: Terms) -> Flow[Sequence[str]]:
-        """Take damaged lines from the file as git has it; see `TeamAccess.repair`.  A dry run reports the damage.
+        yield from self._change_files(files, change, terms)
+        return Removal(sorted(access.profile for access in files), unfinished)
+
+    def restrict(self, profile: str, names: Sequence[str], terms: Terms) -> Flow[list[Ref]]:
+        """Move a profile's entries to a file for this user and these members, and return the entries.
+
+        With the same members, it finishes an interrupted move, and otherwise changes nothing.
+
+        Raises:
+            NotFoundError: a name is no member's.
+            ConflictError: the profile is restricted to others, or one of its entries has a conflict.
+        """
+        from .restricting import restrict_profile
+
+        return restrict_profile(self._access, profile, names, terms, dry_run=self._dry_run)
+
+    def compare_with_record(self, terms: Terms) -> Flow[RecordDifferences]:
+        """Return what `trust` would accept."""
+        from .trusting import compare_with_record
+
+        return compare_with_record(self._access, terms)
+
+    def trust(self, terms: Terms) -> Flow[None]:
+        """Accept this checkout's files as the team's newest, whatever this user has seen before."""
+        from .trusting import trust_checkout
+
+        if not self._dry_run:
+            yield from trust_checkout(self._access, terms)
+
+    def repair(self, committed: bytes | None, terms: Terms, profile: str = MAIN) -> Flow[Sequence[str]]:
+        """Take damaged lines from a file as git has it; see `TeamAccess.repair`.  A dry run reports the damage.
+
+        Args:
+            profile: the restricted profile whose file it is; by default, it is the main file.
 
         Raises:
             UnavailableError: there is no file, and git has none.
         """
-        if committed is None and not self._access.exists:
+        access = self._access if profile == MAIN else self._access.open_profile(profile)
+        if committed is None and profile != MAIN:
+            yield from access.read_bytes(terms)
+        if committed is None and not access.exists:
             raise UnavailableError(
                 f"{TEAM_FILE_NAME} not found in this directory, its parents or the last git commit",
                 hint="run `fw team init NAME` to create a team",
                 store=STORE,
             )
         if self._dry_run:
-            if not self._access.exists:
+            if not access.exists:
                 return []
             try:
-                return (yield from self._access.read(terms)).list_damage()
+                return (yield from access.read(terms)).list_damage()
             except CorruptError as error:  # of the keys, without which nothing else can be looked at
                 return [error.message]
-        return (yield from self._access.repair(committed, terms))
+        return (yield from access.repair(committed, terms))
 
     def read_value_by_member(self, ref: Ref, name: str, terms: Terms) -> Flow[Secret]:
         """Return the value that one member wrote, for an entry with conflicting values.
@@ -209,7 +220,8 @@ class TeamAdmin:
         Raises:
             NotFoundError: that member wrote none of its values.
         """
-        opened = yield from self._access.read(terms)
+        access = yield from self._access.select(ref.service, terms)
+        opened = yield from access.read(terms)
         lines = [line for line in opened.current_lines(ref) if line.by == name and not line.gone]
         if not lines:
             raise NotFoundError(
@@ -221,71 +233,53 @@ class TeamAdmin:
             )
         return decrypt_value(opened, max(lines, key=lambda each: each.at))
 
-    def _change(self, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms) -> Flow[T]:
-        result = yield from self._access.write(change, terms, dry_run=self._dry_run)
+    def _select_profile(self, profile: str | None, terms: Terms) -> Flow[ProfileAccess | None]:
+        """Return a restricted profile. Releases without them ignored the option, and so does a team without them."""
+        if profile is None:
+            return None
+        restricted = {access.profile: access for access in (yield from self._access.list_profiles(terms))}
+        if profile not in restricted:
+            yield from self._access.reject_moved_profile(profile, terms)
+            if restricted:
+                raise ArgumentValueError(
+                    f"the profile {profile} is not restricted, so every member of the team can read it",
+                    hint=f"omit the profile, or name a restricted one: {', '.join(restricted)}",
+                    store=STORE,
+                )
+        return restricted.get(profile)
+
+    def _find_memberships(self, name: str, terms: Terms) -> Flow[tuple[list[TeamAccess], list[RestrictedProfile]]]:
+        """Return a member's files that this user can change, and the profiles that others must see to.
+
+        The main file is last: until a removal is complete, the member stays in its list.
+        """
+        files: list[TeamAccess] = []
+        unfinished = []
+        is_in_team = name in (yield from self._access.read(terms)).members()
+        for access in (yield from self._access.list_profiles(terms)):
+            profile = yield from describe_profile(access, terms)
+            if name in profile.members and profile.is_member:
+                files.append(access)
+            elif name in profile.members or (profile.problem is not None and is_in_team):
+                unfinished.append(profile)
+        if is_in_team or not (files or unfinished):  # which then reports the name
+            files.append(self._access)
+        return files, unfinished
+
+    def _change_files(
+        self,
+        files: Sequence[TeamAccess],
+        change: Callable[[TeamAccess, UnlockedTeamFile], TeamFileContents],
+        terms: Terms,
+    ) -> Flow[None]:
+        """Change several files in this order, once it is known that none refuses."""
+
+        def change_file(access: TeamAccess, *, dry_run: bool) -> Flow[None]:
+            return access.write(lambda opened: (change(access, opened), None), terms, dry_run=dry_run)
+
+        if self._dry_run or len(files) > 1:
+            for access in files:
+                yield from change_file(access, dry_run=True)
         if not self._dry_run:
-            yield from self._access.trust_current_key(terms)
-        return result
-
-
-def _rekey(opened: UnlockedTeamFile, leaving: str) -> TeamFileContents:
-    """Re-encrypt everything with a new key, which the departing member does not get.
-
-    The envelope also has the previous keys, so that lines which other branches encrypted with them stay readable.
-    """
-    public = opened.members()[leaving].public
-    contents = _record_member(opened.contents, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))
-    key = new_key()
-    keys = {compute_key_id(key): key, **opened.keys}
-    lines = {}
-    for names, entry_lines in contents.lines.items():
-        lines[names] = tuple(
-            _reencrypt(opened, line, key) if opened.uses_current_key(line) else line for line in entry_lines
-        )
-    members = [line for name, line in opened.members().items() if name != leaving]
-    return encrypt_keys_to_members(TeamFileContents((), lines), keys.values(), members)
-
-
-def _record_member(contents: TeamFileContents, line: TeamLine) -> TeamFileContents:
-    """Return the contents with a member's new line, keeping the removals of keys that the member has lost."""
-    lost = [
-        each for each in contents.lines.get(line.names, ()) if each.gone and {*each.public_keys} - {*line.public_keys}
-    ]
-    return contents._replace(lines={**contents.lines, line.names: (line, *lost)})
-
-
-def _reencrypt(opened: UnlockedTeamFile, line: TeamLine, key: LockedBuffer) -> TeamLine:
-    value = opened.decrypt(line)
-    try:
-        return encrypt_line(line, value.view, key)
-    finally:
-        value.wipe()
-
-
-def _build_status(path: str, opened: UnlockedTeamFile) -> TeamStatus:
-    members = sorted(opened.members(strict=False).values())
-    people = {names: _list_current_lines(opened, names) for names in opened.contents.lines if len(names) == 1}
-    former = [line for lines in people.values() for line in lines if line.gone]
-    known = {key for line in members for key in line.public_keys}
-    # whoever came back with a new key may have lost the former one
-    removals = [line for names, lines in people.items() if lines for line in opened.contents.lines[names] if line.gone]
-    last_removal = max(
-        (line.at for line in removals if not (line.public_keys and known.issuperset(line.public_keys))), default=""
-    )
-    exposed, conflicts = [], []
-    for names in sorted(names for names in opened.contents.lines if len(names) == 2):
-        lines = [line for line in _list_current_lines(opened, names) if not line.gone]
-        is_trusted = all(map(opened.uses_current_key, lines))
-        if len(lines) > 1 or not is_trusted:
-            conflicts.append((Ref(*names), sorted({line.by for line in lines})))
-        if not is_trusted or any(line.at <= last_removal for line in lines):
-            exposed.append(Ref(*names))
-    return TeamStatus(path, opened.find_own_name(), members, former, exposed, conflicts, opened.list_damage())
-
-
-def _list_current_lines(opened: UnlockedTeamFile, names: LineNames) -> Sequence[TeamLine]:
-    """The lines that count; none if one is damaged, which `UnlockedTeamFile.list_damage` reports."""
-    try:
-        return opened.current_lines(names)
-    except CorruptError:
-        return ()
+            for access in files:
+                yield from change_file(access, dry_run=False)

@@ -104,11 +104,17 @@ class TeamFileContents(NamedTuple):
         envelopes: each holds the team's keys, encrypted with age. There can be several after a merge.
         lines: the lines of each member and entry. There can be several after a merge.
         damaged: the lines that cannot be parsed, by line number.
+        name: the file's name, for messages.
     """
 
     envelopes: tuple[bytes, ...]
     lines: Mapping[LineNames, Sequence[TeamLine]]
     damaged: Mapping[int, bytes] = {}
+    name: str = TEAM_FILE_NAME
+
+    def make_damage_error(self) -> CorruptError:
+        """The error for the first line that cannot be parsed."""
+        return make_damage_error(f"line {min(self.damaged)} of {self.name} is damaged", self.name)
 
     def current_lines(self, names: LineNames, key: str) -> list[TeamLine]:
         """The lines of a member or an entry that no other has replaced; more than one is a conflict.
@@ -170,7 +176,7 @@ def _compute_checksum(envelope: bytes) -> str:
     return sha256(envelope).hexdigest()[:16]
 
 
-def decode_team_file(raw: bytes) -> TeamFileContents:
+def decode_team_file(raw: bytes, name: str = TEAM_FILE_NAME) -> TeamFileContents:
     """Read the contents of a file.
 
     Raises:
@@ -200,10 +206,10 @@ def decode_team_file(raw: bytes) -> TeamFileContents:
             damaged[number] = row
     if version is None:
         if not (envelopes or lines):
-            raise make_damage_error(f"{TEAM_FILE_NAME} is not a valid team file")
+            raise make_damage_error(f"{name} is not a valid team file", name)
         first = min(damaged, default=1)
         damaged[first] = b""  # the next write recreates this line
-    return TeamFileContents(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
+    return TeamFileContents(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged, name)
 
 
 def parse_line_names(raw: bytes) -> LineNames | None:
@@ -215,11 +221,11 @@ def parse_line_names(raw: bytes) -> LineNames | None:
         return None
 
 
-def make_damage_error(message: str) -> CorruptError:
+def make_damage_error(message: str, name: str = TEAM_FILE_NAME) -> CorruptError:
     """The error for something in the file that cannot be read."""
     hint = (
         f"run `fw team repair` to restore it from the last git commit, or look for an older version with `git log "
-        f"-p {TEAM_FILE_NAME}`"
+        f"-p {name}`"
     )
     return CorruptError(message, hint=hint, store=STORE)
 
@@ -308,7 +314,7 @@ def encrypt_line(line: TeamLine, value: memoryview, key: LockedBuffer) -> TeamLi
         padded.wipe()
 
 
-def decrypt_line(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
+def decrypt_line(line: TeamLine, key: LockedBuffer | None, file_name: str = TEAM_FILE_NAME) -> LockedBuffer:
     """The value, in locked memory.
 
     Args:
@@ -332,7 +338,7 @@ def decrypt_line(line: TeamLine, key: LockedBuffer | None) -> LockedBuffer:
         value.shrink(end)
     except (InvalidTag, ValueError, IndexError):
         value.wipe()
-        error = make_damage_error("the line in the team file is damaged or was not written by a member")
+        error = make_damage_error("the line in the team file is damaged or was not written by a member", file_name)
         error.service, error.name = line.names if len(line.names) == 2 else (None, line.names[0])
         raise error from None
     return value

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from contextlib import ExitStack
 from functools import partial
 from typing import Final
@@ -25,6 +26,7 @@ from .file import MAX_FILE_SIZE, STORE, TEAM_FILE_NAME
 _FILE_ERRORS: Final = FileErrors(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
 _TEAM_FILE_KIND: Final = FileKind("a team file", MAX_FILE_SIZE, _FILE_ERRORS)
 _ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FILE_ERRORS)
+_STANDARD_NAME: Final = re.compile(r"factorywager(\.[\w.-]+)?\.team")  # of the main file, and of a profile's
 _MODE: Final = 0o644
 _MAX_KEY_SIZE: Final = 1 << 16  # bytes
 
@@ -144,7 +146,7 @@ def configure_union_merge(path: str) -> None:
     directory, name = os.path.split(path)
     attributes = os.path.join(directory, ".gitattributes")
     before = read_if_exists(attributes, _ATTRIBUTES) or b""
-    if name == TEAM_FILE_NAME and name.encode() not in before:
+    if _STANDARD_NAME.fullmatch(name) and name.encode() not in before:
         end = b"\n" if before and not before.endswith(b"\n") else b""
         if not before:
             write_atomically(attributes, b"", _MODE, _FILE_ERRORS)

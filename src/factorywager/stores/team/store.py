@@ -1,23 +1,26 @@
-"""`TeamStore`: a team's secrets in one file that is committed to git and encrypted to the team's members.
+"""`TeamStore`: a team's secrets in a file that is committed to git and encrypted to the team's members.
 
+A restricted profile has a file of its own, which the suffix of the service selects.
 `TeamStore.admin` manages the team itself (``admin.py``).
 """
 
 from __future__ import annotations
 
 import builtins
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import ConflictError, CorruptError, UnreadableWarning, warn
+from ...errors import ArgumentValueError, ConflictError, CorruptError, StoreError, UnreadableWarning, warn
 from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
-from ...model.ref import VAULT_KEYS_SERVICE
+from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE
 from ..abilities import Creates, revised
 from ..store import Options, Terms
-from .access import TeamAccess
-from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, make_damage_error
+from .file import STORE, TeamFileContents, TeamLine, make_damage_error
+from .main_access import MainAccess
+from .own_keys import OwnKeys
+from .profiles import MAIN, OutsiderError, find_profile, is_entry, is_restricted
 from .unlocked_file import UnlockedTeamFile, decrypt_value, parse_time
 
 if TYPE_CHECKING:
@@ -26,6 +29,7 @@ if TYPE_CHECKING:
     from ..choice import StoreChoice
     from ..snapshots import Snapshot
     from .admin import TeamAdmin
+    from .checkout import TeamCheckout
 
 T = TypeVar("T")
 
@@ -55,10 +59,10 @@ class TeamStore:
 
         settings = settings or Settings.current()
 
-        self._access = TeamAccess(place, settings, key_store)
+        self._access = MainAccess(place, OwnKeys(settings, key_store))
         self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
-        # The file and the IDs of the keys with which it was last listed, and the results.
-        self._listings: tuple[object, dict[str | None, builtins.list[Info]]] = (None, {})
+        # For each service, the files and the IDs of the keys with which it was last listed, and the result.
+        self._listings: dict[str | None, tuple[object, builtins.list[Info]]] = {}
 
     def close(self) -> None:
         self._access.close()
@@ -77,13 +81,22 @@ class TeamStore:
 
         return TeamAdmin(self._access, dry_run=True)
 
+    @property
+    def checkout(self) -> TeamCheckout:
+        """Compares the files with the newest ones that this user has seen."""
+        from .checkout import TeamCheckout
+
+        return TeamCheckout(self._access)
+
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         if ref.service == VAULT_KEYS_SERVICE:
             store, key_ref = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.get(key_ref, terms))
-        opened = yield from self._access.read(terms)
+        opened = yield from self._read_entry_file(ref, terms)
+        if opened is None:
+            return None
         line = _find_line(opened, ref)
         if line is None:
             self._check_absent(opened, ref)
@@ -113,7 +126,7 @@ class TeamStore:
         if ref.service == VAULT_KEYS_SERVICE:
             store, key_ref = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.delete(key_ref, terms))
-        return (yield from self._access.write(lambda opened: _remove_entries(opened, [ref]), terms))
+        return (yield from self._write(ref.service, lambda opened: _remove_entries(opened, [ref]), terms))
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         if ref.service == VAULT_KEYS_SERVICE:
@@ -121,7 +134,9 @@ class TeamStore:
             if key is not None:
                 key.wipe()
             return key is not None
-        opened = yield from self._access.read(terms)
+        opened = yield from self._read_entry_file(ref, terms)
+        if opened is None:
+            return False
         if _find_line(opened, ref) is None:
             self._check_absent(opened, ref)
             return False
@@ -130,11 +145,17 @@ class TeamStore:
     # --- several ------------------------------------------------------------------------------
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
-        if names is not None and not (
-            yield from self._access.has_any_entry([(service, name) for name in names], terms)
-        ):
-            return {}  # also for outsiders: a project may ask for entries that only its user has
-        opened = yield from self._access.read(terms)
+        present = None if names is None else (yield from self._list_present(service, names, terms))
+        if present is not None and not present:
+            return {}  # also for non-members: a project may ask for entries that only its user has
+        try:
+            opened = yield from self._read(service, terms)
+        except OutsiderError as error:
+            if present is None:
+                raise
+            from copy import copy
+
+            return PartialValues({}, {name: copy(error) for name in present})
         refs = _list_refs(opened, service) if names is None else [Ref(service, name) for name in names]
         if names is None:
             _warn_if_damaged(opened)
@@ -151,7 +172,7 @@ class TeamStore:
         return found
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
-        yield from self._access.write(lambda opened: (_put_values(opened, service, values, options), None), terms)
+        yield from self._write(service, lambda opened: (_put_values(opened, service, values, options), None), terms)
 
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
@@ -162,17 +183,16 @@ class TeamStore:
             fresh = {name: value for name, value in values.items() if name not in taken}
             return _put_values(opened, service, fresh, options), existing
 
-        return (yield from self._access.write(change, terms))
+        return (yield from self._write(service, change, terms))
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        yield from self._access.write(
-            lambda opened: _remove_entries(opened, [Ref(service, name) for name in names]), terms
-        )
+        refs = [Ref(service, name) for name in names]
+        yield from self._write(service, lambda opened: _remove_entries(opened, refs), terms)
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        opened = yield from self._access.read(terms)
-        for number in opened.contents.damaged:  # whatever was there would seem to have been deleted
-            raise make_damage_error(f"line {number} of {TEAM_FILE_NAME} is damaged")
+        opened = yield from self._read(service, terms)
+        if opened.contents.damaged:  # whatever was there would seem to have been deleted
+            raise opened.contents.make_damage_error()
         found = {}
         for ref in _list_refs(opened, service):
             try:
@@ -208,27 +228,30 @@ class TeamStore:
             written = {line.names[1]: line.identity for line in lines if not line.gone}
             return opened.contents.with_lines(lines), {name: written.get(name) for name in changes}
 
-        return (yield from self._access.write(change, terms))
+        return (yield from self._write(service, change, terms))
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        yield from self._access.write(lambda opened: (opened.contents, None), terms, dry_run=True)
+        yield from self._write(service, lambda opened: (opened.contents, None), terms, dry_run=True)
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        """List the entries. One with conflicting values is listed once, with the dates of the later value."""
-        opened = yield from self._access.read(terms)
-        _warn_if_damaged(opened)
-        state = opened.raw, tuple(opened.keys)
-        listed, by_service = self._listings
-        if listed != state:
-            by_service = {}
-            self._listings = state, by_service
-        if service not in by_service:
-            by_service[service] = _list_infos(opened, _list_refs(opened, service))
-        return by_service[service].copy()
+        """List the entries. One with conflicting values is listed once, with the dates of the later value.
+
+        Without a service, the profiles of which this user is no member are left out.
+        """
+        files = yield from self._read_files(service, terms)
+        for opened in files.values():
+            if opened is not None:
+                _warn_if_damaged(opened)
+        state = [None if opened is None else (opened.contents, tuple(opened.keys)) for opened in files.values()]
+        listing = self._listings.get(service)
+        if listing is None or listing[0] != state:
+            infos = [info for opened, refs in _locate_refs(files, service) for info in _list_infos(opened, refs)]
+            listing = self._listings[service] = state, sorted(infos)
+        return listing[1].copy()
 
     def list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[builtins.list[Info]]:
         """Like `list`, for the entries with these names. No other line is decrypted."""
-        opened = yield from self._access.read(terms)
+        opened = yield from self._read(service, terms)
         _warn_if_damaged(opened)
         return _list_infos(
             opened, [Ref(service, name) for name in {*names} if (service, name) in opened.contents.lines]
@@ -237,22 +260,81 @@ class TeamStore:
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from ..snapshots import SnapshotWatch
 
-        seen: tuple[bytes, Snapshot] = (b"", {})
+        seen: tuple[object, Snapshot] = (None, {})
 
         def take_snapshot() -> Flow[Snapshot]:
             nonlocal seen
-            opened = yield from self._access.read(Terms(Deadline(terms.deadline.seconds), terms.interactive))
-            if opened.raw != seen[0]:
-                current_lines = {ref: opened.current_lines(ref) for ref in _list_refs(opened, service)}
-                revisions = {
-                    ref: int(lines[0].identity, 16) for ref, lines in current_lines.items() if not lines[0].gone
-                }
-                seen = opened.raw, revisions
+            files = yield from self._read_files(service, Terms(Deadline(terms.deadline.seconds), terms.interactive))
+            state = [None if opened is None else opened.contents for opened in files.values()]
+            if state != seen[0]:
+                current = [opened.current_lines(ref) for opened, refs in _locate_refs(files, service) for ref in refs]
+                values = [lines[0] for lines in current if lines and not lines[0].gone]
+                seen = state, {Ref(*line.names): int(line.identity, 16) for line in values}
             return seen[1]
 
         watch = SnapshotWatch(STORE, take_snapshot)
         yield from watch.start()
         return watch
+
+    def _read(self, service: str, terms: Terms) -> Flow[UnlockedTeamFile]:
+        access = yield from self._access.select(service, terms)
+        return (yield from access.read(terms))
+
+    def _read_entry_file(self, ref: Ref, terms: Terms) -> Flow[UnlockedTeamFile | None]:
+        """Open an entry's file; ``None`` if an outsider can see that it has no such entry."""
+        try:
+            return (yield from self._read(ref.service, terms))
+        except OutsiderError:
+            if (yield from self._list_present(ref.service, [ref.name], terms)):
+                raise
+            return None
+
+    def _read_files(self, service: str | None, terms: Terms) -> Flow[dict[str, UnlockedTeamFile | None]]:
+        """Open a service's file, or else all files, by profile. One that this user cannot open is ``None``."""
+        if service is not None:
+            return {MAIN: (yield from self._read(service, terms))}
+        files: dict[str, UnlockedTeamFile | None] = {MAIN: (yield from self._access.read(terms))}
+        for access in (yield from self._access.list_profiles(terms)):
+            files[access.profile] = None
+            try:
+                files[access.profile] = yield from access.read(terms)
+            except OutsiderError:
+                continue
+            except StoreError as error:
+                warn(f"the profile {access.profile} is left out: {error.message}; {error.hint}", UnreadableWarning)
+        return files
+
+    def _list_present(self, service: str, names: Sequence[str], terms: Terms) -> Flow[builtins.list[str]]:
+        """Return the names that may have a line, which can be seen without a key.
+
+        Raises:
+            UnavailableError: there is no file.
+        """
+        files = [(yield from self._access.read_contents(terms))]
+        access = yield from self._access.select(service, terms)
+        if access is not self._access:
+            files.append((yield from access.read_contents(terms)))
+        return [name for name in names if any(file.damaged or (service, name) in file.lines for file in files)]
+
+    def _write(
+        self,
+        service: str,
+        change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]],
+        terms: Terms,
+        *,
+        dry_run: bool = False,
+    ) -> Flow[T]:
+        if service == TEAM_KEYS_SERVICE:
+            raise ArgumentValueError(f"{service} is reserved for the team file's own notes", store=STORE)
+        access = yield from self._access.select_for_write(service, terms)
+        profile = find_profile(service)
+
+        def change_if_home(opened: UnlockedTeamFile) -> tuple[TeamFileContents, T]:
+            if profile != access.profile and is_restricted(access.path, opened.contents, profile):
+                raise ConflictError(f"the profile {profile} was restricted meanwhile", hint="try again", store=STORE)
+            return change(opened)
+
+        return (yield from access.write(change_if_home, terms, dry_run=dry_run))
 
     def _check_absent(self, opened: UnlockedTeamFile, ref: Ref) -> None:
         """Raise `CorruptError` if an entry that seems to be missing could be on a damaged line."""
@@ -261,7 +343,7 @@ class TeamStore:
             found = opened.list_damage()
             self._damage = opened.raw, found
         if found:
-            error = make_damage_error(f"the secret is missing or damaged: {found[0]}")
+            error = make_damage_error(f"the secret is missing or damaged: {found[0]}", opened.contents.name)
             error.service, error.name = ref
             raise error
 
@@ -269,11 +351,8 @@ class TeamStore:
 def _warn_if_damaged(opened: UnlockedTeamFile) -> None:
     """Warn that something may be missing from a list."""
     if opened.contents.damaged:
-        error = make_damage_error(
-            f"line {min(opened.contents.damaged)} of {TEAM_FILE_NAME} is damaged, so a secret may be missing from the "
-            f"results"
-        )
-        warn(f"{error.message}; {error.hint}", UnreadableWarning)
+        error = opened.contents.make_damage_error()
+        warn(f"{error.message}, so a secret may be missing from the results; {error.hint}", UnreadableWarning)
 
 
 def _list_infos(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> builtins.list[Info]:
@@ -284,7 +363,7 @@ def _list_infos(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> builtins.list[
         except CorruptError:
             found.append(Info(*ref, STORE))
             continue
-        if not lines[0].gone:
+        if lines and not lines[0].gone:
             line = max(lines, key=lambda each: each.at)
             found.append(Info(*ref, STORE, parse_time(line.made), parse_time(line.at), parse_time(line.expires)))
     return sorted(found)
@@ -292,7 +371,17 @@ def _list_infos(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> builtins.list[
 
 def _list_refs(opened: UnlockedTeamFile, service: str | None) -> builtins.list[Ref]:
     """List every entry that has a line, including deleted ones."""
-    return [Ref(*names) for names in opened.contents.lines if len(names) == 2 and service in (None, names[0])]
+    return [Ref(*names) for names in opened.contents.lines if is_entry(names) and service in (None, names[0])]
+
+
+def _locate_refs(
+    files: Mapping[str, UnlockedTeamFile | None], service: str | None
+) -> Iterator[tuple[UnlockedTeamFile, builtins.list[Ref]]]:
+    """Yield each file of `TeamStore._read_files` that is open, with the entries that it holds."""
+    for profile, opened in files.items():
+        if opened is not None:
+            others = files.keys() - {MAIN, profile}
+            yield opened, [ref for ref in _list_refs(opened, service) if find_profile(ref.service) not in others]
 
 
 def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
@@ -307,11 +396,12 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
     if len(lines) == 1 and opened.uses_current_key(lines[0]):
         return lines[0]
     by = " and ".join(sorted({line.by for line in lines}))
-    what = (
-        "the secret has conflicting values from"
-        if len(lines) > 1
-        else "a removed member still has the key that encrypts this value, which was written by"
-    )
+    if len(lines) > 1:
+        what = "the secret has conflicting values from"
+    elif lines[0].key in opened.main_keys:
+        what = "the whole team can read this value of a restricted profile, which was written by"
+    else:
+        what = "a removed member still has the key that encrypts this value, which was written by"
     raise ConflictError(
         f"{what} {by}",
         hint=f"run `fw team resolve {ref.name} MEMBER` to keep one member's value, or set a new value",

@@ -13,7 +13,6 @@ from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from .file import (
     STORE,
-    TEAM_FILE_NAME,
     LineNames,
     TeamFileContents,
     TeamLine,
@@ -21,7 +20,6 @@ from .file import (
     encode_keys,
     encrypt_line,
     link_to_predecessors,
-    make_damage_error,
 )
 from .identity import encrypt_envelope
 
@@ -37,6 +35,8 @@ class UnlockedTeamFile(NamedTuple):
         keys: the team's keys by ID, the current one first.
         public: the member's own public key.
         authentic: the lines that these keys have already decrypted.
+        main_keys: for a restricted profile, the main file's keys. Its values there are among the lines, and count as
+            written under an earlier key: outsiders can read and write them.
     """
 
     raw: bytes
@@ -44,6 +44,12 @@ class UnlockedTeamFile(NamedTuple):
     keys: Mapping[str, LockedBuffer]
     public: str
     authentic: set[TeamLine]
+    main_keys: Mapping[str, LockedBuffer] = {}
+
+    @property
+    def first_key_id(self) -> str:
+        """The ID of the file's first key, which stays the same when a member leaves."""
+        return list(self.keys)[-1]
 
     @property
     def key(self) -> LockedBuffer:
@@ -66,14 +72,22 @@ class UnlockedTeamFile(NamedTuple):
             CorruptError: it is damaged, or no member made it.
             AccessDeniedError: this user was a member, on a branch that git has merged, and is none.
         """
-        if line.key not in self.keys and len(self.contents.envelopes) > 1:
+        key = self.keys.get(line.key, self.main_keys.get(line.key))
+        if key is None and len(self.contents.envelopes) > 1:
             raise AccessDeniedError(
                 "you do not have the current team key: you were removed, or the key was changed on a branch where you "
                 "were not a member",
                 hint="ask a member to add you with `fw team add`",
                 store=STORE,
             )
-        return decrypt_line(line, self.keys.get(line.key))
+        return decrypt_line(line, key, self.contents.name)
+
+    def read_note(self, line: TeamLine) -> str:
+        """The text of a line that holds no secret; empty if it cannot be read."""
+        with suppress(CorruptError, AccessDeniedError):
+            value = self.decrypt(line)
+            return bytes(value.view).decode(errors="replace")
+        return ""
 
     def is_intact(self, lines: Iterable[TeamLine]) -> bool:
         """Whether all of these lines can be read."""
@@ -104,7 +118,7 @@ class UnlockedTeamFile(NamedTuple):
                 keys are re-encrypted.
         """
         if strict and self.contents.damaged:
-            raise make_damage_error(f"line {min(self.contents.damaged)} of {TEAM_FILE_NAME} is damaged")
+            raise self.contents.make_damage_error()
         found = {}
         for names in self.contents.lines:
             if len(names) == 1:
@@ -122,7 +136,7 @@ class UnlockedTeamFile(NamedTuple):
 
     def list_damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
-        found = [f"line {number} of {TEAM_FILE_NAME} is damaged" for number in self.contents.damaged]
+        found = [f"line {number} of {self.contents.name} is damaged" for number in self.contents.damaged]
         for names, lines in self.contents.lines.items():
             if not self.is_intact(lines):
                 found.append(f"{'/'.join(names)} is damaged")

@@ -1,0 +1,176 @@
+"""`TeamCheckout`: compares the team's files in this checkout with the newest ones that the user has seen."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.named_tuple import NamedTuple
+from ..store import Terms
+from .advice import REPLACED_VALUE, advise_update, advise_updates
+from .profiles import MAIN, MARKER, OutsiderError, find_profile
+from .seen import SeenLine, SeenRecord
+from .status import find_older_key, list_exposed_values
+
+if TYPE_CHECKING:
+    from .access import TeamAccess
+    from .file import TeamFileContents
+    from .main_access import MainAccess
+
+
+class Readers(NamedTuple):
+    """Who can read a service.
+
+    Attributes:
+        path: the file that holds it.
+        members: that file's members, sorted by name.
+        profile: the restricted profile that the file holds; empty for the main file.
+    """
+
+    path: str
+    members: Sequence[str]
+    profile: str = MAIN
+
+
+class TeamCheckout:
+    """Answers for all of the team's files. Each method raises what opening them does, but not `OutsiderError`."""
+
+    def __init__(self, main: MainAccess) -> None:
+        self._main = main
+
+    def find_readers(self, service: str, terms: Terms) -> Flow[Readers]:
+        """Return the file that holds a service, and its members."""
+        access = yield from self._main.select(service, terms)
+        if access is self._main:
+            members: Iterable[str] = (yield from access.read(terms)).members(strict=False)
+        else:
+            members = yield from self._main.open_profile(access.profile).list_members(terms)
+        return Readers(access.path, sorted(members), access.profile)
+
+    def find_older_entries(self, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
+        """Return the advice for each entry of which this user has seen a newer line, key or place.
+
+        An entry that only a newer checkout has is among them: here, it must not count as deleted.
+        """
+        found: dict[Ref, str] = {}
+        for (access, profile), group in (yield from self._group_by_file(refs, terms)).items():
+            is_member = yield from _is_member(access, terms)
+            advice = yield from find_older_key([self._main, access] if is_member else [self._main], terms)
+            advice = advice or (yield from self._find_moved_profile(access, profile, terms))
+            if advice is not None:
+                found |= dict.fromkeys(group, advice)
+            elif is_member:
+                found |= yield from self._find_older_lines(access, group, terms)
+        return found
+
+    def find_replaced_values(self, values: Mapping[Ref, Secret | None], terms: Terms) -> Flow[dict[Ref, str]]:
+        """Return the advice for each entry whose given value must not be deployed, because the team has a later one.
+
+        A value that the team never had is not among them. The advice is `REPLACED_VALUE` if this checkout has the
+        later one.
+
+        Args:
+            values: ``None`` for no value, which is reported if a newer checkout has changed the entry.
+        """
+        found: dict[Ref, str] = {}
+        for (access, profile), group in (yield from self._group_by_file(values, terms)).items():
+            is_member = yield from _is_member(access, terms)
+            yield from self._main.observe_fetched(terms)
+            yield from access.observe_fetched(terms)
+            (yield from access.open_records(terms)).require_readable()
+            record = yield from access.load_record(terms)
+            contents = yield from _read_lines(access, terms)
+            moved = yield from self._find_moved_profile(access, profile, terms)
+            if moved is not None:  # an outsider cannot know what has happened to the values since
+                older = dict.fromkeys(group, moved)
+            else:
+                older = (yield from self._find_older_lines(access, group, terms)) if is_member else {}
+            versions = record.list_versions()
+            for ref in filter(versions.__contains__, group):
+                value = values[ref]
+                fingerprint = None if value is None else _fingerprint_secret(record, value)
+                advice = older.get(ref)
+                if _is_replaced(
+                    fingerprint, versions[ref], contents, is_older=advice is not None, is_moved=bool(moved)
+                ):
+                    found[ref] = advice or REPLACED_VALUE
+        return found
+
+    def find_exposed_values(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[set[Ref]]:
+        """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
+        found: set[Ref] = set()
+        for (access, _), group in (yield from self._group_by_file(values, terms)).items():
+            if (yield from _is_member(access, terms)):
+                exposed = yield from list_exposed_values(self._main, access, terms)
+                record = yield from access.load_record(terms)
+                found.update(ref for ref in group if _fingerprint_secret(record, values[ref]) in exposed)
+        return found
+
+    def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[str | None]:
+        """Return the advice if this checkout is from before a profile was restricted."""
+        if profile == access.profile or profile not in (yield from access.load_record(terms)).keys:
+            return None
+        return (yield from advise_update(access.path, MARKER + profile, terms))
+
+    def _find_older_lines(self, access: TeamAccess, refs: Sequence[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
+        contents = (yield from access.read(terms)).contents
+        versions = (yield from access.load_record(terms)).list_versions()
+        newest = {ref: versions[ref][-1] for ref in refs if ref in versions}
+        missing = {ref: line.identity for ref, line in newest.items() if not _has_line(contents, line)}
+        advice = yield from advise_updates(access.path, missing.values(), terms)
+        return {ref: advice[identity] for ref, identity in missing.items()}
+
+    def _group_by_file(self, refs: Iterable[Ref], terms: Terms) -> Flow[dict[tuple[TeamAccess, str], list[Ref]]]:
+        """Group entries by their file and their service's profile."""
+        by_profile: dict[str, list[Ref]] = {}
+        for ref in refs:
+            by_profile.setdefault(find_profile(ref.service), []).append(ref)
+        groups = {}
+        for profile, group in by_profile.items():
+            access = yield from self._main.select(group[0].service, terms)
+            groups[access, profile] = group
+        return groups
+
+
+def _is_member(access: TeamAccess, terms: Terms) -> Flow[bool]:
+    try:
+        yield from access.read(terms)
+    except OutsiderError:
+        return False
+    return True
+
+
+def _read_lines(access: TeamAccess, terms: Terms) -> Flow[TeamFileContents]:
+    """Return a file's lines, which are still encrypted, so an outsider gets them too."""
+    try:
+        return (yield from access.read(terms)).contents
+    except OutsiderError:
+        return (yield from access.read_contents(terms))
+
+
+def _has_line(contents: TeamFileContents, seen: SeenLine) -> bool:
+    return any(line.identity == seen.identity for line in contents.lines.get((seen.service, seen.name), ()))
+
+
+def _fingerprint_secret(record: SeenRecord, value: Secret) -> str:
+    with value.bytes as view:
+        return record.compute_fingerprint(view)
+
+
+def _is_replaced(
+    fingerprint: str | None, versions: Sequence[SeenLine], contents: TeamFileContents, *, is_older: bool, is_moved: bool
+) -> bool:
+    """Whether the team had this value, and has a later one."""
+    matching = [line for line in versions if line.fingerprint == fingerprint]
+    newest = versions[-1]
+    if fingerprint is None or (matching and is_moved):
+        return is_older
+    if not matching:
+        return False
+    if is_older:
+        return newest.fingerprint != fingerprint
+    if not newest.fingerprint:  # the team has stopped sharing the secret, which leaves its last value in use
+        return max((line for line in versions if line.fingerprint), key=lambda line: line.at) not in matching
+    return not any(_has_line(contents, line) for line in matching)

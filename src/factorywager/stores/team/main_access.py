@@ -1,0 +1,177 @@
+"""`MainAccess`: a team's main file, which also decides which file holds a service."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import ArgumentValueError, ConflictError, StoreError
+from ...flow import Flow, Work
+from ...model import Ref
+from ...model.ref import TEAM_KEYS_SERVICE
+from ..store import Store, Terms
+from . import storage
+from .access import TeamAccess, make_foreign_error
+from .file import STORE, TeamFileContents
+from .profiles import MAIN, MARKER, VOUCHER, find_profile, is_restricted, list_notes, list_restricted_profiles
+from .seen import SeenRecord
+from .seen_files import SeenFiles
+
+if TYPE_CHECKING:
+    from .own_keys import OwnKeys
+    from .profile_access import ProfileAccess
+    from .unlocked_file import UnlockedTeamFile
+
+
+class MainAccess(TeamAccess):
+    """Finds a team's files.
+
+    Args:
+        where: see `storage.find`.
+    """
+
+    def __init__(self, where: str, own_keys: OwnKeys) -> None:
+        self._where = where
+        self._profiles: dict[str, ProfileAccess] = {}
+        self._records: tuple[tuple[str, str], SeenFiles] | None = None  # with the IDs of the team and the user
+        super().__init__(own_keys, MAIN)
+
+    @property
+    def path(self) -> str:
+        return storage.find(self._where)
+
+    def open_records(self, terms: Terms) -> Flow[SeenFiles]:
+        return (yield from self._open_records((yield from self.unlock(terms)), terms))
+
+    def open_profile(self, profile: str) -> ProfileAccess:
+        """Return the access to a profile's file, which may not exist."""
+        if profile not in self._profiles:
+            from .profile_access import ProfileAccess
+
+            self._profiles[profile] = ProfileAccess(self, profile)
+        return self._profiles[profile]
+
+    def list_profiles(self, terms: Terms) -> Flow[list[ProfileAccess]]:
+        """Return the restricted profiles. No key is needed."""
+        contents = yield from self.read_contents(terms)
+        names: list[str] = yield Work(lambda: list_restricted_profiles(self.path, contents), terms.deadline)
+        return [self.open_profile(name) for name in names]
+
+    def select(self, service: str, terms: Terms) -> Flow[TeamAccess]:
+        """Return the file that holds a service. No key is needed.
+
+        The manifest has no say in this: a branch can combine a current team file with an old manifest.
+        """
+        profile = find_profile(service)
+        if profile == MAIN:
+            return self
+        contents = yield from self.read_contents(terms)
+        has_own_file = yield Work(lambda: is_restricted(self.path, contents, profile), terms.deadline)
+        return self.open_profile(profile) if has_own_file else self
+
+    def select_for_write(self, service: str, terms: Terms) -> Flow[TeamAccess]:
+        """Like `select`, for storing a value.
+
+        Raises:
+            ConflictError: somebody who must not read the value could.
+        """
+        access = yield from self.select(service, terms)
+        profile = find_profile(service)
+        if access is not self:
+            yield from self.open_profile(profile).reject_leavers(terms)
+        elif profile != MAIN:
+            yield from self.reject_moved_profile(profile, terms)
+        return access
+
+    def reject_moved_profile(self, profile: str, terms: Terms) -> Flow[None]:
+        """Raise `ConflictError` if this user has seen that a profile is restricted, which here it is not."""
+        yield from self.read_for_write(terms)
+        if profile in (yield from self.load_record(terms)).keys:
+            from .advice import advise_update
+
+            raise ConflictError(
+                f"{self.path} is an old version from before the profile {profile} was restricted; every member could "
+                "read anything you store for it",
+                hint=(yield from advise_update(self.path, MARKER + profile, terms)),
+                store=STORE,
+            )
+
+    def create(self, contents: TeamFileContents, terms: Terms) -> Flow[None]:
+        yield from super().create(contents, terms)
+        yield from (yield from self.open_records(terms)).record_path(self.path, may_replace=True)
+        yield from self.read(terms)
+
+    def locate_record_key(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
+        """Return the store and entry that hold the key for this user's records about the team's secrets.
+
+        It is kept in the user's own store. In the team file it would be missing on another branch, and a rotation's
+        undo data would be lost with it.
+        """
+        opened = yield from self.read(terms)
+        store = yield from self.own_keys.open_store(terms)
+        return store, Ref(TEAM_KEYS_SERVICE, f"{opened.first_key_id}/{ref.name}")
+
+    def forget(self) -> None:
+        super().forget()
+        self.own_keys.forget()
+        self._records = None
+        for profile in self._profiles.values():
+            profile.forget()
+
+    def close(self) -> None:
+        """Forget the keys, and close the store that keeps the identity."""
+        self.forget()
+        self.own_keys.close()
+
+    def _open_records(self, opened: UnlockedTeamFile, terms: Terms) -> Flow[SeenFiles]:
+        # The user's first key, not the one that opens the file, which whoever wrote the file can choose.
+        public = (yield from self.own_keys.recall_identities(terms))[0].public
+        if self._records is None or self._records[0] != (opened.first_key_id, public):
+            self._records = (opened.first_key_id, public), SeenFiles(opened, public)
+        return self._records[1]
+
+    def _check_origin(self, path: str, opened: UnlockedTeamFile, terms: Terms, *, is_writing: bool) -> Flow[None]:
+        for profile in list_notes(opened.contents, VOUCHER):
+            raise ArgumentValueError(
+                f"{path} holds the profile {profile} of a team, and is not the team's main file",
+                hint=f"use the main file, and select the profile {profile}",
+                store=STORE,
+            )
+        records = yield from self._open_records(opened, terms)
+        teams: dict[str, str | None] = yield Work(lambda: records.find_teams(path), terms.deadline)
+        if not {*teams.values()} <= {None, opened.first_key_id}:
+            raise make_foreign_error(opened.contents.name)
+        if not any(teams.values()) and not self.own_keys.uses_file:
+            yield from self._import_trusted_keys(path, opened, terms)
+        yield from self._record_file(path, opened, terms, is_writing=is_writing)
+        if None in teams.values():
+            try:
+                yield from records.record_path(path)
+            except StoreError:
+                if is_writing:
+                    raise
+        if not is_writing:
+            yield from self._observe_profiles(terms)
+
+    def _import_trusted_keys(self, path: str, opened: UnlockedTeamFile, terms: Terms) -> Flow[None]:
+        """Apply what an older release has recorded, to a file that this release opens for the first time."""
+        from .trusted_keys import read_trusted_keys
+
+        store = yield from self.own_keys.open_store(terms)
+        trusted = yield from read_trusted_keys(store, path, list(opened.keys), terms)
+        if trusted.is_foreign:
+            raise make_foreign_error(opened.contents.name)
+
+        def add_keys(record: SeenRecord) -> None:
+            record.keys.setdefault(MAIN, [*trusted.newer_keys])
+
+        if trusted.newer_keys:
+            yield from (yield from self.open_records(terms)).update_record(add_keys, is_optional=True)
+
+    def _observe_profiles(self, terms: Terms) -> Flow[None]:
+        """Record the profiles' files too, or a user who rarely needs one would not notice that a branch's is old."""
+        for name in (yield from self.load_record(terms)).keys.keys() - {MAIN}:
+            profile = self.open_profile(name)
+            if profile.exists:
+                with suppress(StoreError):  # whoever needs the file reports it
+                    yield from profile.observe_copy((yield from profile.read_bytes(terms)), terms)

@@ -1,0 +1,206 @@
+"""`ProfileAccess`: the file of a restricted profile.
+
+An older release, or a branch from before the restriction, can still write the profile's values to the main file. They
+are read here as lines under an earlier key, so each is a conflict until a member of the profile replaces it.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from hashlib import blake2b
+from typing import TYPE_CHECKING, TypeVar
+
+from ...errors import AccessDeniedError, AuthenticationError, ConflictError, UnavailableError
+from ...flow import Flow
+from ...model.shell import quote_argument
+from ..store import Terms
+from .access import TeamAccess
+from .file import STORE, LineNames, TeamFileContents, TeamLine
+from .profiles import MAIN, MARKER, VOUCHER, OutsiderError, find_profile, is_entry, locate_profile_file, name_note
+from .unlocked_file import UnlockedTeamFile
+
+if TYPE_CHECKING:
+    from .seen_files import SeenFiles
+
+T = TypeVar("T")
+
+
+class ProfileAccess(TeamAccess):
+    """Opens a profile's file for a member of the team."""
+
+    def __init__(self, main: TeamAccess, profile: str) -> None:
+        self._main = main
+        self._merged: tuple[bytes, UnlockedTeamFile] | None = None  # the main file's bytes, and the result of `read`
+        super().__init__(main.own_keys, profile)
+
+    @property
+    def path(self) -> str:
+        return locate_profile_file(self._main.path, self.profile)
+
+    def open_records(self, terms: Terms) -> Flow[SeenFiles]:
+        return self._main.open_records(terms)
+
+    def read(self, terms: Terms) -> Flow[UnlockedTeamFile]:
+        """See `TeamAccess.read`.
+
+        Raises:
+            OutsiderError: this user is in the team, but not in the profile.
+        """
+        main = yield from self._main.read(terms)
+        opened = yield from super().read(terms)
+        merged = self._merged
+        if merged is None or merged[0] != main.raw or merged[1].raw != opened.raw:
+            strays = dict(_iterate_strays(main, opened, self.profile))
+            lines = {names: (*opened.contents.lines.get(names, ()), *each) for names, each in strays.items()}
+            contents = opened.contents._replace(lines={**opened.contents.lines, **lines})
+            merged = self._merged = main.raw, opened._replace(contents=contents, main_keys=main.keys)
+        return merged[1]
+
+    def unlock(self, terms: Terms, path: str | None = None) -> Flow[UnlockedTeamFile]:
+        try:
+            return (yield from super().unlock(terms, path))
+        except AccessDeniedError:
+            contents = yield from self.read_contents(terms)  # raises it again if the file's permissions are the cause
+            raise self._make_outsider_error(contents) from None
+
+    def read_for_write(self, terms: Terms) -> Flow[UnlockedTeamFile]:
+        yield from self._main.read_for_write(terms)  # an older one hides who has left the team
+        return (yield from super().read_for_write(terms))
+
+    def write(
+        self, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms, *, dry_run: bool = False
+    ) -> Flow[T]:
+        result = yield from super().write(change, terms, dry_run=dry_run)
+        if not dry_run:
+            yield from self.finish_move(terms)
+        return result
+
+    def finish_move(self, terms: Terms) -> Flow[None]:
+        """Mark the profile in the main file, and delete the values there that this file has taken over or replaced.
+
+        They already do not count, so nothing is lost if this step is interrupted. The next write repeats it.
+        """
+        opened = yield from self.read(terms)
+
+        def change(main: UnlockedTeamFile) -> tuple[TeamFileContents, None]:
+            strays = dict(_iterate_strays(main, opened, self.profile))
+            moved = [names for names, _ in _iterate_values(main, self.profile) if names not in strays]
+            author = main.find_own_name()
+            lines = [main.build_replacement(TeamLine(names, by=author, gone=True)) for names in moved]
+            marker = TeamLine(name_note(MARKER, self.profile), gone=True)
+            markers = main.contents.lines.get(marker.names, ())
+            if [main.read_note(line) for line in markers if main.uses_current_key(line)] != [opened.first_key_id]:
+                lines.append(main.build_replacement(marker, memoryview(opened.first_key_id.encode())))
+            return main.contents.with_lines(lines), None
+
+        main = yield from self._main.read(terms)
+        if change(main)[0] is not main.contents:
+            yield from self._main.write(change, terms)
+
+    def list_members(self, terms: Terms) -> Flow[dict[str, list[str]]]:
+        """Return the members' public keys by name, as the file lists them. Outsiders can see them, unverified."""
+        try:
+            members = (yield from self.read(terms)).members(strict=False)
+        except OutsiderError:
+            members = _list_claimed_members((yield from self.read_contents(terms)))
+        return {name: members[name].public_keys for name in sorted(members)}
+
+    def list_leavers(self, terms: Terms) -> Flow[list[str]]:
+        """Return the members whose keys have left the team: only a member of the profile can remove them here."""
+        team = (yield from self._main.read(terms)).members(strict=False)
+        team_keys = {key for line in team.values() for key in line.public_keys}
+        members = yield from self.list_members(terms)
+        return [name for name, keys in members.items() if not team_keys.issuperset(keys)]
+
+    def reject_leavers(self, terms: Terms) -> Flow[None]:
+        """Raise what `read_for_write` does, and `ConflictError` if `list_leavers` has anybody."""
+        yield from self.read_for_write(terms)
+        for name in (yield from self.list_leavers(terms)):
+            raise ConflictError(
+                f"{name} has left the team, but can still read the profile {self.profile}",
+                hint=f"run `fw team remove {quote_argument(name)} --profile {self.profile}`",
+                store=STORE,
+            )
+
+    def read_bytes(self, terms: Terms, path: str | None = None) -> Flow[bytes]:
+        try:
+            return (yield from super().read_bytes(terms, path))
+        except UnavailableError:
+            raise UnavailableError(
+                f"{os.path.basename(self.path)} not found; it holds the restricted profile {self.profile}",
+                hint="run `fw team repair` to restore it from git, or ask whoever restricted the profile to commit it",
+                store=STORE,
+            ) from None
+
+    def forget(self) -> None:
+        super().forget()
+        self._merged = None
+
+    def _check_origin(self, path: str, opened: UnlockedTeamFile, terms: Terms, *, is_writing: bool) -> Flow[None]:
+        """Anybody who can commit can add a file that is encrypted to the members, and to themselves."""
+        record = yield from self.load_record(terms)
+        if not record.keys.get(self.profile):
+            main = yield from self._main.read(terms)
+            if not is_vouched_for(main, self.profile, opened):
+                raise AuthenticationError(
+                    f"no current member vouches for {opened.contents.name}: it was created on a branch where a removed "
+                    "member still had the team key, or by somebody outside the team",
+                    hint="ask whoever restricted the profile to repeat their `fw team restrict` command and commit, or "
+                    "check the file's members and run `fw team trust`",
+                    store=STORE,
+                )
+            if record.is_older(MAIN, main.keys):  # the removed member could have made it, so it is read but not trusted
+                return
+        yield from self._record_file(path, opened, terms, is_writing=is_writing)
+
+    def _make_outsider_error(self, contents: TeamFileContents) -> OutsiderError:
+        members = ", ".join(sorted(_list_claimed_members(contents)))
+        error = OutsiderError(
+            f"you are not a member of the profile {self.profile}",
+            hint=f"ask one of its members ({members}) to run `fw team add YOUR_NAME --profile {self.profile}`",
+            store=STORE,
+        )
+        error.profile = self.profile
+        return error
+
+
+def compute_voucher(main: UnlockedTeamFile, profile: str, first_key_id: str) -> str:
+    """Return the proof that a holder of the team's current key created a profile's file."""
+    text = f"{profile} {first_key_id}".encode()
+    return blake2b(text, key=main.key.view, digest_size=16, person=b"fw team profile").hexdigest()
+
+
+def is_vouched_for(main: UnlockedTeamFile, profile: str, opened: UnlockedTeamFile) -> bool:
+    """Whether the marker or the voucher shows that a holder of the team's current key accepts a profile's file."""
+    markers = filter(main.uses_current_key, main.contents.lines.get(name_note(MARKER, profile), ()))
+    vouchers = opened.contents.lines.get(name_note(VOUCHER, profile), ())
+    voucher = compute_voucher(main, profile, opened.first_key_id)
+    return opened.first_key_id in map(main.read_note, markers) or voucher in map(opened.read_note, vouchers)
+
+
+def _list_claimed_members(contents: TeamFileContents) -> dict[str, TeamLine]:
+    people = [names for names in contents.lines if len(names) == 1]
+    current = [contents.current_lines(names, contents.lines[names][0].key) for names in people]
+    return {lines[0].names[0]: lines[0] for lines in current if lines and not lines[0].gone}
+
+
+def _iterate_values(main: UnlockedTeamFile, profile: str) -> Iterator[tuple[LineNames, list[TeamLine]]]:
+    """Yield the current values of a profile's entries in the main file. `team list` reports the damaged ones."""
+    for names, lines in main.contents.lines.items():
+        if is_entry(names) and find_profile(names[0]) == profile and not all(line.gone for line in lines):
+            current = main.current_lines(names) if main.is_intact(lines) else []
+            if current and not current[0].gone:
+                yield names, current
+
+
+def _iterate_strays(
+    main: UnlockedTeamFile, opened: UnlockedTeamFile, profile: str
+) -> Iterator[tuple[LineNames, list[TeamLine]]]:
+    """Yield the profile's values in the main file that its own file has neither taken over nor replaced."""
+    for names, lines in _iterate_values(main, profile):
+        own_lines = [line for line in opened.contents.lines.get(names, ()) if line.key in opened.keys]
+        known = {identity for line in own_lines for identity in (line.identity, *line.replaces)}
+        strays = [line for line in lines if line.identity not in known]
+        if strays:
+            yield names, strays

@@ -1,0 +1,250 @@
+"""`SeenRecord`: what one user has seen of a team, in any clone, branch or worktree. No I/O.
+
+Git can turn a team file back, so the file alone cannot tell whether a key, a line or a value is still the current one.
+The record holds IDs, names and fingerprints. These are keyed with the team's first key, which it does not hold.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from hashlib import blake2b
+from typing import TYPE_CHECKING, Final
+
+from ...errors import AccessDeniedError, CorruptError
+from ...model.named_tuple import NamedTuple
+from ...model.stored_format import StoredFormat
+from .file import STORE, LineNames, TeamLine
+from .profiles import MAIN, MARKER, find_profile, is_entry, list_notes, name_note
+
+if TYPE_CHECKING:
+    from ...model.locked import LockedBuffer
+    from .unlocked_file import UnlockedTeamFile
+
+EXPOSED: Final = "exposed/"  # a note whose value lists the fingerprints of exposed values
+FORMAT: Final = StoredFormat("the record of seen team files", 1)
+
+_MAX_DIGESTS: Final = 64
+_TRIED: Final = "-"  # before the digest of a file whose contents are not recorded
+
+
+class SeenLine(NamedTuple):
+    """A version of an entry.
+
+    Attributes:
+        fingerprint: of its value; empty if it is a deletion.
+        key: the ID of the newest key under which it was seen.
+    """
+
+    identity: str
+    service: str
+    name: str
+    at: str
+    fingerprint: str
+    key: str
+
+
+class SeenRecord:
+    """The record of one team. Each dictionary by profile has the main file under `MAIN`.
+
+    Attributes:
+        keys: the IDs of each file's keys, the newest first. None are known if no current member vouches for a profile.
+        members: who holds each file's newest key, with their public keys.
+        lines: the versions of all entries, by ID.
+        replaced: the IDs of the lines that others have replaced.
+        values: the fingerprints of the values that were seen under each key.
+        noted: the fingerprints that each file lists as exposed.
+        digests: of the latest files that were seen, which need not be decrypted again.
+    """
+
+    def __init__(self, first_key: LockedBuffer) -> None:
+        self._first_key = first_key
+        self.values: dict[str, set[str]] = {}
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget which keys and lines are the newest. Who could read a value stays true, so `values` is kept."""
+        self.keys: dict[str, list[str]] = {}
+        self.members: dict[str, dict[str, list[str]]] = {}
+        self.lines: dict[str, SeenLine] = {}
+        self.replaced: set[str] = set()
+        self.noted: dict[str, set[str]] = {}
+        self.digests: list[str] = []
+
+    def load(self, raw: bytes) -> None:
+        """Take the contents from the stored form.
+
+        Raises:
+            CorruptError: it is damaged.
+            UnavailableError: a later version wrote it.
+        """
+        try:
+            document = json.loads(raw)
+            FORMAT.check_version(document["format"], STORE)
+            self.keys = {profile: [*keys] for profile, keys in document["keys"].items()}
+            self.members = {profile: {**members} for profile, members in document["members"].items()}
+            self.lines = {fields[0]: SeenLine(*fields) for fields in document["lines"]}
+            self.replaced = {*document["replaced"]}
+            self.values = {key: {*fingerprints} for key, fingerprints in document["values"].items()}
+            self.noted = {profile: {*fingerprints} for profile, fingerprints in document["noted"].items()}
+            self.digests = [*document["digests"]]
+        except (ValueError, TypeError, LookupError, AttributeError, RecursionError, CorruptError):
+            raise make_record_error() from None
+
+    def encode(self) -> bytes:
+        """Return the stored form."""
+        document = {
+            "format": FORMAT.number,
+            "keys": self.keys,
+            "members": self.members,
+            "lines": list(self.lines.values()),
+            "replaced": self.replaced,
+            "values": self.values,
+            "noted": self.noted,
+            "digests": self.digests,
+        }
+        return json.dumps(document, separators=(",", ":"), default=sorted).encode()
+
+    # --- files --------------------------------------------------------------------------------
+
+    def has_seen(self, raw: bytes) -> bool:
+        """Whether a file with these bytes is already recorded."""
+        return _compute_digest(raw) in self.digests
+
+    def has_tried(self, raw: bytes) -> bool:
+        """Whether a file with these bytes is recorded, or was passed to `mark_tried`."""
+        digest = _compute_digest(raw)
+        return digest in self.digests or _TRIED + digest in self.digests
+
+    def mark_tried(self, raw: bytes) -> None:
+        """Note a file that is recorded only if it is opened for use, such as one that this user cannot decrypt."""
+        self._add_digest(_TRIED + _compute_digest(raw))
+
+    def _add_digest(self, digest: str) -> None:
+        self.digests = [digest, *self.digests][:_MAX_DIGESTS]
+
+    def is_older(self, profile: str, keys: Iterable[str]) -> bool:
+        """Whether a file lacks a key that was seen."""
+        return not {*self.keys.get(profile, ())} <= {*keys}
+
+    def is_related(self, profile: str, keys: Sequence[str]) -> bool:
+        """Whether a file's keys, the newest first, are those that were seen, an earlier state or a later one."""
+        shorter, longer = sorted((self.keys.get(profile, []), [*keys]), key=len)
+        return not shorter or longer[-len(shorter) :] == shorter
+
+    def observe_file(self, profile: str, opened: UnlockedTeamFile) -> None:
+        """Record a file for which `is_related` holds."""
+        is_newest = not self.is_older(profile, opened.keys)
+        if is_newest:
+            if self.keys.get(profile) != list(opened.keys):
+                self.keys[profile] = list(opened.keys)
+                self.members[profile] = {}
+            members = opened.members(strict=False)
+            self.members.setdefault(profile, {}).update({name: line.public_keys for name, line in members.items()})
+        if profile == MAIN:
+            self._observe_markers(opened, is_newest=is_newest)
+        for names, lines in opened.contents.lines.items():
+            if is_entry(names):
+                has_moved = self.find_home(names[0]) != profile
+                for line in lines:
+                    if not (line.gone and has_moved):  # which is no deletion
+                        self._observe_line(opened, line)
+        self.noted.setdefault(profile, set()).update(*read_exposure_notes(opened).values())
+        self._add_digest(_compute_digest(opened.raw))
+
+    def _observe_markers(self, main: UnlockedTeamFile, *, is_newest: bool) -> None:
+        for profile in list_notes(main.contents, MARKER):
+            for line in main.contents.lines[name_note(MARKER, profile)]:
+                first_key = main.read_note(line)
+                if first_key and not self.keys.get(profile):
+                    is_vouched = is_newest and main.uses_current_key(line)
+                    self.keys[profile] = [first_key] if is_vouched else []
+
+    def _observe_line(self, opened: UnlockedTeamFile, line: TeamLine) -> None:
+        known = self.lines.get(line.identity)
+        if known is not None and known.key == line.key:
+            return
+        try:
+            fingerprint = self.fingerprint_line(opened, line)
+        except (CorruptError, AccessDeniedError):  # whoever reads the entry reports it
+            return
+        if fingerprint:
+            self.values.setdefault(line.key, set()).add(fingerprint)
+        self.replaced.update(line.replaces)
+        service, name = line.names
+        if known is None or line.key == self._find_current_key(service):
+            self.lines[line.identity] = SeenLine(line.identity, service, name, line.at, fingerprint, line.key)
+
+    # --- entries and values -------------------------------------------------------------------
+
+    def compute_fingerprint(self, value: memoryview) -> str:
+        """Return a value's fingerprint, which is the same for all members and files of the team."""
+        return blake2b(value, key=self._first_key.view, digest_size=12, person=b"fw team seen").hexdigest()
+
+    def fingerprint_line(self, opened: UnlockedTeamFile, line: TeamLine) -> str:
+        """Return the fingerprint of a line's value, or nothing for a deletion. Raises what decrypting it does."""
+        value = opened.decrypt(line)
+        try:
+            opened.authentic.add(line)
+            return "" if line.gone else self.compute_fingerprint(value.view)
+        finally:
+            value.wipe()
+
+    def find_home(self, service: str) -> str:
+        """Return the file that holds a service in the newest state that was seen."""
+        profile = find_profile(service)
+        return profile if profile in self.keys else MAIN
+
+    def list_versions(self) -> dict[LineNames, list[SeenLine]]:
+        """Return the versions of each entry, with the newest one last.
+
+        Of two versions of which neither replaced the other, one that no removed member can read is the newer.
+        """
+
+        def rank_line(line: SeenLine) -> tuple[bool, bool, str]:
+            is_current = line.identity not in self.replaced
+            return is_current, is_current and line.key == self._find_current_key(line.service), line.at
+
+        versions: dict[LineNames, list[SeenLine]] = {}
+        for line in sorted(self.lines.values(), key=rank_line):
+            versions.setdefault((line.service, line.name), []).append(line)
+        return versions
+
+    def list_fingerprints(self, profile: str) -> set[str]:
+        """Return the fingerprints of all values that a file's entries ever had."""
+        lines = [line for line in self.lines.values() if line.fingerprint]
+        return {line.fingerprint for line in lines if self.find_home(line.service) == profile}
+
+    def list_exposed(self, profile: str) -> set[str]:
+        """Return the fingerprints of the values that somebody who is not a member of this file can know."""
+        own_members = self.list_public_keys(profile)
+        keys = []
+        for other, other_keys in self.keys.items():
+            is_wider = profile != MAIN and (other == MAIN or not self.list_public_keys(other) <= own_members)
+            keys += other_keys if is_wider else other_keys[1:]
+        noted = (self.noted.get(each, ()) for each in (MAIN, profile))
+        return set[str]().union(*noted, *(self.values.get(key, ()) for key in keys))
+
+    def list_public_keys(self, profile: str) -> set[str]:
+        """Return the public keys that hold a file's newest key."""
+        return {key for keys in self.members.get(profile, {}).values() for key in keys}
+
+    def _find_current_key(self, service: str) -> str | None:
+        return next(iter(self.keys.get(self.find_home(service), ())), None)
+
+
+def make_record_error() -> CorruptError:
+    """The error for a record that cannot be parsed."""
+    hint = "check that this checkout is up to date, then run `fw team trust` to start a new record"
+    return CorruptError(f"{FORMAT.what} is damaged", hint=hint, store=STORE)
+
+
+def read_exposure_notes(opened: UnlockedTeamFile) -> dict[TeamLine, set[str]]:
+    """Return the fingerprints in each of a file's notes about exposed values. A damaged note is left out."""
+    notes = list_notes(opened.contents, EXPOSED)
+    lines = [line for note in notes for line in opened.contents.lines[name_note(EXPOSED, note)]]
+    return {line: {*text.split()} for line in lines if (text := opened.read_note(line))}
+
+
+def _compute_digest(raw: bytes) -> str:
+    return blake2b(raw, digest_size=12).hexdigest()

@@ -1,0 +1,189 @@
+"""Describe a team: its members, its restricted profiles, and the entries that need attention."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence, Set
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import CorruptError, StoreError
+from ...flow import Flow
+from ...model import Ref
+from ...model.named_tuple import NamedTuple
+from ..store import Terms
+from .advice import advise_update
+from .file import LineNames, TeamLine
+from .profiles import MAIN, MARKER, OutsiderError, find_profile, is_entry
+
+if TYPE_CHECKING:
+    from .access import TeamAccess
+    from .main_access import MainAccess
+    from .profile_access import ProfileAccess
+    from .unlocked_file import UnlockedTeamFile
+
+
+class RestrictedProfile(NamedTuple):
+    """A profile with a file and members of its own.
+
+    Attributes:
+        members: their names, sorted.
+        is_member: whether the current user is one.
+        leavers: the members who have left the team, and whom another member of the profile must remove.
+        problem: why its file cannot be opened, unless the reason is that the user is an outsider.
+    """
+
+    name: str
+    path: str
+    members: Sequence[str] = ()
+    is_member: bool = False
+    leavers: Sequence[str] = ()
+    problem: StoreError | None = None
+
+
+class TeamStatus(NamedTuple):
+    """The state of a team, from all the files that the current user can read.
+
+    Attributes:
+        path: the main file's path.
+        me: the current user's member name.
+        members: the current members, sorted by name.
+        former: the removed members.
+        exposed: entries whose values a former member, or an outsider of their profile, can know.
+        conflicts: entries with more than one value, or one that no member vouches for, and their writers.
+        damaged: a description of each unreadable part of the files.
+        older: what to do, if a file is from before a removal or a restriction that the user has seen.
+    """
+
+    path: str
+    me: str
+    members: Sequence[TeamLine]
+    former: Sequence[TeamLine]
+    exposed: Sequence[Ref]
+    conflicts: Sequence[tuple[Ref, Sequence[str]]]
+    damaged: Sequence[str] = ()
+    profiles: Sequence[RestrictedProfile] = ()
+    older: str | None = None
+
+
+def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
+    """Return the state of a team."""
+    opened = yield from main.read(terms)
+    profiles = []
+    for access in (yield from main.list_profiles(terms)):
+        profiles.append((yield from describe_profile(access, terms)))
+    restricted = {profile.name for profile in profiles}
+    readable = [main, *(main.open_profile(profile.name) for profile in profiles if profile.is_member)]
+    exposed: list[Ref] = []
+    conflicts: list[tuple[Ref, Sequence[str]]] = []
+    damaged: list[str] = []
+    for each in readable:
+        file = yield from each.read(terms)
+        entries = _list_values(file, restricted - {each.profile})
+        exposed += yield from _find_exposed_entries(main, each, entries, terms)
+        for ref, lines in entries.items():
+            if len(lines) > 1 or not all(map(file.uses_current_key, lines)):
+                conflicts.append((ref, sorted({line.by for line in lines})))
+        damaged += file.list_damage()
+    people = [names for names in opened.contents.lines if len(names) == 1]
+    return TeamStatus(
+        path=main.path,
+        me=opened.find_own_name(),
+        members=sorted(opened.members(strict=False).values()),
+        former=[line for names in people for line in _list_current_lines(opened, names) if line.gone],
+        exposed=sorted(exposed),
+        conflicts=sorted(conflicts),
+        damaged=damaged,
+        profiles=profiles,
+        older=(yield from _advise_if_older(main, readable, restricted, terms)),
+    )
+
+
+def describe_profile(access: ProfileAccess, terms: Terms) -> Flow[RestrictedProfile]:
+    """Return who is in a restricted profile."""
+    profile = RestrictedProfile(access.profile, access.path)
+    try:
+        with suppress(OutsiderError):
+            yield from access.read(terms)
+            profile = profile._replace(is_member=True)
+        members = yield from access.list_members(terms)
+        return profile._replace(members=list(members), leavers=(yield from access.list_leavers(terms)))
+    except StoreError as error:
+        return profile._replace(is_member=False, problem=error)
+
+
+def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None]:
+    """Return the advice if one of these files is from before a member was removed."""
+    for access in dict.fromkeys(files):
+        opened = yield from access.read(terms)
+        record = yield from access.load_record(terms)
+        if record.is_older(access.profile, opened.keys):
+            return (yield from advise_update(access.path, record.keys[access.profile][0], terms))
+    return None
+
+
+def list_exposed_values(main: MainAccess, access: TeamAccess, terms: Terms) -> Flow[set[str]]:
+    """Return the fingerprints of the values that are exposed if one of a file's entries has them."""
+    opened = yield from access.read(terms)
+    record = yield from access.load_record(terms)
+    if access.profile != MAIN:
+        has_leavers = yield from main.open_profile(access.profile).list_leavers(terms)
+        known = record.list_fingerprints(access.profile) if has_leavers else set()
+        return record.list_exposed(access.profile) | known
+    if _find_last_removal(opened) or record.is_older(MAIN, opened.keys):
+        return record.list_exposed(MAIN)
+    return set()  # nobody has left, or everybody is back with the same key
+
+
+def _find_exposed_entries(
+    main: MainAccess, access: TeamAccess, entries: dict[Ref, list[TeamLine]], terms: Terms
+) -> Flow[list[Ref]]:
+    opened = yield from access.read(terms)
+    record = yield from access.load_record(terms)
+    fingerprints = yield from list_exposed_values(main, access, terms)
+    last_removal = _find_last_removal(opened)  # an older release notes no values when it removes a member
+
+    def is_exposed(line: TeamLine) -> bool:
+        if not opened.uses_current_key(line) or line.at <= last_removal:
+            return True
+        if not fingerprints:
+            return False
+        seen = record.lines.get(line.identity)
+        return (record.fingerprint_line(opened, line) if seen is None else seen.fingerprint) in fingerprints
+
+    return [ref for ref, lines in entries.items() if any(map(is_exposed, lines))]
+
+
+def _find_last_removal(opened: UnlockedTeamFile) -> str:
+    """Return when a key last left the file, or nothing. Whoever came back with a new key may have lost the old one."""
+    known = {key for line in opened.members(strict=False).values() for key in line.public_keys}
+    people = [names for names in opened.contents.lines if len(names) == 1 and _list_current_lines(opened, names)]
+    removals = [line for names in people for line in opened.contents.lines[names] if line.gone]
+    lost = [line for line in removals if not (line.public_keys and known.issuperset(line.public_keys))]
+    return max((line.at for line in lost), default="")
+
+
+def _list_values(opened: UnlockedTeamFile, other_profiles: Set[str]) -> dict[Ref, list[TeamLine]]:
+    """Return the current lines of a file's entries that are not deleted."""
+    entries = [names for names in opened.contents.lines if is_entry(names)]
+    own_entries = [names for names in entries if find_profile(names[0]) not in other_profiles]
+    lines = {names: [line for line in _list_current_lines(opened, names) if not line.gone] for names in own_entries}
+    return {Ref(*names): each for names, each in lines.items() if each}
+
+
+def _advise_if_older(
+    main: MainAccess, files: Sequence[TeamAccess], restricted: Set[str], terms: Terms
+) -> Flow[str | None]:
+    advice = yield from find_older_key(files, terms)
+    if advice is not None:
+        return advice
+    for profile in sorted((yield from main.load_record(terms)).keys.keys() - {MAIN, *restricted}):
+        return (yield from advise_update(main.path, MARKER + profile, terms))
+    return None
+
+
+def _list_current_lines(opened: UnlockedTeamFile, names: LineNames) -> Sequence[TeamLine]:
+    """The lines that count; none if one is damaged, which `UnlockedTeamFile.list_damage` reports."""
+    try:
+        return opened.current_lines(names)
+    except CorruptError:
+        return ()

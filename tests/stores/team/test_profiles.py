@@ -1,0 +1,276 @@
+"""A restricted profile has a file of its own, which only its members read and write."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager import Secrets
+from factorywager.errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    NotFoundError,
+    UnavailableError,
+)
+from factorywager.flow import blocking
+from factorywager.model import Ref
+from factorywager.stores.choice import FixedChoice
+from factorywager.stores.team import storage
+from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
+from factorywager.stores.team.profiles import OutsiderError, list_team_files
+from factorywager.stores.team.store import TeamStore
+
+from .conftest import Member
+
+pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
+
+DEVELOPMENT = Ref("com.example.shop", "token")
+LIVE = Ref("com.example.shop/production", "token")
+NEW = Ref("com.example.shop/production", "new")
+MAIN_FILE = "factorywager.team"
+PROFILE_FILE = "factorywager.production.team"
+Clone = Callable[[str], Member]
+
+
+@pytest.fixture
+def shared(clone: Clone) -> SimpleNamespace:
+    """Alice, Bob and Carol, who all read production in the commit ``first``."""
+    alice, bob, carol = map(clone, ("alice", "bob", "carol"))
+    alice.init("alice")
+    alice.set(DEVELOPMENT, "made-up-dev")
+    alice.set(LIVE, "made-up-live-1")
+    alice.add("bob", bob.key)
+    alice.add("carol", carol.key)
+    for each in (bob, carol):
+        each.check_out(alice.commit())
+    return SimpleNamespace(alice=alice, bob=bob, carol=carol, first=alice.commit())
+
+
+@pytest.fixture
+def team(shared) -> SimpleNamespace:
+    """The same team, in which Carol is an outsider of production."""
+    assert shared.alice.restrict("production", "bob") == [LIVE]
+    _share(shared, shared.alice)
+    return shared
+
+
+def _share(team: SimpleNamespace, author: Member) -> None:
+    commit = author.commit()
+    for each in (team.alice, team.bob, team.carol):
+        each.check_out(commit)
+
+
+def _list(person: Member) -> list[Ref]:
+    return [Ref(info.service, info.name) for info in blocking.run(person.store.list(None, person.terms()))]
+
+
+def test_members_read_the_profile_and_outsiders_everything_else(team) -> None:
+    assert team.bob.get(LIVE) == "made-up-live-1"
+    assert team.carol.get(DEVELOPMENT) == "made-up-dev"
+    for attempt in (lambda: team.carol.get(LIVE), lambda: team.carol.set(NEW, "made-up")):
+        with pytest.raises(OutsiderError, match="not a member of the profile production") as caught:
+            attempt()
+        assert caught.value.profile == "production"
+    assert team.carol.get(NEW) is None
+    found = blocking.run(team.carol.store.get_many(LIVE.service, [LIVE.name, NEW.name], team.carol.terms()))
+    assert (found, list(found.unreadable)) == ({}, [LIVE.name])
+    assert (_list(team.bob), _list(team.carol)) == ([DEVELOPMENT, LIVE], [DEVELOPMENT])
+    (profile,) = team.carol.team().profiles
+    assert (profile.name, profile.members, profile.is_member) == ("production", ["alice", "bob"], False)
+    assert f"{PROFILE_FILE} merge=union" in (team.alice.place / ".gitattributes").read_text()
+
+
+def test_moved_values_and_development_values_are_exposed(team) -> None:
+    assert (team.bob.team().exposed, team.carol.team().exposed) == ([LIVE], [])
+    assert team.alice.find_older(LIVE) == {}
+    assert team.alice.find_replaced(LIVE, "made-up-live-1") is None
+    team.bob.set(LIVE, "made-up-live-2")
+    assert team.bob.team().exposed == []
+    team.bob.set(NEW, "made-up-dev")
+    assert team.bob.team().exposed == [NEW]
+
+
+def test_a_branch_from_before_is_read_and_takes_no_value(team) -> None:
+    team.bob.get(DEVELOPMENT)
+    team.bob.check_out(team.first)
+    assert team.bob.get(LIVE) == "made-up-live-1"
+    for attempt in (lambda: team.bob.set(NEW, "made-up"), lambda: team.bob.restrict("production")):
+        with pytest.raises(ConflictError, match="before the profile production was restricted"):
+            attempt()
+    assert team.bob.find_older(LIVE, DEVELOPMENT).keys() == {LIVE}
+    assert OLDER_CHECKOUT in team.bob.find_replaced(LIVE, "made-up-live-1")
+    team.bob.set(DEVELOPMENT, "made-up-dev-2")
+
+
+def test_an_outsider_does_not_deploy_a_copy_that_was_replaced(team) -> None:
+    commit = team.carol.commit()
+    team.carol.check_out(team.first)
+    team.carol.get(LIVE)
+    team.carol.check_out(commit)
+    assert team.carol.find_replaced(LIVE, "made-up-live-1") is None
+    team.bob.set(LIVE, "made-up-live-2")
+    _share(team, team.bob)
+    assert team.carol.find_replaced(LIVE, "made-up-live-1") == REPLACED_VALUE
+
+
+@pytest.mark.parametrize("ref", [LIVE, NEW])
+def test_a_value_that_a_branch_wrote_to_the_main_file_conflicts(team, ref: Ref) -> None:
+    team.carol.check_out(team.first)
+    team.carol.set(ref, "made-up-stray")
+    team.alice.check_out(team.alice.commit(), team.carol.commit())
+    with pytest.raises(ConflictError, match="carol"):
+        team.alice.get(ref)
+    assert [each for each, _ in team.alice.team().conflicts] == [ref]
+    value = blocking.run(team.alice.store.admin.read_value_by_member(ref, "carol", team.alice.terms()))
+    team.alice.set(ref, value.reveal())
+    _share(team, team.alice)
+    assert team.bob.get(ref) == "made-up-stray"
+    assert team.bob.team().conflicts == []
+    assert ref in team.bob.team().exposed
+    with pytest.raises(OutsiderError):
+        team.carol.get(ref)
+
+
+def test_a_removal_takes_a_member_out_of_every_file(team) -> None:
+    team.alice.set(LIVE, "made-up-live-2")
+    assert team.alice.remove("bob") == (["", "production"], [])
+    assert team.alice.team().exposed == [DEVELOPMENT, LIVE]
+    team.alice.set(LIVE, "made-up-live-3")
+    team.bob.check_out({MAIN_FILE: team.first[MAIN_FILE], PROFILE_FILE: team.alice.commit()[PROFILE_FILE]})
+    with pytest.raises(OutsiderError):
+        team.bob.get(LIVE)
+
+
+def test_an_outsider_s_removal_blocks_the_profile_until_it_is_finished(team) -> None:
+    team.alice.set(LIVE, "made-up-live-2")
+    _share(team, team.alice)
+    removal = team.carol.remove("bob")
+    assert (removal.files, [each.name for each in removal.unfinished]) == ([""], ["production"])
+    _share(team, team.carol)
+    assert team.alice.team().profiles[0].leavers == ["bob"]
+    assert LIVE in team.alice.team().exposed
+    with pytest.raises(ConflictError, match="bob has left the team"):
+        team.alice.set(LIVE, "made-up-live-3")
+    assert team.alice.remove("bob") == (["production"], [])
+    team.alice.set(LIVE, "made-up-live-3")
+    assert team.alice.team().exposed == [DEVELOPMENT]
+
+
+def test_a_removal_from_the_profile_is_seen_without_using_it(team) -> None:
+    team.alice.add("carol", None, "production")
+    before = team.alice.commit()
+    team.alice.remove("carol", "production")
+    _share(team, team.alice)
+    team.bob.get(DEVELOPMENT)
+    team.bob.check_out(before)
+    with pytest.raises(ConflictError, match="before a member was removed"):
+        team.bob.set(LIVE, "made-up-live-2")
+    assert team.carol.get(DEVELOPMENT) == "made-up-dev"
+
+
+def test_a_new_member_of_a_profile_joins_the_team_too(team, clone: Clone) -> None:
+    deploy = clone("deploy")
+    before = team.carol.commit()
+    with pytest.raises(OutsiderError):
+        team.carol.add("deploy", deploy.key, "production")
+    assert team.carol.commit() == before
+    with pytest.raises(ArgumentValueError, match="not restricted"):
+        team.alice.remove("bob", "prodcution")
+    with pytest.raises(ConflictError, match="already a member"):
+        team.alice.add("carol", deploy.key, "production")
+    team.alice.add("deploy", deploy.key, "production")
+    deploy.check_out(team.alice.commit())
+    assert (deploy.get(DEVELOPMENT), deploy.get(LIVE)) == ("made-up-dev", "made-up-live-1")
+
+
+def test_restricting_checks_names_members_and_conflicts(shared) -> None:
+    with pytest.raises(NotFoundError, match="dave is not a member"):
+        shared.alice.restrict("production", "dave")
+    shared.alice.set(LIVE, "made-up-live-2")
+    shared.bob.set(LIVE, "made-up-live-3")
+    shared.alice.check_out(shared.alice.commit(), shared.bob.commit())
+    with pytest.raises(ConflictError, match="merge conflict"):
+        shared.alice.restrict("production")
+    assert list(shared.alice.commit()) == [MAIN_FILE]
+    shared.alice.set(LIVE, "made-up-live-4")
+    shared.alice.restrict("production")
+    with pytest.raises(ConflictError, match="already restricted, to alice"):
+        shared.alice.restrict("production", "bob")
+
+
+@pytest.mark.parametrize("finish", ["restrict", "set"])
+def test_an_interrupted_restriction_holds_and_is_finished(shared, monkeypatch: pytest.MonkeyPatch, finish: str) -> None:
+    replace = storage.replace
+
+    def stop_at_main_file(path: str, before: bytes | None, after: bytes) -> None:
+        if path.endswith(MAIN_FILE):
+            raise KeyboardInterrupt
+        replace(path, before, after)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(storage, "replace", stop_at_main_file)
+        with pytest.raises(KeyboardInterrupt):
+            shared.alice.restrict("production", "bob")
+    _share(shared, shared.alice)
+    assert shared.bob.get(LIVE) == "made-up-live-1"
+    with pytest.raises(OutsiderError):
+        shared.carol.set(LIVE, "made-up")
+    if finish == "set":
+        shared.bob.set(NEW, "made-up-new")
+    else:
+        assert shared.bob.restrict("production", "alice") == [LIVE]
+    shared.carol.check_out({MAIN_FILE: shared.bob.commit()[MAIN_FILE]})
+    with pytest.raises(UnavailableError, match=f"{PROFILE_FILE} not found"):
+        shared.carol.get(LIVE)
+
+
+def test_a_profile_s_file_that_a_stranger_made_gets_no_value(shared, clone: Clone) -> None:
+    stranger = clone("stranger")
+    stranger.init("alice")
+    stranger.add("bob", shared.bob.key)
+    stranger.restrict("production", "bob")
+    shared.bob.check_out({**shared.first, PROFILE_FILE: stranger.commit()[PROFILE_FILE]})
+    with pytest.raises(AuthenticationError, match="no current member vouches"):
+        shared.bob.set(LIVE, "made-up-live-2")
+
+
+def test_an_outsider_cannot_replace_the_profile_s_file(team) -> None:
+    team.bob.get(DEVELOPMENT)
+    team.carol.check_out(team.first)
+    team.carol.restrict("production", "bob")
+    team.bob.check_out(team.carol.commit())
+    with pytest.raises(AuthenticationError, match="may have been replaced"):
+        team.bob.set(LIVE, "made-up-live-2")
+
+
+def test_a_restriction_beside_a_removal_is_confirmed_by_its_author(shared) -> None:
+    shared.alice.restrict("production", "bob")
+    shared.bob.remove("carol")
+    merge = (shared.alice.commit(), shared.bob.commit())
+    shared.bob.check_out(*merge)
+    with pytest.raises(AuthenticationError, match="no current member vouches"):
+        shared.bob.get(LIVE)
+    shared.alice.check_out(*merge)
+    shared.alice.restrict("production", "bob")
+    shared.bob.check_out(shared.alice.commit())
+    assert shared.bob.get(LIVE) == "made-up-live-1"
+
+
+def test_another_team_whose_file_has_such_a_name_stays_apart(shared) -> None:
+    path = shared.alice.place / PROFILE_FILE
+    other = TeamStore(str(path), key_store=lambda: FixedChoice(shared.alice.own))
+    blocking.run(other.admin.init("alice", shared.alice.terms()))
+    Secrets(other).set(*LIVE, "made-up-other")
+    assert shared.alice.get(LIVE) == "made-up-live-1"
+    assert list(list_team_files(str(shared.alice.place / MAIN_FILE))) == [""]
+    with pytest.raises(ConflictError, match="already exists"):
+        shared.alice.restrict("production")
+
+
+def test_a_profile_s_file_is_not_opened_as_a_team(team) -> None:
+    direct = TeamStore(str(team.alice.place / PROFILE_FILE), key_store=lambda: FixedChoice(team.alice.own))
+    with pytest.raises(ArgumentValueError, match="not the team's main file"):
+        Secrets(direct).set(*LIVE, "made-up")

@@ -1,0 +1,277 @@
+"""A checkout that is older than one the user has opened reads, but does not turn the team back."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager import Secrets
+from factorywager.errors import (
+    AuthenticationError,
+    BestPracticeWarning,
+    ConflictError,
+    CorruptError,
+    UnavailableError,
+    UnreadableWarning,
+)
+from factorywager.flow import blocking
+from factorywager.model import Ref
+from factorywager.model.home import records_directory
+from factorywager.stores.choice import FixedChoice
+from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
+from factorywager.stores.team.store import TeamStore
+
+from .conftest import Member
+
+pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
+
+TOKEN = Ref("com.example.shop", "token")
+OTHER = Ref("com.example.shop", "other")
+Clone = Callable[[str], Member]
+
+
+@pytest.fixture
+def team(clone: Clone) -> SimpleNamespace:
+    """Alice, Bob and Carol, each with a clone of the commit ``first``."""
+    alice, bob, carol = map(clone, ("alice", "bob", "carol"))
+    alice.init("alice")
+    alice.set(TOKEN, "made-up-1")
+    alice.add("bob", bob.key)
+    alice.add("carol", carol.key)
+    for each in (bob, carol):
+        each.check_out(alice.commit())
+    return SimpleNamespace(alice=alice, bob=bob, carol=carol, first=alice.commit())
+
+
+def _enter(person: Member, place: Path) -> None:
+    place.mkdir(exist_ok=True)
+    person.store.close()
+    person.place = place
+    person.store = TeamStore(str(place), key_store=lambda: FixedChoice(person.own))
+
+
+def _list_records() -> list[Path]:
+    return [file for file in Path(records_directory("team-seen", "")).glob("*/*") if len(file.name) == 32]
+
+
+def _git(person: Member, *arguments: str) -> None:
+    identity = ("-c", "user.name=dev", "-c", "user.email=dev@example.com")
+    subprocess.run(["git", *identity, *arguments], cwd=person.place, check=True, capture_output=True)
+
+
+def _commit_all(person: Member) -> None:
+    _git(person, "add", "-A")
+    _git(person, "commit", "-qm", "change")
+
+
+def test_who_has_only_read_a_removal_writes_with_no_older_key(team, tmp_path: Path) -> None:
+    team.alice.remove("carol")
+    team.bob.check_out(team.alice.commit())
+    team.bob.get(TOKEN)
+    _enter(team.bob, tmp_path / "worktree")
+    team.bob.check_out(team.first)
+    with pytest.warns(BestPracticeWarning, match="before a member was removed"):
+        assert team.bob.get(TOKEN) == "made-up-1"
+    with pytest.raises(ConflictError, match="could read anything"):
+        team.bob.set(OTHER, "made-up-2")
+    assert team.bob.commit() == team.first
+    assert team.bob.team().exposed == [TOKEN]
+    assert OLDER_CHECKOUT in team.bob.team().older
+
+
+def test_a_running_process_learns_of_a_removal_from_another(team, tmp_path: Path) -> None:
+    running = TeamStore(str(team.bob.place), key_store=lambda: FixedChoice(team.bob.own))
+    Secrets(running).set(*OTHER, "made-up-2")
+    team.alice.remove("carol")
+    _enter(team.bob, tmp_path / "worktree")
+    team.bob.check_out(team.alice.commit())
+    team.bob.get(TOKEN)
+    with pytest.raises(ConflictError):
+        Secrets(running).set(*OTHER, "made-up-3")
+
+
+def test_who_has_only_read_the_file_rejects_another_team_s(team, clone: Clone) -> None:
+    team.bob.get(TOKEN)
+    stranger = clone("stranger")
+    stranger.init("alice")
+    stranger.add("bob", team.bob.key)
+    team.bob.check_out(stranger.commit())
+    for attempt in (lambda: team.bob.get(TOKEN), lambda: team.bob.set(TOKEN, "made-up-2")):
+        with pytest.raises(AuthenticationError, match="may have been replaced"):
+            attempt()
+
+
+def test_a_key_that_a_removed_member_derived_is_rejected(team) -> None:
+    team.alice.remove("carol")
+    team.carol.remove("bob")
+    team.alice.check_out(team.carol.commit())
+    with pytest.raises(AuthenticationError, match="may have been replaced"):
+        team.alice.get(TOKEN)
+
+
+def test_an_older_line_is_found_and_its_value_is_not_deployed(team) -> None:
+    team.alice.set(TOKEN, "made-up-2")
+    team.alice.set(OTHER, "made-up-3")
+    team.bob.check_out(team.alice.commit())
+    assert team.bob.find_older(TOKEN, OTHER) == {}
+    assert team.bob.find_replaced(TOKEN, "made-up-2") is None
+    team.bob.check_out(team.first)
+    assert team.bob.find_older(TOKEN, OTHER, Ref(TOKEN.service, "unknown")).keys() == {TOKEN, OTHER}
+    assert OLDER_CHECKOUT in team.bob.find_replaced(TOKEN, "made-up-1")
+    assert OLDER_CHECKOUT in team.bob.find_replaced(OTHER, None)
+    assert team.bob.find_replaced(TOKEN, "made-up-2") is None
+    assert team.bob.find_replaced(TOKEN, "made-up-personal") is None
+
+
+def test_a_copy_of_a_replaced_value_is_deployed_only_after_an_undo(team) -> None:
+    team.alice.set(TOKEN, "made-up-2")
+    assert team.alice.find_replaced(TOKEN, "made-up-1") == REPLACED_VALUE
+    team.alice.set(TOKEN, "made-up-1")
+    assert team.alice.find_replaced(TOKEN, "made-up-1") is None
+    assert team.alice.find_replaced(TOKEN, "made-up-2") == REPLACED_VALUE
+
+
+def test_a_secret_that_is_no_longer_shared_is_still_deployed(team) -> None:
+    team.alice.set(TOKEN, "made-up-2")
+    Secrets(team.alice.store).delete(*TOKEN)
+    assert team.alice.find_replaced(TOKEN, "made-up-2") is None
+    assert team.alice.find_replaced(TOKEN, "made-up-1") == REPLACED_VALUE
+
+
+def test_a_line_is_older_after_more_changes_than_the_file_lists(team) -> None:
+    team.bob.get(TOKEN)
+    for number in range(15):
+        team.alice.set(TOKEN, f"made-up-later-{number}")
+    team.bob.check_out(team.alice.commit())
+    assert team.bob.find_older(TOKEN) == {}
+    team.bob.check_out(team.first)
+    assert TOKEN in team.bob.find_older(TOKEN)
+
+
+def test_an_undo_and_a_copy_stay_listed_for_everybody(team, clone: Clone) -> None:
+    team.alice.remove("carol")
+    team.alice.set(TOKEN, "made-up-2")
+    assert team.alice.team().exposed == []
+    team.bob.check_out(team.alice.commit())  # his first look at the team
+    team.bob.set(TOKEN, "made-up-1")
+    team.bob.set(OTHER, "made-up-1")
+    newcomer = clone("newcomer")
+    team.bob.add("newcomer", newcomer.key)
+    newcomer.check_out(team.bob.commit())
+    assert team.bob.team().exposed == newcomer.team().exposed == [OTHER, TOKEN]
+
+
+def test_a_value_from_a_branch_with_the_old_key_stays_listed(team, clone: Clone) -> None:
+    team.bob.set(OTHER, "made-up-2")
+    team.alice.remove("carol")
+    team.alice.set(TOKEN, "made-up-3")
+    team.alice.check_out(team.alice.commit(), team.bob.commit())
+    team.alice.set(OTHER, "made-up-2")  # as `team resolve` does
+    newcomer = clone("newcomer")
+    team.alice.add("newcomer", newcomer.key)
+    newcomer.check_out(team.alice.commit())
+    assert newcomer.team().exposed == [OTHER]
+
+
+def test_a_deletion_under_the_old_key_does_not_break_the_list(team) -> None:
+    team.bob.set(OTHER, "made-up-2")
+    Secrets(team.bob.store).delete(*OTHER)
+    team.alice.remove("carol")
+    team.alice.check_out(team.alice.commit(), team.bob.commit())
+    assert [info.name for info in blocking.run(team.alice.store.list(None, team.alice.terms()))] == ["token"]
+
+
+def test_trust_shows_who_would_read_again_and_allows_writing(team) -> None:
+    team.alice.set(TOKEN, "made-up-2")
+    team.alice.remove("carol")
+    assert blocking.run(team.alice.store.admin.compare_with_record(team.alice.terms())).is_empty
+    team.alice.check_out(team.first)
+    differences = blocking.run(team.alice.store.admin.compare_with_record(team.alice.terms()))
+    assert (differences.older_files, differences.older_entries) == ([""], [TOKEN])
+    assert differences.new_readers == {"": ["carol"]}
+    team.alice.trust()
+    assert team.alice.find_older(TOKEN) == {}
+    team.alice.set(OTHER, "made-up-3")
+
+
+def test_the_record_holds_no_value(team) -> None:
+    (record,) = _list_records()
+    assert json.loads(record.read_bytes())["format"] == 1
+    assert b"made-up" not in record.read_bytes()
+    assert record.stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("name", ["record", "paths"])
+@pytest.mark.parametrize(
+    ("text", "error"), [("", CorruptError), ("[]", CorruptError), ('{"format": 2}', UnavailableError)]
+)
+def test_an_unreadable_record_stops_writes_and_not_reads(team, name: str, text: str, error: type[Exception]) -> None:
+    (record,) = _list_records()
+    file = record if name == "record" else record.with_name("paths")
+    file.write_text(text)
+    team.alice.store.close()
+    with pytest.warns(UnreadableWarning, match="record of seen team files"):
+        assert team.alice.get(TOKEN) == "made-up-1"
+    for attempt in (lambda: team.alice.set(TOKEN, "made-up-2"), lambda: team.alice.find_replaced(TOKEN, "made-up-1")):
+        with pytest.raises(error):
+            attempt()
+    assert file.read_text() == text
+    if error is CorruptError:
+        team.alice.trust()
+        team.alice.set(TOKEN, "made-up-2")
+
+
+def test_reading_needs_no_writable_home(team, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "file").touch()
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "file" / "home"))
+    assert team.bob.get(TOKEN) == "made-up-1"
+    assert team.bob.team().exposed == []
+
+
+@pytest.mark.external
+def test_a_removal_that_was_only_fetched_counts(team, tmp_path: Path) -> None:
+    _git(team.alice, "init", "-qb", "main")
+    _commit_all(team.alice)
+    _enter(team.bob, tmp_path / "clone")
+    _git(team.bob, "clone", "-q", str(team.alice.place), ".")
+    team.alice.remove("carol")
+    _commit_all(team.alice)
+    _git(team.bob, "fetch", "-q")
+    with pytest.raises(ConflictError) as caught:
+        team.bob.set(OTHER, "made-up-2")
+    assert caught.value.hint == f"{OLDER_CHECKOUT}; run `git merge origin/main`"
+    _git(team.bob, "merge", "-q", "origin/main")
+    team.bob.set(OTHER, "made-up-2")
+
+
+@pytest.mark.external
+def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
+    _git(team.alice, "init", "-qb", "main")
+    _commit_all(team.alice)
+    _git(team.alice, "switch", "-qc", "new-key")
+    team.alice.set(TOKEN, "made-up-2")
+    _commit_all(team.alice)
+    _git(team.alice, "switch", "-q", "main")
+    assert team.alice.find_older(TOKEN) == {TOKEN: f"{OLDER_CHECKOUT}; run `git merge new-key`"}
+    _git(team.alice, "merge", "-q", "--strategy=ours", "-m", "merge", "new-key")
+    assert "`fw team trust`" in team.alice.find_older(TOKEN)[TOKEN]
+
+
+@pytest.mark.external
+def test_a_new_worktree_does_not_bring_in_another_team(team, clone: Clone, tmp_path: Path) -> None:
+    stranger = clone("stranger")
+    stranger.init("stranger")
+    stranger.add("bob", team.bob.key)
+    _git(team.bob, "init", "-qb", "main")
+    _commit_all(team.bob)
+    team.bob.get(TOKEN)
+    _git(team.bob, "worktree", "add", "-q", str(tmp_path / "review"))
+    _enter(team.bob, tmp_path / "review")
+    team.bob.check_out(stranger.commit())
+    with pytest.raises(AuthenticationError, match="may have been replaced"):
+        team.bob.set(TOKEN, "made-up-2")
