@@ -63,9 +63,10 @@ def start_team(root, *names):
         f"git init -q --bare -b main {founder.origin}; git init -q -b main; git remote add origin {founder.origin}\n"
         f"echo '.env*' > .gitignore; echo API_KEY=dev7Qx2Lm9Rt4Kp > .env; echo API_KEY={OLD} > .env.production"
     )
-    for line in ("import --yes .env .env.production", f"team init {founder.name}", "team push API_KEY"):
+    founder.do("import --yes .env .env.production")
+    founder.share()
+    for line in (f"team init {founder.name}", "team push API_KEY", f"team push API_KEY {PRODUCTION}"):
         founder.do(line)
-    founder.do(f"team push API_KEY {PRODUCTION}")
     for each in others:
         founder.do(["team", "add", each.name, each.do("team key").strip()])
     founder.share()

@@ -454,7 +454,7 @@ def _choose_used(
                     dates[pair] = (own.info and own.info.modified, team.info and team.info.modified)
                 elif pair.own == own.ref:
                     inheriting.append(team.declaration)
-        outdated = copies.list_outdated(dates)
+        outdated = yield from copies.find_outdated(dates)
         inherited = yield from copies.find_inherited(inheriting)
         replaced = {pair.name for pair in (*outdated, *inherited)}
         used |= {team.variable: team for _, team in both if team.variable in replaced}

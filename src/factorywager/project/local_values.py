@@ -87,7 +87,7 @@ def read_local_values(resolver: Resolver, names: Sequence[str], key: Fingerprint
 
 def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
     """Return the origin of each of these resolved variables; see `LocalValue`."""
-    inputs = {name: _list_secret_inputs(resolver, name) for name in outcomes}
+    inputs = {name: list_secret_inputs(resolver, name) for name in outcomes}
     names = {each for group in inputs.values() for each in group}
     inventory = yield from take_inventory(resolver, names, everywhere=False, callers_first=False)
     used = {place.variable: place for place in inventory.places if place.is_used}
@@ -123,7 +123,7 @@ def _is_project_entry(place: ValueLocation) -> bool:
     return place.ref is not None and place.ref.service in place.resolver.manifest.services
 
 
-def _list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
+def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
     """Return the secrets that a resolved variable is built from, including itself unless it is composed."""
     declared, dotenv = resolver.manifest.declarations, resolver.dotenv
     found: set[str] = set()

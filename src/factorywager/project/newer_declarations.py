@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ..model.paths import format_path, make_relative_path
 from ..model.ref import variable_to_entry_name
+from ..stores.team.advice import advise_merge
 from ..system.branch_files import list_other_worktrees, read_past_versions, read_unmerged_versions
 from ..system.files.reading import may_be_planted, read_regular_file
 from ..system.repositories import find_worktree_root
@@ -60,7 +61,7 @@ def _list_manifest_paths(project: Project, top: str) -> list[str]:
 def _read_other_manifests(top: str, paths: Sequence[str]) -> Iterator[tuple[bytes, str]]:
     """Yield the manifests of other branches, then those of other worktrees, which may not be committed yet."""
     for contents, branch in read_unmerged_versions(top, paths).items():
-        yield contents, f"this checkout is older than one that you have used; run `git merge {branch.name}`"
+        yield contents, advise_merge(branch.name)
     for worktree in list_other_worktrees(top):
         advice = f"it is declared only in the worktree {format_path(worktree)}; run the command there"
         for path in paths:

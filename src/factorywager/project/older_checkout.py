@@ -1,12 +1,23 @@
-"""Find the variables that must not be deployed or pruned, because the user has seen something newer."""
+"""Find the variables that must not be deployed or pruned, because the user has seen something newer.
+
+`fw push` and the warnings about hosts both ask here, so that no command advises a push that would be skipped.
+"""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
+
+from ..errors import AccessDeniedError, NotFoundError, UnavailableError
+from ..model.home import records_directory
+from ..stores.team import storage
+from ..stores.team.file import STORE
 
 if TYPE_CHECKING:
     from ..flow import Flow
+    from ..operations import Operations
     from .local_values import LocalValue
     from .resolver import Resolver
 
@@ -19,11 +30,40 @@ def find_older_variables(
     Args:
         values: those that a target may get.
         expected: the variables that it has, or that the user has named, whether they are declared or not.
+
+    Raises:
+        CorruptError: the team file, or the record of what the user has seen, is damaged.
     """
-    yield from ()
     found: dict[str, str] = {}
+    with ExitStack() as resources:
+        team = _open_team(resolver, resources) if values else None
+        if team is not None:
+            from .replaced_values import ReplacedValues
+
+            try:
+                found = yield from ReplacedValues(resolver, team).find_variables(values, expected)
+            except (AccessDeniedError, NotFoundError, UnavailableError):
+                found = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
         from .newer_declarations import find_newer_declarations
 
         found |= find_newer_declarations(resolver.project, undeclared)
     return found
+
+
+def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:
+    """Return the project's team store. A branch from before the team reads it from a branch that has the file."""
+    from ..stores.registry import open_store_by_name
+
+    if resolver.operations.name == STORE:
+        return resolver.operations
+    manifest = resolver.manifest
+    if manifest.reads_team:
+        sources = (source for each in manifest.declarations.values() for source in resolver.list_stores(each))
+        return next((each.operations for each in sources if manifest.sources[each.name]["kind"] == STORE), None)
+    if not os.path.isdir(records_directory("team-seen", "")) or os.path.lexists(storage.find("")):
+        return None
+    store = open_store_by_name(
+        STORE, "the team file", resolver.settings.under(store=f"{STORE}://{resolver.project.root}")
+    )
+    return resources.enter_context(closing(resolver.operations.on(store)))

@@ -29,7 +29,11 @@ def add_resolve_hint(error: FactoryWagerError, hints: HintBuilder) -> FactoryWag
     return error
 
 
-def describe_unreadable(name: str, error: FactoryWagerError, hints: HintBuilder) -> str:
-    """Return a warning about a team's value that has a conflict or is damaged, with the command that fixes it."""
-    hint = add_resolve_hint(error, hints).hint
+def describe_unreadable(name: str, error: FactoryWagerError, hints: HintBuilder, older: str | None = None) -> str:
+    """Return a warning about a team's value that has a conflict or is damaged, with the command that fixes it.
+
+    Args:
+        older: the advice if a newer checkout has changed the entry, which may have fixed it.
+    """
+    hint = older or add_resolve_hint(error, hints).hint
     return "; ".join(filter(None, (f"{name}: {error.message}", hint)))

@@ -129,17 +129,45 @@ class TeamCopies:
         dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
         changes = self.compare_dates(dates)
         protected = yield from self.find_protected(dates)
+        differing = [
+            pair
+            for pair, changed in changes.items()
+            if pair in same or pair.team in errors or (pair in protected and changed != "neither")
+        ]
+        older = yield from self.find_older(differing)
+        outdated = yield from self._select_outdated(dates, changes, older)
         found = []
-        for pair, changed in changes.items():
+        for pair in differing:
+            is_outdated = pair in outdated
             if pair.team in errors:
                 from .team_conflicts import describe_unreadable
 
-                detail = describe_unreadable(pair.name, errors[pair.team], self._hints)
-                found.append(TeamDifference(pair, detail, changed == "team", is_unreadable=True))
-            elif pair in same or (pair in protected and changed != "neither"):
-                is_locked = pair in protected
-                found.append(self._describe(pair, dates[pair], changed, is_protected=is_locked, is_sure=pair in same))
+                detail = describe_unreadable(pair.name, errors[pair.team], self._hints, older.get(pair))
+            elif is_outdated or pair in older:
+                detail = self._describe_older(
+                    pair, older.get(pair), is_outdated=is_outdated, is_protected=pair in protected, is_sure=pair in same
+                )
+            else:
+                detail = self._describe(
+                    pair, dates[pair], changes[pair], is_protected=pair in protected, is_sure=pair in same
+                )
+            found.append(TeamDifference(pair, detail, is_outdated, is_unreadable=pair.team in errors))
         return found
+
+    def find_older(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, str]]:
+        """Return the advice for each pair of whose team entry the user has seen a newer version in another checkout.
+
+        It replaces all advice to push, pull or prune. Nothing is older for a user who cannot open the team file.
+        """
+        if not pairs:
+            return {}
+        from .team_checkout import find_older_entries
+
+        try:
+            older = yield from find_older_entries(self.team, {pair.team for pair in pairs})
+        except FactoryWagerError:
+            return {}
+        return {pair: older[pair.team] for pair in pairs if pair.team in older}
 
     def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
         """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
@@ -186,10 +214,11 @@ class TeamCopies:
         dates = {pair: team for pair, (_, team) in (yield from self._read_dates(pairs)).items() if team is not None}
         return {pair for pair, team in dates.items() if team_overrides.is_override(self.own.name, pair.own, team)}
 
-    def list_outdated(self, dates: Mapping[EntryPair, CopyDates]) -> list[EntryPair]:
+    def find_outdated(self, dates: Mapping[EntryPair, CopyDates]) -> Flow[set[EntryPair]]:
         """The pairs to which `TeamDifference.is_outdated` applies."""
         changes = self.compare_dates(dates)
-        return [pair for pair in dates if None not in dates[pair] and changes[pair] == "team"]
+        older = yield from self.find_older([pair for pair in dates if changes[pair] == "team"])
+        return (yield from self._select_outdated(dates, changes, older))
 
     def find_protected(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
         """The pairs in which the user's entry is protected."""
@@ -273,18 +302,50 @@ class TeamCopies:
         team = yield from _read_modified_times(self.team, (pair.team for pair in pairs))
         return {pair: (own.get(pair.own), team.get(pair.team)) for pair in pairs}
 
+    def _select_outdated(
+        self,
+        dates: Mapping[EntryPair, CopyDates],
+        changes: Mapping[EntryPair, known_copies.ChangedSide],
+        older: Collection[EntryPair],
+    ) -> Flow[set[EntryPair]]:
+        """Dates do not tell which of two branches has won, so a replaced value only outdates another replaced one."""
+        outdated = {pair for pair in dates if None not in dates[pair] and changes[pair] == "team"}
+        doubtful = outdated.intersection(older)
+        if doubtful:
+            replaced = yield from self._find_replaced(self.team, {pair: pair.team for pair in doubtful})
+            outdated -= replaced
+            outdated |= yield from self._find_replaced(self.own.stored(), {pair: pair.own for pair in replaced})
+        return outdated
+
+    def _find_replaced(self, operations: Operations, refs: Mapping[EntryPair, Ref]) -> Flow[set[EntryPair]]:
+        """Return the pairs whose entry in one of the stores has a value that the team has replaced."""
+        from .team_checkout import find_replaced_values
+
+        values = yield from read_entries(operations, refs.values())
+        try:
+            found = yield from find_replaced_values(self.team, {pair.team: values.get(refs[pair]) for pair in refs})
+        finally:
+            wipe_entries(values)
+        return {pair for pair in refs if pair.team in found}
+
+    def _describe_older(
+        self, pair: EntryPair, advice: str | None, *, is_outdated: bool, is_protected: bool, is_sure: bool
+    ) -> str:
+        """Describe an outdated copy, or a difference in an older checkout, for which there is ``advice``."""
+        subject = f"{pair.name} in your {self.own.name} store"
+        if not is_outdated:
+            return f"{subject} {_describe_certainty(is_sure)} from {TEAM_FILE_NAME}; {advice}"
+        if advice is None:
+            pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
+            advice = f"to update your copy, run {pull}"
+        return f"{subject} is outdated, so `fw run` uses the value in {TEAM_FILE_NAME}; {advice}"
+
     def _describe(
         self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool, is_sure: bool
-    ) -> TeamDifference:
-        """Describe a difference. The command that copies the newer value is suggested first."""
+    ) -> str:
+        """Describe any other difference. The command that copies the newer value is suggested first."""
         subject = f"{pair.name} in your {self.own.name} store"
-        is_outdated = None not in dates and changed == "team"
-        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=not is_outdated)
-        if is_outdated:
-            update = f"to update your copy, run {pull}"
-            return TeamDifference(
-                pair, f"{subject} is outdated, so `fw run` uses the value in {TEAM_FILE_NAME}; {update}", True
-            )
+        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
         (own, team), newer = dates, ""
         is_ahead = changed == "own" or (team is not None and team_overrides.is_override(self.own.name, pair.own, team))
         push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=not is_ahead)
@@ -293,8 +354,7 @@ class TeamCopies:
             newer, suggestions = (
                 (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)
             )
-        differs = "differs" if is_sure else "is protected, and may differ"
-        return TeamDifference(pair, f"{subject} {differs} from {TEAM_FILE_NAME}{newer}; {'; '.join(suggestions)}")
+        return f"{subject} {_describe_certainty(is_sure)} from {TEAM_FILE_NAME}{newer}; {'; '.join(suggestions)}"
 
 
 def read_entries(
@@ -320,6 +380,10 @@ def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
     for value in values.values():
         if value is not None:
             value.wipe()
+
+
+def _describe_certainty(is_sure: bool) -> str:
+    return "differs" if is_sure else "is protected, and may differ"
 
 
 def _is_plain(value: Secret | None) -> bool:

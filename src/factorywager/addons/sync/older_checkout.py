@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from ...project.team_checkout import find_older_entries
+from ...stores.team.file import STORE
 from .merging import EntryChange, SyncAction, SyncConsent
 from .side import ABSENT
 
@@ -18,9 +20,12 @@ def find_older_changes(
     changes: Sequence[EntryChange], sides: Sequence[SyncSide], project: Project | None
 ) -> Flow[dict[str, str]]:
     """Return the advice for each entry that is not in sync, and about which a newer checkout knows more."""
-    yield from ()
     found: dict[str, str] = {}
-    deletions = [each.name for each in changes if _may_delete(each)]
+    for side in (each for each in sides if each.store == STORE):
+        names = {side.ref(each.name): each.name for each in changes if each.held or each.action is not SyncAction.NONE}
+        older = yield from find_older_entries(side.operations, names)
+        found |= {names[ref]: advice for ref, advice in older.items()}
+    deletions = [each.name for each in changes if _may_delete(each) and each.name not in found]
     if project is not None and deletions:
         from ...project.newer_declarations import find_newer_declarations
 

@@ -77,6 +77,8 @@ class Push:
         if unlock and (locked := [name for name in sent if self._values[name].outcome.is_protected]):
             for name, outcome in self._unlock(locked).items():
                 self._values[name] = self._values[name]._replace(outcome=outcome)
+            self._older |= self._find_older({name: self._values[name] for name in locked})  # now by their values
+            steps = self._plan_steps()
         self.steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
 
     def _plan_steps(self) -> list[PushStep]:

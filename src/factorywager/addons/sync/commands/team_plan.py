@@ -14,6 +14,7 @@ from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref
 from ....model.ref import variable_to_entry_name
 from ....project.dotenv.lines import get_shadowed_entry_name
+from ....project.team_checkout import find_readers
 from ....project.team_copies import EntryPair, TeamCopies
 from ....stores.team.file import STORE, TEAM_FILE_NAME
 from ..merging import EntryChange
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from ....cli.session import Session
     from ....project.known_copies import ChangedSide
     from ....project.manifest.compiled import Manifest
+    from ....stores.team.checkout import Readers
 
 
 class PlannedSecret(NamedTuple):
@@ -87,6 +89,12 @@ class TeamPlanner:
         else:
             chosen = [each for each in found.values() if each.verdict != "missing" and self._is_included(each)]
         return [each._replace(reason=each.reason or self._explain_skip(each)) for each in chosen]
+
+    def find_readers(self, secrets: Sequence[PlannedSecret]) -> list[Readers]:
+        """Return the team's files that hold these secrets; without any, the one for the selected profile."""
+        services = {each.pair.team.service for each in secrets} or {self.syncers[0].pairing.there}
+        found = (self._session.run(find_readers(self._copies.team, service)) for service in sorted(services))
+        return list({each.path: each for each in found}.values())
 
     def _compare_service(self, syncer: Syncer) -> Iterator[PlannedSecret]:
         session, copies, remote = self._session, self._copies, syncer.pairing

@@ -13,13 +13,14 @@ from ....cli.results import Result, Table
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
 from ....model.paths import format_path
-from ....model.plurals import format_count
+from ....model.plurals import format_count, join_first
 from ....model.ref import describe_store, variable_to_entry_name
 from ....project.inventory import list_other_entries
 from ....project.team_file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
 from ....stores.team.file import STORE, TEAM_FILE_NAME
+from ....stores.team.profiles import MAIN, find_profile
 from ..one_way import Transfer
 from ..side import ABSENT
 from ..syncer import Syncer
@@ -28,8 +29,10 @@ from .team_plan import PlannedSecret, TeamPlanner
 
 if TYPE_CHECKING:
     from ....cli.session import Session
+    from ....stores.team.checkout import Readers
     from .documents import TeamTransferred
 
+_MAX_MEMBERS: Final = 8  # that are named
 _STAYS_IN_TEAM_FILE: Final = f"it is too long for your store, so it stays in {TEAM_FILE_NAME}, where `fw run` reads it"
 
 
@@ -42,16 +45,17 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     """Copy the project's secrets to or from the team file."""
     _check_request(session, options, transfer)
     session.purpose = f"team {transfer.verb}"
-    target = TEAM_FILE_NAME if transfer.is_push else describe_store(session.store)
     with ExitStack() as resources:
         planner = TeamPlanner(session, transfer, resources)
         secrets = planner.plan_secrets(options.names)
         writes = [each for each in secrets if transfer.choose_action(each.verdict)]
+        files = planner.find_readers(writes)
+        audience = [*_describe_readers(session, files, writes)] if transfer.is_push and writes else []
         asks = bool(writes) and session.can_prompt_at_terminal and not (options.yes or options.dry_run)
         if asks:
-            _confirm_plan(session, transfer, writes)
+            _confirm_plan(session, transfer, writes, _name_files(files), audience)
         elif writes and not (options.names or options.dry_run):
-            _check_unattended(session, transfer, writes, yes=options.yes)
+            _check_unattended(session, transfer, writes, _name_files(files), yes=options.yes)
         problems: dict[str, str] = {}
         failures: list[FactoryWagerError] = []
         for syncer in planner.syncers:
@@ -69,9 +73,13 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous", "older") for each in skipped)
     has_problems = any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values())
     rows = [(each.pair.name, each.verdict) for each in done]
-    notes = [*_summarize(session, transfer, len(done), target, planner.undeclared, skips=bool(skipped))]
+    notes = [
+        _summarize(session, transfer, len(done), _name_files(files), skips=bool(skipped)),
+        *(audience if done and not asks else ()),
+        *_list_next_steps(session, transfer, _name_files(files) if done else None, planner.undeclared),
+    ]
     return Result(
-        lambda: _build_document(session, secrets),
+        lambda: _build_document(session, secrets, files[-1].path),
         table=Table(("NAME", "CHANGE"), rows) if rows and not asks else None,
         note=notes,
         status=EXIT_NEEDS_ATTENTION if has_problems or is_undecided or (skipped and transfer.is_named) else 0,
@@ -109,10 +117,12 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
 
 
-def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
+def _confirm_plan(
+    session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], file: str, audience: Sequence[str]
+) -> None:
     """Ask the user. The manifest may not be trusted, so show the service and any entry that has a different name."""
     services = ", ".join(dict.fromkeys(each.pair.own.service for each in writes))
-    route = f"from {services} to {TEAM_FILE_NAME}" if transfer.is_push else f"from {TEAM_FILE_NAME} to {services}"
+    route = f"from {services} to {file}" if transfer.is_push else f"from {file} to {services}"
     rows = [
         (
             verdict,
@@ -122,14 +132,18 @@ def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[Planned
         )
         for verdict, (name, own, _) in ((each.verdict, each.pair) for each in writes)
     ]
+    for line in audience:
+        session.output.note(line)
     confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')} {route}?")
 
 
-def _check_unattended(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], *, yes: bool) -> None:
+def _check_unattended(
+    session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], file: str, *, yes: bool
+) -> None:
     """Check a plan that the user has neither seen nor listed, so that the manifest alone has chosen its secrets."""
     if transfer.is_push and not yes:
         raise ArgumentValueError(
-            f"this would push {', '.join(each.pair.name for each in writes)} to {TEAM_FILE_NAME}",
+            f"this would push {', '.join(each.pair.name for each in writes)} to {file}",
             hint="pass the names, or add --yes to confirm",
         )
     Trust().require(current.project(session), f"secrets are {transfer.verb}ed only by name or after confirmation")
@@ -171,18 +185,36 @@ def _is_read_from_team(transfer: Transfer, secret: PlannedSecret) -> bool:
     return not (transfer.is_push or transfer.is_named) and secret.change.here == ABSENT
 
 
-def _summarize(
-    session: Session, transfer: Transfer, count: int, target: str, undeclared: Sequence[str], *, skips: bool
-) -> Iterator[str]:
+def _name_files(files: Sequence[Readers]) -> str:
+    return " and ".join(os.path.basename(each.path) for each in files)
+
+
+def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequence[PlannedSecret]) -> Iterator[str]:
+    """Say who can read what is pushed. Users expect a profile such as production to reach fewer people."""
+    restricted = {each.profile for each in files}
+    profiles = {find_profile(each.pair.team.service) for each in writes} - restricted - {MAIN}
+    for file in files:
+        who = "All members and CI keys" if file.profile == MAIN else f"Only the members of {file.profile}"
+        yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members, _MAX_MEMBERS)}."
+    for profile in sorted(profiles.intersection(current.project(session).profiles)):
+        yield f"To limit who can read {profile}, run `fw team restrict {profile} MEMBER...`."
+
+
+def _summarize(session: Session, transfer: Transfer, count: int, file: str, *, skips: bool) -> str:
     verb = transfer.verb
     if not count:
-        yield f"Nothing {'would be' if session.dry_run else 'was'} {verb}ed." if skips else f"Nothing to {verb}."
-    elif session.dry_run:
-        yield f"Would {verb} {format_count(count, 'change')} to {target}."
-    else:
-        yield f"{verb.capitalize()}ed {format_count(count, 'change')} to {target}."
-        if transfer.is_push:
-            yield f"Commit {TEAM_FILE_NAME} and any change to the manifest, then run `git push`."
+        return f"Nothing {'would be' if session.dry_run else 'was'} {verb}ed." if skips else f"Nothing to {verb}."
+    action = f"Would {verb}" if session.dry_run else f"{verb.capitalize()}ed"
+    target = file if transfer.is_push else describe_store(session.store)
+    return f"{action} {format_count(count, 'change')} to {target}."
+
+
+def _list_next_steps(
+    session: Session, transfer: Transfer, written: str | None, undeclared: Sequence[str]
+) -> Iterator[str]:
+    verb = transfer.verb
+    if written and transfer.is_push and not session.dry_run:
+        yield f"Commit {written} and any change to the manifest, then run `git push`."
     if undeclared:
         yield f"Not declared in the manifest: {', '.join(undeclared)}. To {verb} one, pass its name."
     if not transfer.is_named and (others := _list_other_places(session, is_push=transfer.is_push)):
@@ -209,9 +241,9 @@ def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
     )
 
 
-def _build_document(session: Session, secrets: Sequence[PlannedSecret]) -> TeamTransferred:
+def _build_document(session: Session, secrets: Sequence[PlannedSecret], path: str) -> TeamTransferred:
     return {
-        "path": storage.find(""),
+        "path": path,
         "store": session.store,
         "secrets": [
             {

@@ -1,0 +1,164 @@
+"""`ReplacedValues`: finds the variables whose value the team has replaced, whichever source it comes from."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from ..stores.team.advice import REPLACED_VALUE, advise_merge
+from ..stores.team.file import STORE, TEAM_FILE_NAME
+from ..system.branches import find_unmerged_branch
+from ..system.repositories import find_worktree_root
+from .inventory import ValueLocation, take_inventory
+from .local_values import list_secret_inputs
+from .team_checkout import find_replaced_values
+from .team_copies import TeamCopies, read_entries, wipe_entries
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..model import Ref, Secret
+    from ..operations import Operations
+    from .local_values import LocalValue
+    from .resolver import Resolver
+
+
+class ReplacedValues:
+    """Compares the secrets of one folder and profile with what the user has seen of a team. It never prompts."""
+
+    def __init__(self, resolver: Resolver, team: Operations) -> None:
+        self._resolver = resolver
+        self._manifest = resolver.manifest
+        self._copies = TeamCopies(resolver.manifest, resolver.operations, team, resolver.settings.named_store)
+
+    def find_variables(self, values: Mapping[str, LocalValue], expected: Collection[str]) -> Flow[dict[str, str]]:
+        """Return the advice for each variable that has a replaced value, or is built from one.
+
+        A value that is not the profile's own is never sent unasked, so it counts only for an ``expected`` variable.
+        """
+        inputs = {name: list_secret_inputs(self._resolver, name) for name in values if values[name].origin != "dotenv"}
+        names = {part for parts in inputs.values() for part in parts}
+        inventory = yield from take_inventory(self._resolver, names, everywhere=False, callers_first=False)
+        places = {place.variable: place for place in inventory.places if place.is_used}
+        replaced, absent = yield from self._compare_secrets(names, places)
+        found = {}
+        for name, parts in inputs.items():
+            is_sent = name in expected or values[name].origin == "profile"
+            for part in sorted(parts):
+                if part in absent:
+                    found[name] = absent[part]
+                elif part in replaced and is_sent:
+                    found[name] = self._advise(part, places[part], replaced[part])
+        return found
+
+    def _compare_secrets(
+        self, names: Collection[str], places: Mapping[str, ValueLocation]
+    ) -> Flow[tuple[dict[str, str], dict[str, str]]]:
+        """Return the advice for the secrets that were replaced, and for those that only a newer checkout has."""
+        team = self._copies.team
+        refs = {name: self._list_team_refs(name) for name in names}
+        shared = yield from read_entries(team, (ref for group in refs.values() for ref in group))
+        values: dict[str, Secret | None] = {}
+        try:
+            yield from self._read_values(places, shared, values)
+            compared: dict[Ref, Secret | None] = {}
+            owners: dict[Ref, list[str]] = {}
+            for name, group in refs.items():
+                for ref, value in self._match_entries(group, places.get(name), values.get(name), shared).items():
+                    compared[ref] = value
+                    owners.setdefault(ref, []).append(name)
+            found = yield from find_replaced_values(team, compared)
+        finally:
+            wipe_entries(shared)
+            for value in values.values():
+                if value is not None:
+                    value.wipe()
+        replaced = {name: found[ref] for ref in found if compared[ref] is not None for name in owners[ref]}
+        absent = {name: found[ref] for ref in found if compared[ref] is None for name in owners[ref]}
+        return replaced, absent
+
+    def _list_team_refs(self, name: str) -> list[Ref]:
+        """Return the team's entries that may hold a variable, strongest first; none if it is not shared."""
+        manifest = self._manifest
+        declaration = manifest.declarations[name]
+        kind = STORE if manifest.reads_team and self._resolver.operations.name != STORE else "store"
+        for item in declaration.chain if declaration.foreign_entry is None else ():
+            source_keys = manifest.sources[item.source]
+            if source_keys["kind"] in (kind, STORE):
+                return manifest.list_refs(declaration, item.source, source_keys.get("service"))
+        return []
+
+    def _match_entries(
+        self, refs: Sequence[Ref], place: ValueLocation | None, value: Secret | None, shared: Collection[Ref]
+    ) -> dict[Ref, Secret | None]:
+        """Return what a secret has in place of each of the team's entries that could supply it.
+
+        An inherited value does not stand for the profile's own entry, and a profile's value not for an inherited one.
+        """
+        select_service = self._manifest.select_service
+        is_inherited = (
+            place is not None and place.ref is not None and select_service(place.ref.service) != place.ref.service
+        )
+        matched: dict[Ref, Secret | None] = {}
+        for ref in refs:
+            is_profile_entry = select_service(ref.service) == ref.service
+            if place is None or (is_inherited and is_profile_entry):
+                if is_profile_entry and ref not in shared:
+                    matched[ref] = None
+            elif is_inherited or is_profile_entry:
+                if value is not None:
+                    matched[ref] = value
+                if ref in shared:
+                    break
+        return matched
+
+    def _read_values(
+        self, places: Mapping[str, ValueLocation], shared: Mapping[Ref, Secret | None], values: dict[str, Secret | None]
+    ) -> Flow[None]:
+        """Add the secrets to ``values``. An entry is read as it is stored, which is how the team has it."""
+        copies = self._copies
+        own = {name: place.ref for name, place in places.items() if place.ref and self._is_in_store(place, copies.own)}
+        team = {
+            name: place.ref for name, place in places.items() if place.ref and self._is_in_store(place, copies.team)
+        }
+        entries = yield from read_entries(copies.own, own.values())
+        values |= {name: entries.get(ref) for name, ref in own.items()}
+        values |= {name: shared.get(ref) for name, ref in team.items()}
+        # A locked copy that has not changed since it was equal is no newer than the team's value here.
+        locked = {
+            pair: name for name in own if values[name] is None and (pair := copies.find_pair(own[name], in_team=False))
+        }
+        for pair, changed in (yield from copies.find_changes(locked)).items():
+            if changed in ("neither", "team"):
+                values[locked[pair]] = shared.get(pair.team)
+        rest = [name for name, place in places.items() if name not in values and place.kind not in ("prompt", "lease")]
+        outcomes = yield from self._resolver.resolve_all(rest, unlock=False, files_first=True)
+        values |= {name: outcome.value for name, outcome in outcomes.items()}
+
+    @staticmethod
+    def _is_in_store(place: ValueLocation, operations: Operations) -> bool:
+        return place.operations is not None and place.operations.store is operations.store
+
+    def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
+        """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""
+        if advice != REPLACED_VALUE:
+            return advice
+        if not self._manifest.reads_team and self._resolver.operations.name != STORE:
+            return advise_merge(self._team_branch)
+        advice = f"the team has replaced this value of {name}"
+        is_own = place.ref is not None and self._is_in_store(place, self._copies.own)
+        pair = self._copies.find_pair(place.ref, in_team=False) if place.ref and is_own else None
+        if pair is None:
+            source = "your shell" if place.kind == "env" else place.description
+            return f"{advice}; update or remove it in {source}"
+        pull = self._copies.format_copy_command(pair, to_team=False, is_protected=place.is_protected, force=True)
+        push = self._copies.format_copy_command(pair, to_team=True, is_protected=place.is_protected, force=True)
+        return f"{advice}; to use the team's, run {pull}; to go back to yours, run {push}"
+
+    @cached_property
+    def _team_branch(self) -> str | None:
+        """The branch that has the team file, which this one lacks."""
+        root = self._resolver.project.root
+        branch = find_unmerged_branch(find_worktree_root(root) or root, [os.path.join(root, TEAM_FILE_NAME)])
+        return None if branch is None else branch.name

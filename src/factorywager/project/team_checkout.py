@@ -1,0 +1,42 @@
+"""Ask `TeamCheckout` through the middleware. Each function takes the operations on a team store."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from typing import TYPE_CHECKING, TypeVar, cast
+
+from ..model.operation import Verb
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..model import Ref, Secret
+    from ..operations import Operations
+    from ..stores.store import Terms
+    from ..stores.team.checkout import Readers, TeamCheckout
+    from ..stores.team.store import TeamStore
+
+T = TypeVar("T")
+
+
+def find_older_entries(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, str]]:
+    """See `TeamCheckout.find_older_entries`."""
+    if not refs:
+        return {}
+    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_older_entries(refs, terms)))
+
+
+def find_replaced_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[dict[Ref, str]]:
+    """See `TeamCheckout.find_replaced_values`."""
+    if not values:
+        return {}
+    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_replaced_values(values, terms)))
+
+
+def find_readers(team: Operations, service: str) -> Flow[Readers]:
+    """See `TeamCheckout.find_readers`."""
+    return _ask_checkout(team, lambda checkout, terms: checkout.find_readers(service, terms))
+
+
+def _ask_checkout(team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]]) -> Flow[T]:
+    operations = team.internally("compared with the team files seen before")
+    return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).checkout, terms))

@@ -1,0 +1,196 @@
+"""An older checkout reads, but it never deploys an old value, prunes, or advises either."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+OUT_OF_DATE, SKIPPED, DENIED = 20, 22, 4
+OLDER = "this checkout is older than one that you have used; run `git merge "
+RUN = f"run {PRODUCTION} -- printenv API_KEY"
+
+
+def require_only_merge_advice(text):
+    assert OLDER in text, text
+    for advice in ("fw push", "team push", "team pull", "team resolve", "--prune", "has a newer", "is newer"):
+        assert advice not in text, text
+
+
+@pytest.mark.parametrize("copy", ["none", "outdated", "protected"])
+def test_an_older_branch_does_not_deploy_a_replaced_value(tmp_path, copy):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    if copy != "none":
+        bob.do(f"team pull API_KEY {PRODUCTION}")
+    if copy == "protected":
+        bob.prepare_protection()
+        bob.do(f"protect API_KEY {PRODUCTION}")
+    bob.shell("git branch old")
+    alice.change(NEW)
+    alice.share()
+    bob.pull()
+    bob.deploy()
+
+    bob.shell("git switch -q old")
+    assert bob.do(RUN) == f"{OLD}\n"
+    require_only_merge_advice(status := bob.report("status"))
+    assert bob.plan("--check", OUT_OF_DATE) == {"API_KEY": "older"}
+    for options in ("", "--force", "--only API_KEY"):
+        assert bob.plan(f"--yes {options}", SKIPPED) == {"API_KEY": "older"}
+    assert bob.read_host() == NEW
+    bob.do("push --yes --only API_KEY --force")
+    assert bob.read_host() == OLD
+    assert bob.plan("--check", OUT_OF_DATE) == {"API_KEY": "older"}  # although the host has this checkout's value
+
+    bob.follow(status, "git merge")
+    bob.do("push --yes")
+    assert bob.read_host() == NEW
+    assert "is up to date" in bob.report("push --check")
+
+
+def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
+    _, bob = start_team(tmp_path, "alice", "bob")
+    bob.shell("git branch old")
+    bob.change(NEW)
+    bob.do("allow")
+    bob.do(f"allow {PRODUCTION}")
+    bob.shell("git switch -q old")
+
+    for line in ("team push", "team pull", "team pull API_KEY", "team push API_KEY", "store sync --yes"):
+        require_only_merge_advice(bob.report(f"{line} {PRODUCTION}", SKIPPED))
+    for line in (f"check {PRODUCTION}", f"project explain API_KEY {PRODUCTION}", "status", RUN):
+        require_only_merge_advice(bob.report(line))
+    assert bob.do(RUN) == f"{NEW}\n"
+    assert bob.shell("git status --porcelain") == ""
+    bob.deploy()  # his own value is the newest
+    assert bob.read_host() == NEW
+
+    bob.do(f"team pull API_KEY --force {PRODUCTION}")
+    assert bob.do(RUN) == f"{OLD}\n"
+    assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
+
+
+def test_a_value_that_lost_a_conflict_does_not_outdate_the_winner(tmp_path):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    alice.change(NEW)
+    bob.shell("git switch -qc lost")
+    bob.change(OTHER)
+    bob.share()
+    alice.shell("git fetch -q; git merge -q --no-edit origin/lost; git branch conflict")
+    alice.do(f"team resolve API_KEY alice {PRODUCTION}")
+    alice.share()
+
+    alice.shell("git switch -q lost")
+    assert alice.do(RUN) == f"{NEW}\n"
+    explained = json.loads(alice.do(f"project explain API_KEY --json {PRODUCTION}"))
+    assert "vault" in explained["source"]
+    assert not any("vault" in str(each) and "production" in str(each) for each in explained["others"])
+    alice.shell("git switch -q conflict")
+    require_only_merge_advice(alice.report("status"))
+    bob.pull()
+    bob.do("team list")
+    bob.do(f"delete API_KEY {PRODUCTION}")
+    bob.shell("git switch -q --detach main; git merge -q --no-edit origin/main^")
+    require_only_merge_advice(bob.report(RUN, 12))
+
+
+def test_a_secret_that_only_a_newer_branch_has_is_not_pruned(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.shell("git branch undeclared")
+    alice.do("set MAIL_KEY", "dev-mail-8Jw2Qs")
+    alice.shell("git commit -qam declare; git branch unshared")
+    alice.change(OTHER, "MAIL_KEY")
+    alice.deploy()
+    for branch in ("undeclared", "unshared"):
+        alice.shell(f"git switch -q {branch}")
+        alice.do(f"allow {PRODUCTION}")
+        for line in ("team pull MAIL_KEY --prune", "store sync --yes --prune"):
+            require_only_merge_advice(alice.report(f"{line} {PRODUCTION}", SKIPPED))
+        assert alice.shell("git status --porcelain") == ""
+    assert alice.do(f"get MAIL_KEY {PRODUCTION}").strip() == OTHER
+    alice.do(f"delete MAIL_KEY {PRODUCTION}")  # now the profile only inherits a value here
+    assert alice.plan("--prune --yes", SKIPPED)["MAIL_KEY"] == "older"
+    assert "--prune" not in alice.report("status").replace("team push MAIL_KEY --prune", "")
+
+
+def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    bob.do("team list")
+    alice.change(NEW)
+    alice.share()
+    bob.pull()
+    bob.deploy()
+    assert "in your shell" in bob.report("push --yes --only API_KEY", SKIPPED, API_KEY=OLD)
+
+    bob.do(f"set API_KEY {PRODUCTION} --yes", OLD)
+    report = bob.report("push --yes", SKIPPED)
+    assert OLDER not in report
+    assert bob.read_host() == NEW
+    bob.follow(report, "fw team push")  # going back writes a new line
+    bob.do("push --yes")
+    assert bob.read_host() == OLD
+
+
+def test_a_value_that_is_built_from_a_replaced_one_is_not_deployed(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.shell("""echo '[secrets.URL]\ncompose = "https://${API_KEY}@example.com"' >> factorywager.toml""")
+    alice.shell("git commit -qam compose; git branch old")
+    alice.do(f"set API_KEY {PRODUCTION} --store team --yes", NEW)
+    alice.share()
+    alice.deploy()
+    alice.shell("git switch -q old")
+    assert alice.plan("--yes", SKIPPED) == {"API_KEY": "older", "URL": "older"}
+    assert NEW in alice.read_host("URL")
+
+
+def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.do(f"set API_KEY {PRODUCTION} --store team --yes", NEW)
+    alice.share()
+    alice.deploy()
+    alice.shell("git switch -q --detach main~2")
+    require_only_merge_advice(alice.report("status"))
+    assert alice.plan("--yes", SKIPPED) == {"API_KEY": "older"}
+
+
+def test_an_undone_rotation_can_be_deployed(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.do(f"rotate API_KEY --driver generated {PRODUCTION}")
+    alice.deploy()
+    assert alice.read_host() != OLD
+    alice.do(f"rotate --undo {PRODUCTION}")
+    alice.do("push --yes")
+    assert alice.read_host() == OLD
+
+
+def test_a_push_says_who_can_read_it_and_an_outsider_keeps_out(tmp_path):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    for options in ("", PRODUCTION):
+        bob.do(f"allow {options}")
+        bob.do(f"store sync --yes {options}")
+    alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    report = alice.report(f"team push API_KEY {PRODUCTION}")
+    assert "All members and CI keys can read factorywager.team: alice, bob." in report
+    assert "`fw team restrict production MEMBER...`" in report
+
+    alice.do("team restrict production alice")
+    alice.do(f"set API_KEY {PRODUCTION} --yes", OTHER)
+    report = alice.report(f"team push API_KEY {PRODUCTION}")
+    assert "Pushed 1 change to factorywager.production.team." in report
+    assert "Only the members of production can read factorywager.production.team: alice." in report
+    assert "restrict" not in report
+    alice.share()
+
+    bob.pull()
+    for options in ("", PRODUCTION):
+        bob.do(f"allow {options}")
+    for line in ("team push --yes", "team pull", "team pull API_KEY --prune", "store sync --yes --prune"):
+        assert "not a member of the profile production" in bob.report(f"{line} {PRODUCTION}", DENIED)
+    for line in ("team push --yes", "team pull", "store sync --yes --prune", "status"):
+        assert "--profile" not in bob.report(line)
+    assert bob.do(RUN) == f"{OLD}\n"  # his own copy
+    assert bob.shell("git status --porcelain") == ""
