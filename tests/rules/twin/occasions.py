@@ -88,23 +88,31 @@ def work_on_branch(project, person, environment):
 
 
 def visit_old_branch(project, person, _environment):
-    """It may be older than the import, but has today's team file.
+    """It may be older than the import, or have an older team file.
 
-    An older team file has the older values, as the team guide says, while the twin's ``.env`` does not follow branches.
+    That file has the older values, as the team guide says, while the twin's ``.env`` does not follow branches. So only
+    the person's own, current values are compared there, and a pull must leave them alone.
     """
     project.publish(person)
-    team_commit = person.shell("git log -1 --format=%H -- factorywager.team").strip()
-    if team_commit:
-        count = int(person.shell(f"git rev-list --count {team_commit}..main")) + 1
-    else:
-        count = int(person.shell("git rev-list --count main"))
+    count = int(person.shell("git rev-list --count main"))
     if count == 1:
         return
     with project.step("switch to an old branch"):
         person.shell(f"git switch -qC old main~{project.random.randrange(1, count)}")
-        project.compare(person, DEVELOPMENT)
+        ignored = []
+        if person.shell("git diff --name-only main -- factorywager.team"):
+            current = [name for name in files.KEYS if _has_current_copy(project, person, name)]
+            ignored = [name for name in files.NAMES if files.BUILT_FROM.get(name, name) in {*files.KEYS} - {*current}]
+            for name in current:
+                person.try_fw(["team", "pull", name, "--prune"])
+        project.compare(person, DEVELOPMENT, ignored=ignored)
     with project.step("switch back", person):
         person.shell("git switch -q --discard-changes main")
+
+
+def _has_current_copy(project, person, name):
+    key = (DEVELOPMENT, name)
+    return key in person.stored and (key in person.personal or person.stored[key] == project.shared.get(key))
 
 
 def run_ci_job(project, person, environment):

@@ -37,16 +37,18 @@ class Comparison:
     Attributes:
         variables: what the caller has set, in both copies.
         inherited: what only the copy with `fw` has in its environment.
+        ignored: the variables whose values are not compared.
         named: the differences that `fw` has named in this step.
         remaining: the differences that are left at the end.
     """
 
-    def __init__(self, checkout, environment, start=None, variables=None, inherited=None):
+    def __init__(self, checkout, environment, start=None, variables=None, inherited=None, ignored=()):
         self.checkout = checkout
         self.environment = environment
         self.start = start or checkout.start_app
         self.variables = variables or {}
         self.inherited = inherited or {}
+        self.ignored = ignored
         self.named = []
         self.findings = []
         self.remaining = []
@@ -87,6 +89,9 @@ class Comparison:
         return []
 
     def _find_differences(self):
+        return [each for each in self._start_both() if each.name not in self.ignored]
+
+    def _start_both(self):
         expected = self.checkout.start_twin(self.environment, self.variables)
         done = self.start(self.checkout, self.environment, self.inherited | self.variables)
         if done.status:
