@@ -27,8 +27,7 @@ def test_every_member_is_told_of_a_conflict(tmp_path):
         reports = [member.report(f"{line} {PRODUCTION}", status) for line in ("check", "get API_KEY")]
         reports += [member.report(f"run {PRODUCTION} -- true", status), member.report("status")]
         for text in reports:
-            assert "conflict" in text, text
-            assert text.count("alice and bob") == 1, text
+            assert text.count("has a merge conflict: it was changed by alice and bob") == 1, text
             assert f"`{RESOLVE}`" in text, text
             assert "team pull" not in text
             assert "no problems found" not in text

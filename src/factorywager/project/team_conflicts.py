@@ -2,38 +2,50 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ..errors import ConflictError, FactoryWagerError, again
 from ..model import Ref
 from ..model.settings import Settings
 from ..stores.team.file import STORE
-from .hints import HintBuilder
+from .team_checkout import find_older_entries
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from ..operations import Operations
+    from .hints import HintBuilder
+
+K = TypeVar("K")
 
 _RESOLVE: Final = "team resolve"
 
 
-def add_resolve_hint(error: FactoryWagerError, hints: HintBuilder) -> FactoryWagerError:
-    """Return a conflict with a hint that names its variable, folder and profile. Any other error is unchanged."""
-    if not (isinstance(error, ConflictError) and error.service and error.name and _RESOLVE in (error.hint or "")):
-        return error
-    ref = Ref(error.service, error.name)
+def add_advice(
+    team: Operations, errors: Mapping[K, FactoryWagerError], hints: HintBuilder
+) -> Flow[dict[K, FactoryWagerError]]:
+    """Return the errors of reading some entries, each conflict with a hint that works in this folder and checkout."""
+    conflicts = {
+        key: Ref(error.service, error.name)
+        for key, error in errors.items()
+        if isinstance(error, ConflictError) and error.service and error.name and _RESOLVE in (error.hint or "")
+    }
+    older = yield from find_older_entries(team, conflicts.values())  # a newer checkout may have resolved it
+    advised = dict(errors)
+    for key, ref in conflicts.items():
+        advised[key] = again(errors[key])
+        advised[key].hint = older.get(ref) or f"run `{_format_resolve_command(ref, hints)}` to keep one member's value"
+    return advised
+
+
+def describe_unreadable(name: str, error: FactoryWagerError) -> str:
+    """Return a warning about a team's value that has a conflict or is damaged, from the result of `add_advice`."""
+    return "; ".join(filter(None, (f"{name}: {error.message}", error.hint)))
+
+
+def _format_resolve_command(ref: Ref, hints: HintBuilder) -> str:
     store = Settings.current().store  # `fw team` commands take no other store of the user's
     found = hints.find_name(ref, STORE)
     if found is None:
-        command = hints.format_exact_command(_RESOLVE, ref, "MEMBER", store=store)
-    else:
-        command = hints.format_command(_RESOLVE, found.name, "MEMBER", project=found.project, store=store)
-    error = again(error)
-    error.hint = f"run `{command}` to keep one member's value"
-    return error
-
-
-def describe_unreadable(name: str, error: FactoryWagerError, hints: HintBuilder, older: str | None = None) -> str:
-    """Return a warning about a team's value that has a conflict or is damaged, with the command that fixes it.
-
-    Args:
-        older: the advice if a newer checkout has changed the entry, which may have fixed it.
-    """
-    hint = older or add_resolve_hint(error, hints).hint
-    return "; ".join(filter(None, (f"{name}: {error.message}", hint)))
+        return hints.format_exact_command(_RESOLVE, ref, "MEMBER", store=store)
+    return hints.format_command(_RESOLVE, found.name, "MEMBER", project=found.project, store=store)

@@ -136,22 +136,25 @@ class TeamCopies:
         ]
         older = yield from self.find_older(differing)
         outdated = yield from self._select_outdated(dates, changes, older)
+        unreadable = yield from self._describe_unreadable(
+            {pair: errors[pair.team] for pair in differing if pair.team in errors}
+        )
         found = []
         for pair in differing:
-            is_outdated = pair in outdated
-            if pair.team in errors:
-                from .team_conflicts import describe_unreadable
-
-                detail = describe_unreadable(pair.name, errors[pair.team], self._hints, older.get(pair))
-            elif is_outdated or pair in older:
-                detail = self._describe_older(
-                    pair, older.get(pair), is_outdated=is_outdated, is_protected=pair in protected, is_sure=pair in same
-                )
+            is_protected_copy = pair in protected
+            if pair in unreadable:
+                detail = unreadable[pair]
+            elif pair in outdated:
+                detail = self._describe_outdated(pair, older.get(pair), is_protected=is_protected_copy)
             else:
-                detail = self._describe(
-                    pair, dates[pair], changes[pair], is_protected=pair in protected, is_sure=pair in same
+                differs = "differs" if pair in same else "is protected, and may differ"
+                advice = (
+                    f"; {older[pair]}"
+                    if pair in older
+                    else self._advise(pair, dates[pair], changes[pair], is_protected=is_protected_copy)
                 )
-            found.append(TeamDifference(pair, detail, is_outdated, is_unreadable=pair.team in errors))
+                detail = f"{pair.name} in your {self.own.name} store {differs} from {TEAM_FILE_NAME}{advice}"
+            found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
         return found
 
     def find_older(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, str]]:
@@ -328,23 +331,24 @@ class TeamCopies:
             wipe_entries(values)
         return {pair for pair in refs if pair.team in found}
 
-    def _describe_older(
-        self, pair: EntryPair, advice: str | None, *, is_outdated: bool, is_protected: bool, is_sure: bool
-    ) -> str:
-        """Describe an outdated copy, or a difference in an older checkout, for which there is ``advice``."""
+    def _describe_unreadable(self, errors: Mapping[EntryPair, FactoryWagerError]) -> Flow[dict[EntryPair, str]]:
+        if not errors:
+            return {}
+        from .team_conflicts import add_advice, describe_unreadable
+
+        advised = yield from add_advice(self.team, errors, self._hints)
+        return {pair: describe_unreadable(pair.name, error) for pair, error in advised.items()}
+
+    def _describe_outdated(self, pair: EntryPair, older: str | None, *, is_protected: bool) -> str:
         subject = f"{pair.name} in your {self.own.name} store"
-        if not is_outdated:
-            return f"{subject} {_describe_certainty(is_sure)} from {TEAM_FILE_NAME}; {advice}"
-        if advice is None:
-            pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
-            advice = f"to update your copy, run {pull}"
+        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
+        advice = older or f"to update your copy, run {pull}"
         return f"{subject} is outdated, so `fw run` uses the value in {TEAM_FILE_NAME}; {advice}"
 
-    def _describe(
-        self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool, is_sure: bool
+    def _advise(
+        self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool
     ) -> str:
-        """Describe any other difference. The command that copies the newer value is suggested first."""
-        subject = f"{pair.name} in your {self.own.name} store"
+        """Return the end of a sentence about a difference. The command that copies the newer value comes first."""
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
         (own, team), newer = dates, ""
         is_ahead = changed == "own" or (team is not None and team_overrides.is_override(self.own.name, pair.own, team))
@@ -354,7 +358,7 @@ class TeamCopies:
             newer, suggestions = (
                 (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)
             )
-        return f"{subject} {_describe_certainty(is_sure)} from {TEAM_FILE_NAME}{newer}; {'; '.join(suggestions)}"
+        return f"{newer}; {'; '.join(suggestions)}"
 
 
 def read_entries(
@@ -380,10 +384,6 @@ def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
     for value in values.values():
         if value is not None:
             value.wipe()
-
-
-def _describe_certainty(is_sure: bool) -> str:
-    return "differs" if is_sure else "is protected, and may differ"
 
 
 def _is_plain(value: Secret | None) -> bool:

@@ -7,9 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ..model.paths import identify_path, make_relative_path
-from .branches import _TRUNKS as TRUNKS
-from .branches import Branch
-from .branches import _run_git as run_git
+from .branches import Branch, list_unmerged_branches, run_git
 from .git import parse_blobs
 
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
@@ -20,10 +18,7 @@ def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch
 
     Each comes with one branch that has it: a main branch, or else the latest one. They are in that order too.
     """
-    options = ("--no-merged=HEAD", "--sort=-committerdate", "--format=%(if)%(symref)%(then)%(else)%(refname)%(end)")
-    refs = run_git(top, "for-each-ref", *options, "refs/heads", "refs/remotes") or b""
-    branches = [Branch(top, ref) for ref in os.fsdecode(refs).split("\n") if ref]
-    branches.sort(key=lambda branch: branch.name.removeprefix("origin/") not in TRUNKS)
+    branches = list_unmerged_branches(top)
     files = [(branch, path) for branch in branches for path in paths]
     names = _join_lines(branch.format_blob_name(path) for branch, path in files)
     answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) if files else None

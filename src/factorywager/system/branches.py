@@ -38,7 +38,7 @@ class Branch(NamedTuple):
 
     def read(self, path: str) -> bytes | None:
         """The branch's version of a file in the worktree; ``None`` if it has none."""
-        return _run_git(self.worktree, "cat-file", "blob", self.format_blob_name(path))
+        return run_git(self.worktree, "cat-file", "blob", self.format_blob_name(path))
 
     def format_blob_name(self, path: str) -> str:
         """A file of the worktree as git names it on this branch."""
@@ -69,14 +69,14 @@ def find_branch(
     """
     if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), start):
         return None
-    commits = _run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
+    commits = run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
     committed_refs = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
     trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in committed_refs]
     refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *committed_refs])
     files = [(Branch(top, ref), path) for ref in refs for path in paths]
     names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
-    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
-    read_blob = cache(lambda name: _run_git(top, "cat-file", "blob", name) or b"")
+    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
+    read_blob = cache(lambda name: run_git(top, "cat-file", "blob", name) or b"")
     for (branch, path), answer in zip(files, answers.split(b"\n"), strict=False):
         if answer.startswith(b"blob ") and accepts(path, read_blob(answer[5:].decode())):
             return None if branch.ref == "HEAD" else branch
@@ -91,28 +91,33 @@ def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
     if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), os.curdir):
         return None
     listing = ("for-each-ref", "--format=%(refname)", "refs/heads", "refs/remotes")
-    output = _run_git(top, *listing, "--no-merged=HEAD")
+    output = run_git(top, *listing, "--no-merged=HEAD")
     if output is None:  # this branch has no commit yet
-        output = _run_git(top, *listing) or b""
+        output = run_git(top, *listing) or b""
     refs = [ref for ref in os.fsdecode(output).split("\n")[:-1] if not ref.endswith("/HEAD")]
     refs.sort(key=lambda ref: ref.rpartition("/")[2] not in _TRUNKS)
     files = [(Branch(top, ref), path) for ref in refs for path in paths]
     names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
-    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b""
+    answers = run_git(top, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b""
     found = (branch for (branch, _), answer in zip(files, answers.split(b"\n"), strict=False) if answer == b"blob")
     return next(found, None)
 
 
-def iterate_unmerged_versions(top: str, path: str) -> Iterator[tuple[Branch, bytes]]:
-    """Yield each version of a file on the branches that the checked-out commit lacks.
+def list_unmerged_branches(top: str) -> list[Branch]:
+    """Return the branches that the checked-out commit lacks.
 
     The main branches come first, then the user's, then the other remote ones; the latest of each first.
     """
     arguments = ("--no-merged=HEAD", "--sort=-committerdate", "--format=%(refname)", "refs/heads", "refs/remotes")
-    refs = os.fsdecode(_run_git(top, "for-each-ref", *arguments) or b"").split()
+    refs = os.fsdecode(run_git(top, "for-each-ref", *arguments) or b"").split()
     trunks = [f"{place}/{name}" for place in (_REMOTE, "refs/heads") for name in _TRUNKS]
     ordered = [*(ref for ref in trunks if ref in refs), *sorted(refs, key=lambda ref: ref.startswith("refs/remotes/"))]
-    return _iterate_versions(top, path, [ref for ref in ordered if not ref.endswith("/HEAD")])
+    return [Branch(top, ref) for ref in dict.fromkeys(ordered) if not ref.endswith("/HEAD")]
+
+
+def iterate_unmerged_versions(top: str, path: str) -> Iterator[tuple[Branch, bytes]]:
+    """Yield each version of a file on the branches of `list_unmerged_branches`."""
+    return _iterate_versions(top, path, [branch.ref for branch in list_unmerged_branches(top)])
 
 
 def read_fetched_versions(top: str, path: str) -> list[bytes]:
@@ -129,16 +134,16 @@ def _iterate_versions(top: str, path: str, refs: Sequence[str]) -> Iterator[tupl
         return
     branches = [Branch(top, ref) for ref in refs]
     names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch in branches))
-    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
+    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
     blobs: dict[str, Branch] = {}
     for branch, answer in zip(branches, answers.split(b"\n"), strict=False):
         if answer.startswith(b"blob "):
             blobs.setdefault(answer[5:].decode(), branch)
     for blob, branch in islice(blobs.items(), _MAX_VERSIONS):
-        yield branch, _run_git(top, "cat-file", "blob", blob) or b""
+        yield branch, run_git(top, "cat-file", "blob", blob) or b""
 
 
-def _run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
+def run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails."""
     try:
         command = git_command(*arguments)._replace(directory=top)

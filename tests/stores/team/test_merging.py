@@ -96,7 +96,7 @@ def test_a_conflict_costs_only_its_own_entry(team: Team) -> None:
     team.set(team.alice, one="alice's")
     team.set(team.bob, one="bob's")
     team.merge()
-    with pytest.warns(UnreadableWarning, match="has conflicting values"):
+    with pytest.warns(UnreadableWarning, match="has a merge conflict"):
         assert secrets.get_many(SERVICE) == {"two": "2", "three": "3"}
     with pytest.warns(UnreadableWarning):
         assert secrets.get_many(SERVICE, ["one", "two"]) == {"two": "2"}

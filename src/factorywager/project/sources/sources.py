@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
+from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, FactoryWagerError, NotFoundError, warn
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
@@ -154,7 +154,7 @@ class ProjectSources:
         The team's value replaces an outdated copy, and a value that the profile only inherits.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
-        self._add_resolve_hints(lookups.values())
+        yield from self._advise_on_conflicts(lookups.values())
         declarations = [
             each.declaration
             for each in lookups.values()
@@ -183,15 +183,22 @@ class ProjectSources:
         reasons = dict.fromkeys(inherited, ONLY_INHERITED)
         reasons |= {each.pair.name: "has an outdated copy of the team's value" for each in found if each.is_outdated}
         yield from replace_with_team_values(self._manifest, search, lookups, reasons)
-        self._add_resolve_hints(lookups[name] for name in reasons)
+        yield from self._advise_on_conflicts(lookups[name] for name in reasons)
         return [each.pair.name for each in warned]
 
-    def _add_resolve_hints(self, lookups: Iterable[ChainLookup]) -> None:
-        for lookup in lookups:
-            if lookup.failure is not None and lookup.failure.store == "team":
-                from ..team_conflicts import add_resolve_hint
+    def _advise_on_conflicts(self, lookups: Iterable[ChainLookup]) -> Flow[None]:
+        failed = {
+            each: each.failure
+            for each in lookups
+            if isinstance(each.failure, ConflictError) and each.failure.store == "team"
+        }
+        source = next((each.source for each in failed if isinstance(each.source, StoreSource)), None)
+        if isinstance(source, StoreSource):
+            from ..team_conflicts import add_advice
 
-                lookup.failure = add_resolve_hint(lookup.failure, self._hints)
+            errors = yield from add_advice(source.operations, failed, self._hints)
+            for lookup, error in errors.items():
+                lookup.failure = error
 
     @cached_property
     def _hints(self) -> HintBuilder:

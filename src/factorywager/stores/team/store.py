@@ -397,7 +397,7 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
         return lines[0]
     by = " and ".join(sorted({line.by for line in lines}))
     if len(lines) > 1:
-        what = "the secret has conflicting values from"
+        what = "the secret has a merge conflict: it was changed by"
     elif lines[0].key in opened.main_keys:
         what = "the whole team can read this value of a restricted profile, which was written by"
     else:

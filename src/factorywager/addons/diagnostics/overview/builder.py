@@ -263,17 +263,13 @@ class OverviewBuilder:
 
     def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:
         """Warn of merge conflicts, also to a member who has no copy of these secrets."""
-        from ....project.team_checkout import find_older_entries
-        from ....project.team_conflicts import describe_unreadable
+        from ....project.team_conflicts import add_advice, describe_unreadable
         from ....project.team_copies import read_entries, wipe_entries
 
         errors: dict[Ref, FactoryWagerError] = {}
         wipe_entries((yield from read_entries(team, refs, errors)))
-        older = yield from find_older_entries(team, errors)
-        found = [
-            describe_unreadable(self.overview.get_label(ref), error, self._hints, older.get(ref))
-            for ref, error in errors.items()
-        ]
+        advised = yield from add_advice(team, errors, self._hints)
+        found = [describe_unreadable(self.overview.get_label(ref), error) for ref, error in advised.items()]
         self._add(warnings=[*self.overview.warnings, *found])
 
     def _compare_with_team(self, team: Operations) -> Flow[None]:
