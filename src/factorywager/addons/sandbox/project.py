@@ -26,7 +26,7 @@ from .git.worktrees import keep_worktrees, show_worktrees
 from .mounts import Mounts
 from .state import SharedState
 from .storage import SandboxStorage
-from .tree import ScannedTree, scan_tree
+from .tree import ScannedTree, is_team_file, scan_tree
 from .untrusted import list_names
 
 
@@ -181,14 +181,22 @@ class Workspace:
         changed = [
             path
             for path in changed
-            if path in self._files or (os.path.basename(path), now[path] or before.get(path)) not in unchanged
+            if path in self._files
+            or (is_team_file(path) and is_within(self._root, os.path.dirname(path)))
+            or (os.path.basename(path), now[path] or before.get(path)) not in unchanged
         ]
         config_files = [path for path in changed if path in self._files or path.endswith(".toml")]
         if config_files:
             warnings.append(
                 f"{format_paths(config_files)} changed while the sandbox ran; review the change, then run `fw allow`"
             )
-        if others := [path for path in changed if path not in config_files]:
+        team_files = [path for path in changed if is_team_file(path)]
+        if team_files:
+            warnings.append(
+                f"{format_paths(team_files)} changed while the sandbox ran; "
+                "review the change with git before you use or share the team's secrets"
+            )
+        if others := [path for path in changed if path not in (*config_files, *team_files)]:
             warnings.append(
                 f"{format_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
             )

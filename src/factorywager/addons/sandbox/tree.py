@@ -6,9 +6,11 @@ import os
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ...project.location import PYPROJECT
+
+_SUFFIXES: Final = (".toml", ".team")
 
 
 class ScannedTree(NamedTuple):
@@ -17,7 +19,7 @@ class ScannedTree(NamedTuple):
     Attributes:
         git_directories: everything that git could take for one, whatever its name.
         pointers: files and links named ``.git``.
-        manifests: files with the name of a manifest, and ``.envrc`` files.
+        manifests: files with the name of a manifest or a team file, and ``.envrc`` files.
         unreadable: the user's directories that could not be searched.
     """
 
@@ -25,6 +27,12 @@ class ScannedTree(NamedTuple):
     pointers: list[str]
     manifests: list[str]
     unreadable: list[str]
+
+
+def is_team_file(path: str) -> bool:
+    """Whether a file has the name of the team file, or of a restricted profile's."""
+    name = os.path.basename(path)
+    return name.startswith("factorywager.") and name.endswith(".team")
 
 
 def scan_tree(roots: Iterable[str]) -> ScannedTree:
@@ -51,6 +59,6 @@ def scan_tree(roots: Iterable[str]) -> ScannedTree:
                 pending.append(f"{directory}/{name}")
             elif name == ".git":
                 tree.pointers.append(f"{directory}/{name}")
-            elif name in (".envrc", PYPROJECT) or (name.startswith("factorywager.") and name.endswith(".toml")):
+            elif name in (".envrc", PYPROJECT) or (name.startswith("factorywager.") and name.endswith(_SUFFIXES)):
                 tree.manifests.append(f"{directory}/{name}")
     return tree

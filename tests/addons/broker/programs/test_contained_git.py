@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.model.home import default_vault_directory, records_directory
 from harness.brokered import API, TOKEN, Shop
 from harness.process import eventually
 from harness.repository import Repository
@@ -283,6 +284,36 @@ def test_a_manifest_without_rules_cannot_hand_out_a_value(repository: Repository
         assert (done.out, "run `fw allow`" in done.err) == (b"", True)
     assert repository.shop("allow").status == 0
     assert repository.inside("printenv GITHUB_TOKEN").out.decode() == f"{TOKEN}\n"
+
+
+@pytest.mark.parametrize(
+    ("script", "name"),
+    [
+        ("echo changed >> factorywager.team", "factorywager.team"),
+        ("cp other/factorywager.team .", "factorywager.team"),
+        ("rm factorywager.production.team", "factorywager.production.team"),
+        ("echo new > factorywager.staging.team", "factorywager.staging.team"),
+    ],
+)
+def test_a_changed_team_file_is_reported(repository: Repository, script: str, name: str) -> None:
+    assert repository.shop("team", "init", "ada").status == 0
+    assert repository.shop("allow").status == 0
+    repository.outside("mkdir other; echo other > other/factorywager.team; echo a > factorywager.production.team")
+    assert f"warning: {name} changed while the sandbox ran; review the change with git" in repository.inside(script).err
+
+
+def test_the_command_cannot_change_the_record_of_team_files(
+    repository: Repository, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    inside = shutil.copytree(default_vault_directory(), repository.top / "data")  # where the sandbox can write
+    repository.shop.env["FACTORYWAGER_HOME"] = str(inside)
+    monkeypatch.setenv("FACTORYWAGER_HOME", str(inside))
+    record = Path(records_directory("team-seen", "identity"), "record")
+    record.parent.mkdir(0o700, parents=True)
+    record.write_text("seen")
+    assert repository.shop("allow").status == 0
+    done = repository.inside(f"cat {record} || echo hidden; mkdir -p {record.parent}; echo changed > {record}")
+    assert (done.out, record.read_text()) == (b"hidden\n", "seen")
 
 
 def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) -> None:

@@ -66,6 +66,7 @@ def test_git_and_the_manifests_are_read_only(machine: Isolated) -> None:
     machine.check("git", "init", "-q")
     machine.check("git", "config", "core.hooksPath", "tools/hooks")
     names = ["factorywager.toml", "a/factorywager.local.toml", ".husky/pre-commit", "tools/hooks/pre-push"]
+    names += ["factorywager.team", "factorywager.production.team"]
     write_files(machine.directory, dict.fromkeys(names, "not even valid"))
     before = _read_tree(machine.directory)
     paths = " ".join([*names, ".git/HEAD", ".git/config", ".git/hooks/pre-commit"])

@@ -15,6 +15,7 @@ from ....project.dotenv.file_names import is_dotenv_name, is_example
 from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
 from ..git.committed import compare_with_head
 from ..git.config import format_paths
+from ..tree import is_team_file
 from .npm_settings import conceal_project_npmrc
 from .registries import Registries, remove_logins
 from .workspace import read_text
@@ -43,7 +44,7 @@ _GIT_SECRET: Final = re.compile(r"(?im)^[ \t]*(?:[#;].*|(?:extraheader|helper|\w
 # The command has neither the variables nor the proxy that such settings name.
 _NEEDS_MASK: Final = re.compile(r"(?i)\$|proxy")
 # Other programs run these without being asked.
-_READ_ONLY: Final = frozenset({MANIFEST_NAME, LOCAL_MANIFEST_NAME, "factorywager.team", ".git", ".husky", ".githooks"})
+_READ_ONLY: Final = frozenset({MANIFEST_NAME, LOCAL_MANIFEST_NAME, ".git", ".husky", ".githooks"})
 _NAMES: Final = frozenset(
     [*_HIDDEN_NAMES, *_SETTINGS, *_READ_ONLY, *map(os.path.basename, _HIDDEN_PATHS), PYPROJECT, "config"]
 )
@@ -104,13 +105,14 @@ def _mask_directory(root: str, covers: MaskedFiles, registries: Registries) -> N
     covers.packages.extend(entry.path for entry in entries if entry.name == "package.json")
     for entry in entries:
         name = entry.name
-        is_notable = name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in entry.path
+        is_read_only = name in _READ_ONLY or is_team_file(name)
+        is_notable = is_read_only or name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in entry.path
         if not is_notable and entry.is_file(follow_symlinks=False):
             continue  # nearly all of a project
         path = entry.path
-        if name in _READ_ONLY or (name == PYPROJECT and "tool.factorywager" in read_text(path)):
+        if is_read_only or (name == PYPROJECT and "tool.factorywager" in read_text(path)):
             covers.read_only.extend(filter(None, [_resolve(root, path)]))
-        if entry.is_symlink() and (name in _READ_ONLY or _is_hidden(name, path)):
+        if entry.is_symlink() and (is_read_only or _is_hidden(name, path)):
             covers.read_only.append(path)  # without the link, the next run would not find its target
         if entry.is_dir(follow_symlinks=False):
             if name in ("node_modules", "site-packages"):
