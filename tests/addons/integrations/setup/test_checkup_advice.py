@@ -142,3 +142,17 @@ def test_files_that_disagree_on_a_variable_keep_their_own_values(machine: Isolat
     for clone in folders[:2]:
         server = json.loads((machine.home / clone / ".mcp.json").read_text())["mcpServers"]["local"]
         assert machine.check(server["command"], *server["args"], env=server["env"]) == f"{_TOKEN}{clone[:3]}\n"
+
+
+def test_a_second_worktree_is_imported_into_the_same_service(machine: Isolated) -> None:
+    write_files(machine, {"shop/.env": f"API_TOKEN={_TOKEN}a\n", "shop/.gitignore": ".env\n"})
+    script = """
+    cd ~/shop; git init -q; git remote add origin https://git.example.test/acme/shop.git; git add .
+    git -c user.name=Ada -c user.email=ada@example.test commit -qm Start
+    git worktree add -q ../fix; cp .env ../fix; fw import --yes
+    """
+    machine.check("bash", "-ec", script)
+    findings = list_findings(machine)
+    assert [each["command"] for each in findings] == ["cd ~/fix && fw import"]
+    follow_advice(machine, findings)
+    assert machine.check("bash", "-c", "cd ~/fix; fw run -- printenv API_TOKEN") == f"{_TOKEN}a\n"

@@ -34,6 +34,7 @@ from ....project import value_files
 from ....stores.memory import MemoryStore
 from ....system.files.exchange import read_if_exists
 from ....system.processes import Command, RunProcess, find_program, require_in_path
+from ....system.repositories import find_worktree_root, resolve_git_file
 from ...integrations import registry
 from ...integrations.setup import npm
 from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, tool_paths
@@ -103,7 +104,8 @@ class FixPlanner:
             return FixPreview(False, ("Another checkout of this project has different values.",))
         # `import` keeps local folders apart, but clones of one remote share a service.
         if batch.root.manifest_file is None and not batch.root.service.startswith("local."):
-            options = self._choose_service(entries, batch.root.service, folder)
+            is_same_project = _is_linked_worktree(folder) and self._claim_entries(entries)
+            options = () if is_same_project else self._choose_service(entries, batch.root.service, folder)
         moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
         left = [
             each for plan in batch.plans for each in plan.skipped if each.name in exposure.names and each.secret_reason
@@ -240,3 +242,11 @@ def _is_pip_outdated(environment: Mapping[str, str], deadline: Deadline) -> Flow
         return False
     version = tuple(map(int, re.findall(rb"\d+", done.output)[:2]))
     return done.status == 0 and version < _OLDEST_PIP
+
+
+def _is_linked_worktree(folder: str) -> bool:
+    try:
+        repository = resolve_git_file(os.path.join(find_worktree_root(folder) or folder, ".git"))
+    except OSError:  # it is missing, or a directory
+        return False
+    return repository is not None and os.path.isdir(os.path.join(repository, "worktrees"))
