@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
+import subprocess
 from base64 import b64encode
 from pathlib import Path
 
@@ -211,3 +213,26 @@ def test_an_agent_is_listed_and_undone_without_journal_or_manifest(
     assert (
         file.read_text() == '\n# mine\n[mcp_servers.other]\ncommand = "x"\n' if agent == "codex" else not file.exists()
     )
+
+
+@pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
+def test_only_a_file_that_gets_a_credential_becomes_private(place: Place, tool: str) -> None:
+    place.write("gitconfig", "[credential]\n\thelper = store\n")
+    file = _write(place, tool)
+    done_by(place, tool)
+    for path in {file, *texts_of(place)}:
+        path.chmod(0o644)
+    done_by(place, tool, "--undo")
+    assert {path for path in {file, *texts_of(place)} if path.stat().st_mode & 0o077 == 0} == {file}
+
+
+@pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
+def test_undo_follows_a_new_link_and_warns_that_git_tracks_it(place: Place, tool: str, tmp_path: Path) -> None:
+    file = _write(place, tool)
+    done_by(place, tool)
+    dotfiles = tmp_path / "dotfiles"
+    dotfiles.mkdir()
+    file.symlink_to(file.rename(dotfiles / file.name))
+    subprocess.run("git init -q && git add -A", shell=True, cwd=dotfiles, check=True)
+    assert re.search(rf"git tracks \S*dotfiles/{file.name}", done_by(place, tool, "--undo"))
+    assert (file.is_symlink(), file.read_text()) == (True, _FILES[tool][1])

@@ -78,6 +78,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         outcome = session.run(integrations.undo(tool))
         for name, reason in outcome.omitted:
             session.output.warning(escape_text(f"cannot write {name} back: {reason}"))
+        for warning in outcome.warnings:
+            session.output.warning(escape_text(warning))
         return _build_result(tool, options, outcome)
     outcome = session.run(integrations.integrate(tool, options.places))
     result = _build_result(tool, options, outcome)

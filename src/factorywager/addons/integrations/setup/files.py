@@ -11,7 +11,7 @@ from ....flow import Flow
 from ....model.home import user_home
 from ....model.paths import identify_path
 from ....system.files.descriptor import FileErrors
-from ....system.files.exchange import FileDraft, read_if_exists
+from ....system.files.exchange import FileDraft, Permissions, read_if_exists
 from ....system.files.private import make_public_directory, remove
 from ....system.files.reading import FileKind
 from ....system.files.writing import check_can_write
@@ -99,8 +99,12 @@ def check_writable(files: Sequence[ChangedFile]) -> None:
             check_can_write(each.path, CONFIGURATION_FILE.errors, makes_directories=True)
 
 
-def write_change(change: ChangedFile) -> None:
-    """Replace one version of a file with the other, atomically."""
+def write_change(change: ChangedFile, *, is_private: bool = False) -> None:
+    """Replace one version of a file with the other, atomically.
+
+    Args:
+        is_private: whether to take away the access of everyone but its owner.
+    """
     path, before, after = change
     if before == after:
         return
@@ -113,7 +117,7 @@ def write_change(change: ChangedFile) -> None:
         draft.write(after, 0o700 if after.startswith(b"#!") else 0o600)
         draft.move_into_place()
     else:
-        draft.write(after)
+        draft.write(after, max_permissions=Permissions(0o700) if is_private else None)
         draft.swap(before)
 
 

@@ -19,8 +19,9 @@ from ....errors import (
     NotFoundError,
     PlatformError,
 )
-from ....flow import Flow
+from ....flow import Deadline, Flow
 from ....model import Ref, Secret
+from ....model.paths import format_path, identify_path
 from ....model.ref import HELPERS_SERVICE
 from ....model.settings import Settings
 from ....operations import Operations
@@ -30,6 +31,7 @@ from ....records.reader import JournalReader
 from ....records.writer import JournalWriter
 from ....stores.abilities import KeepsVersions, Lasting
 from ....stores.provider import is_system_keyring
+from ....system.git import is_tracked
 from ....system.processes import require_in_path
 from .. import registry
 from ..passwords import Passwords
@@ -47,7 +49,7 @@ from .files import (
 )
 from .logins import Entry, StoredLogins
 from .runs import INTEGRATIONS, IntegrationRecord, encode_run, read_run
-from .undo import Texts, plan_undo, rebuild_files, record_layouts
+from .undo import Texts, list_credential_files, plan_undo, rebuild_files, record_layouts
 from .verification import LoginVerifier, Verification, describe_login
 
 __all__ = ["INTEGRATIONS", "IntegrationOutcome", "IntegrationRecord", "Integrations"]
@@ -60,7 +62,7 @@ class IntegrationOutcome(NamedTuple):
         entry: the one that the tool needs and the store does not have yet.
         advice: a step for the user.
         asked: what the tool was asked for, or would be in a dry run.
-        warnings: settings of the tool that override ours.
+        warnings: about settings of the tool that override ours, or tracked files that get a credential back.
         replaced: those of ``stored`` that had another value.
         restored: the entries that an undo wrote back to the files.
         omitted: the others that it would have, with the reason.
@@ -181,16 +183,19 @@ class Integrations:
             paths, runs = tool_paths(tool, self._environment, self._root), []
             for journal in (yield from self._records.journals()):
                 # other projects stay as they are
-                if journal.items[0].tool == tool and (self._root is None or journal.items[0].path in paths):
+                if journal.items[0].tool == tool and (
+                    self._root is None or identify_path(journal.items[0].path) in paths
+                ):
                     runs.append((yield from read_run(self._records, journal)))
             logins = StoredLogins(self._environment, self._operations)
             present, undone = yield from plan_undo(tool, paths, runs, logins, (yield from self._records.fingerprints()))
             files = list_changes(present, undone)
+            private = yield from list_credential_files(tool, paths, present, undone, logins)
             if writer is None:
                 yield from self._records.check_writable()
                 check_writable(files)
             else:
-                _restore_files(files)
+                _restore_files(files, private)
                 yield from writer.drop(*(run.journal for run in runs))
         finally:
             self._close(writer)
@@ -200,7 +205,11 @@ class Integrations:
                 hint="run `fw integrate --list` to see what is set up, and where",
             )
         omitted = [(_describe(entry), reason) for entry, reason in logins.omitted.items()]
-        return IntegrationOutcome(files, restored=[*map(_describe, logins.values)], omitted=omitted)
+        warnings = []
+        for path in private:
+            if (yield from is_tracked(path, Deadline(self._operations.timeout))):
+                warnings.append(f"git tracks {format_path(path)}, which gets a credential back; do not commit it")
+        return IntegrationOutcome(files, warnings=warnings, restored=[*map(_describe, logins.values)], omitted=omitted)
 
     def list_recorded(self) -> Flow[list[tuple[str, str]]]:
         """Return the tools and files that journals name and that are still set up, such as those of other projects."""
@@ -360,11 +369,11 @@ def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:
     return journal.is_unfinished and journal.items[0].tool == tool
 
 
-def _restore_files(files: Sequence[ChangedFile]) -> None:
+def _restore_files(files: Sequence[ChangedFile], private: Sequence[str] = ()) -> None:
     """Restore the files. The credentials are written back before our setting is removed."""
     for each in reversed(files):
         make_draft(each.path).remove()
-        write_change(each)
+        write_change(each, is_private=each.path in private)
 
 
 def _as_login(entry: Entry, value: str) -> ToolLogin:

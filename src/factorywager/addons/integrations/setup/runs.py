@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 
 from ....flow import Flow
 from ....model import Secret
+from ....model.paths import identify_path
 from ....model.stored_format import StoredFormat
 from ....records.journal import Codec, Journal
 from ....records.reader import JournalKind, JournalReader
@@ -83,6 +84,8 @@ def encode_run(entries: Sequence[Entry], layouts: Sequence[FileLayout]) -> dict[
 
 
 def read_run(records: JournalReader[IntegrationRecord], journal: Journal[IntegrationRecord]) -> Flow[IntegrationRun]:
+    items = [item._replace(path=identify_path(item.path)) for item in journal.items]  # a file may have become a link
+    journal = journal._replace(items=tuple(items))
     copies = {f"{at}/before": item.path for at, item in enumerate(journal.items)}
     kept = {}
     for name, value in (yield from records.read_saved_many(journal, [_RUN, *copies])).items():

@@ -70,6 +70,16 @@ def plan_undo(
     return present, undone if _find_remainder(tool, groups, undone | usable) else undone | usable
 
 
+def list_credential_files(
+    tool: str, paths: Sequence[str], present: Texts, undone: Texts, logins: StoredLogins
+) -> Flow[list[str]]:
+    """Return the files to which an undo adds more than it would without the stored credentials."""
+    if not logins.values:
+        return []
+    bare = present | (yield from _revert(tool, paths, present, StoredLogins(logins.environment)))
+    return [path for path, text in undone.items() if find_words(text) - find_words(bare[path])]
+
+
 def record_layouts(
     tool: str,
     paths: Sequence[str],
