@@ -86,6 +86,15 @@ def test_the_team_file_a_dotenv_line_and_the_environment_are_named(shop: Command
         assert f"Not protected: AUTH_SECRET in {place}" in said
 
 
+def test_a_shared_secret_is_not_listed_as_protected(shop: CommandLine) -> None:
+    _succeed(shop, "team", "init", "alice")
+    _succeed(shop, "team", "push", "AUTH_SECRET")
+    _succeed(shop, "protect", "--project")
+    rows = {line.split()[0]: line for line in _succeed(shop, "list").out.decode().splitlines()}
+    assert (rows["auth-secret"].endswith("your copy only"), rows["stripe-key"].endswith("yes")) == (True, True)
+    assert _succeed(shop, "get", "AUTH_SECRET", "--store", "team").out.decode().strip() in FILES[".env"]
+
+
 def test_a_secret_that_only_the_team_file_has_is_not_reported_as_unknown(command: CommandLine) -> None:
     _succeed(command, "team", "init", "alice")
     _import(command, {".env": FILES[".env"]}, "--store", "team")

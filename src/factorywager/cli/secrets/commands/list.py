@@ -70,6 +70,7 @@ class _Row(NamedTuple):
     Attributes:
         value: its text; ``None`` if it is not text, or is gone by now.
         is_protected: whether it is known to be protected.
+        is_shared: whether the team file has a value for it too, which no protection covers.
         status: of its rotation; ``None`` if there is none.
         place: for a project's variable that is not in the store in use.
     """
@@ -79,6 +80,7 @@ class _Row(NamedTuple):
     is_protected: bool = False
     status: RotationStatus | None = None
     place: ValueLocation | None = None
+    is_shared: bool = False
 
     @property
     def writer(self) -> str:
@@ -174,7 +176,16 @@ def _add_places(session: Session, options: Options, rows: list[_Row], inventory:
     kept = [
         row for row in _mark_protected(session, rows) if row.entry.name not in added or isinstance(row.entry, Foreign)
     ]
+    shared = _find_shared_refs(inventory)
+    kept = [row._replace(is_shared=(row.entry.service, row.entry.name) in shared) for row in kept]
     return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared_service)
+
+
+def _find_shared_refs(inventory: Inventory) -> set[Ref | None]:
+    """Return the entries of the variables for which the team file has a value in the selected profile."""
+    places = [place for place in inventory.places if place.is_selected]
+    variables = {place.variable for place in places if place.info and place.info.store == "team"}
+    return {place.ref for place in places if place.variable in variables}
 
 
 def _mark_protected(session: Session, rows: list[_Row]) -> list[_Row]:
@@ -345,13 +356,19 @@ def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
     if any(row.place for row in rows):
         columns["SOURCE"] = [row.entry.store for row in rows]
     if any(row.is_protected for row in rows) and not options.show:
-        columns["PROTECTED"] = ["yes" if row.is_protected else "-" for row in rows]
+        columns["PROTECTED"] = [_format_protection(row) for row in rows]
     if any(row.status for row in rows):
         columns["ROTATION"] = [_format_rotation(row.status) for row in rows]
     if options.show:
         columns["VALUE"] = ["(protected)" if row.is_protected else row.value or "?" for row in rows]
     droppable = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
     return Table(list(columns), list(zip(*columns.values(), strict=True)), droppable)
+
+
+def _format_protection(row: _Row) -> str:
+    if not row.is_protected:
+        return "-"
+    return "your copy only" if row.is_shared else "yes"
 
 
 def _format_rotation(status: RotationStatus | None) -> str:
