@@ -28,7 +28,7 @@ DISABLED_COMMANDS = {
     *("ssh", "forward", "push", "team push", "vault backup", "vault rekey"),
     *("store sync", "sync apply", "sync watch", "sync undo"),
     # They decide who has access, or weaken a guard.
-    *("allow", "rule add", "rule remove", "project remove", "team add", "team remove"),
+    *("allow", "rule add", "rule remove", "project remove", "team add", "team remove", "team restrict", "team trust"),
     *("vault unlock", "audit off", "audit prune"),
 }
 DISABLED_OPTIONS = {

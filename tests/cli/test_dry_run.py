@@ -77,6 +77,8 @@ LINES: dict[str, tuple[str, ...]] = {
     "team init": ("alice",),
     "team add": ("carol", "age14rffztcja09yz6u62cvw9ryuwsgmz5jpzfkr34udn2zw9ycnqpusw97xfx"),
     "team remove": ("bob",),
+    "team restrict": ("production", "bob"),
+    "team trust": ("--yes",),
     "team push": ("MINE",),
     "team pull": ("THEIRS",),
     "team choose": ("token", "alice"),
@@ -189,6 +191,11 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         team.share(command)
     elif name.startswith("team ") and name not in ("team init", "team key"):
         team.begin(command)
+    if name == "team restrict":
+        team.add_profile(command)
+        assert _run(command, name, "--dry-run").status == 0  # which caches the compiled manifest of each profile
+    if name == "team trust":
+        team.turn_back(command)
     if "sync" in name:
         team.pair(command)
         assert command("allow").status == 0

@@ -225,6 +225,11 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "team list": ([], _exactly(("status", None, ()))),
     "team push": (["MINE"], _copied("mine")),
     "team pull": (["THEIRS"], _copied("theirs")),
+    "team restrict": (
+        ["production"],
+        _exactly(*((verb, None, ()) for verb in ("status", "status", "rekey", "status"))),
+    ),
+    "team trust": (["--yes"], _exactly(("status", None, ()), ("repair", None, ()))),
     "team repair": ([], _exactly(("repair", None, ()))),
     "team choose": (
         ["token", "alice"],
@@ -282,6 +287,10 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
         team.share(command)
     elif name.startswith("team "):
         team.begin(command)
+    if name == "team restrict":
+        team.add_profile(command)
+    if name == "team trust":
+        team.turn_back(command)
     if "sync" in name:
         team.pair(command)
         assert command("allow").status == 0

@@ -107,6 +107,8 @@ CHANGING = (
     Step("team remove", "bob", "Removed bob"),
     Step("team list", "", "to rotate"),
     Step("team repair", "", "team file"),
+    Step("team restrict", "production carol", "factorywager.production.team"),
+    Step("team trust", "", "nothing to reset"),
     Step("vault backup", f"~/second --to {PUBLIC}", "Backed up"),
     Step("vault rekey", "", "Rekeyed"),
     Step("vault repair", "", "intact"),

@@ -32,7 +32,7 @@ from harness.pages.reference import (
     schema_file,
 )
 from harness.servers.lender import leave
-from harness.team import SOMEBODY, pair, share
+from harness.team import SOMEBODY, add_profile, pair, share
 
 _COMMON = PAGE.partition("## Common options")[2].partition("\n## ")[0]
 _SHARED = PAGE.partition("## Shared options")[2].partition("\n## ")[0]
@@ -190,6 +190,8 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "team list": [("team", "init", "alice"), ("team", "list")],
     "team push": [("team", "push", "MINE")],
     "team pull": [("team", "pull", "THEIRS")],
+    "team restrict": [("team", "init", "alice"), ("team", "restrict", "production")],
+    "team trust": [("team", "init", "alice"), ("team", "trust")],
     "team repair": [("team", "init", "alice"), ("team", "repair")],
     "team choose": [
         ("team", "init", "alice"),
@@ -250,6 +252,8 @@ def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -
         pair(command)
     if name in ("team push", "team pull"):
         share(command)
+    if name == "team restrict":
+        add_profile(command)
     if name == "rule remove":
         manifest = '[project]\nname = "p"\n[secrets.TOKEN]\nrequests = ["example.com"]\n'
         (command.directory / "factorywager.toml").write_text(manifest)

@@ -35,6 +35,10 @@ class Colleague(User):
     def share(self) -> None:
         self.git("add -A", "commit -qm change", "push -q origin HEAD")
 
+    def kill_at_write(self, number: int, line: str) -> int:
+        """Run `fw` until it is killed at that step of writing, and return the exit status."""
+        return self._run("harness.killed_at_write", f"{number} {line}", "", {}).status
+
     def read_team(self) -> dict:
         return json.loads(self.do("team list --json"))
 

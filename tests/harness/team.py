@@ -42,3 +42,16 @@ def pair(command: CommandLine) -> None:
     begin(command)
     text = '[project]\nname = "p"\n[secrets.TOKEN]\n[sync.company]\nstore = "team"\n'
     (command.directory / "factorywager.toml").write_text(text)
+
+
+def add_profile(command: CommandLine) -> None:
+    """A project ``p`` with the profile ``production``."""
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[profiles.production]\n')
+
+
+def turn_back(command: CommandLine) -> None:
+    """After `begin`: remove Bob, and then restore the file that had him."""
+    file = command.directory / "factorywager.team"
+    before = file.read_bytes()
+    assert command("team", "remove", "bob").status == 0
+    file.write_bytes(before)

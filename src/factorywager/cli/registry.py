@@ -50,7 +50,8 @@ _FOLDERS: Final = {
     "addons.leases": "lease list, lease revoke, lease cleanup",
     "cli.vault": "vault init, vault status, vault unlock, vault lock, vault rekey, vault repair, vault history",
     "addons.backup": "vault backup, vault restore",
-    "cli.team": "team init, team key, team add, team remove, team list, team choose, team repair",
+    "cli.team": "team init, team key, team add, team remove, team list, team choose, team repair, "
+    "team restrict, team trust",
     "addons.sync": "sync plan, sync apply, sync watch, sync status, sync undo, store sync, team push, team pull",
     "cli.audit": "audit on, audit off, audit show, audit verify, audit review, audit report, audit export, "
     "audit checkpoint, audit prune",

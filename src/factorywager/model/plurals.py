@@ -14,3 +14,8 @@ def join_first(names: Sequence[str], limit: int) -> str:
     """Return the first `limit` names, and count the others: ``A, B and 3 more``."""
     more = len(names) - limit
     return ", ".join(names[:limit]) + (f" and {more:,} more" if more > 0 else "")
+
+
+def join_with_and(names: Sequence[str]) -> str:
+    """Return all names for a sentence: ``alice, bob and deploy``."""
+    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) > 1 else "".join(names)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ..model.paths import identify_path
@@ -88,6 +88,26 @@ def is_tracked(path: str, deadline: Deadline) -> Flow[bool]:
 def is_committable(path: str, deadline: Deadline) -> Flow[bool]:
     """Whether ``git add --all`` would add a file: it is in a repository that tracks it or does not ignore it."""
     return (yield from _ask_about_file(path, deadline, "check-ignore", "--quiet")) == 1
+
+
+def is_ignored(path: str, deadline: Deadline) -> Flow[bool]:
+    """Whether a file is in a repository that ignores it, even if it is not there."""
+    return (yield from _ask_about_file(path, deadline, "check-ignore", "--quiet")) == 0
+
+
+def list_files_named(directory: str, names: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
+    """The paths of the files with these names, in or below a directory, that git does not ignore; none without git."""
+    from ..errors import PlatformError
+    from .processes import RunProcess
+
+    patterns = [f":(glob)**/{name}" for name in names]
+    try:
+        command = git_command("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *patterns)
+        finished = yield RunProcess(command._replace(directory=directory), deadline, max_output=_MAX_FILE_SIZE)
+    except PlatformError:
+        return []
+    found = [] if finished.status else os.fsdecode(finished.output).split("\0")[:-1]
+    return [os.path.normpath(os.path.join(directory, each)) for each in found]
 
 
 def _ask_about_file(path: str, deadline: Deadline, *arguments: str) -> Flow[int | None]:

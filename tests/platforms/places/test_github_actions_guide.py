@@ -101,7 +101,7 @@ def _share_with_ci(laptop: CommandLine, *, team: bool) -> None:
     if team:
         require("ssh-keygen")
         _run_on_laptop(laptop, f"fw team init alice && printf {TOKEN} | fw set --store team API_TOKEN")
-        _run_on_laptop(laptop, _find_block("sh", "fw team add") + _COMMIT)
+        _run_on_laptop(laptop, _find_block("sh", "fw team add ci") + _COMMIT)
     else:
         _run_on_laptop(laptop, f"printf {TOKEN} | fw set API_TOKEN\n{_find_block('sh', 'fw push').strip()} --yes")
 

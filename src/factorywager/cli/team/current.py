@@ -23,9 +23,14 @@ def team(session: Session) -> TeamOperations:
     return TeamOperations(session.get_cached(_operations))
 
 
+def name_team_store(session: Session) -> str:
+    """The team file as ``--store`` names it."""
+    return session.settings.store if session.settings.store.partition("://")[0] == "team" else "team"
+
+
 def _operations(session: Session) -> Operations:
     """The file's entries, whatever store the environment names."""
-    named = session.settings.store if session.settings.store.partition("://")[0] == "team" else "team"
+    named = name_team_store(session)
     if session.options.store not in (None, named):
         raise ArgumentValueError(
             "`fw team` commands only work on a team file, but --store selects another store",

@@ -6,24 +6,41 @@ The file format, and the handling of git merges, are in `stores.team`.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ...errors import ConflictError
 from ...flow import Flow, Work
 from ...model import Ref, Secret
+from ...model.named_tuple import NamedTuple
 from ...model.operation import Verb
 from ...operations import Operations
 from ...stores.store import Options, Store, Terms
 from ...stores.team.file import STORE
 from ...stores.team.other_branches import reject_second_team
+from ...stores.team.profiles import MAIN, OutsiderError, list_team_files
 from ...system.git import read_committed_file
 
 if TYPE_CHECKING:
     from ...stores.team.admin import Removal, TeamAdmin, TeamStatus
     from ...stores.team.store import TeamStore
+    from ...stores.team.trusting import RecordDifferences
 
 T = TypeVar("T")
+
+
+class Repair(NamedTuple):
+    """The result of repairing a team's files.
+
+    Attributes:
+        paths: the files that were checked, the main one first.
+        skipped: by profile, the files that this user cannot decrypt. A missing one is restored all the same.
+        lost: the entries, lines and files that could not be restored.
+    """
+
+    paths: Sequence[str]
+    skipped: Mapping[str, str]
+    lost: Sequence[str]
 
 
 class TeamOperations:
@@ -72,20 +89,53 @@ class TeamOperations:
         """The members of the team, and the entries that need attention."""
         return self._administer(Verb.STATUS, lambda admin, terms: admin.status(terms))
 
-    def add(self, name: str, public: str) -> Flow[None]:
-        """Give a new member access to everything; see `TeamAdmin.add`."""
-        return self._administer(Verb.REKEY, lambda admin, terms: admin.add(name, public, terms))
+    def add(self, name: str, public: str | None, profile: str | None = None) -> Flow[None]:
+        """Give a member access to the main file, and to one restricted profile; see `TeamAdmin.add`."""
+        return self._administer(Verb.REKEY, lambda admin, terms: admin.add(name, public, terms, profile))
 
-    def remove(self, name: str) -> Flow[Removal]:
-        """Remove a member, and re-encrypt everything for the others; see `TeamAdmin.remove`."""
-        return self._administer(Verb.REKEY, lambda admin, terms: admin.remove(name, terms))
+    def remove(self, name: str, profile: str | None = None) -> Flow[Removal]:
+        """Remove a member, and re-encrypt the files for the others; see `TeamAdmin.remove`."""
+        return self._administer(Verb.REKEY, lambda admin, terms: admin.remove(name, terms, profile))
 
-    def repair(self) -> Flow[Sequence[str]]:
-        """Take damaged lines of the file from git's last commit; returns what is lost."""
+    def check_restriction(self, profile: str, names: Sequence[str]) -> Flow[object]:
+        """Raise the errors that `restrict` would, and change nothing. A dry run has no need of it."""
 
-        def repair(admin: TeamAdmin, terms: Terms) -> Flow[Sequence[str]]:
-            committed = yield from read_committed_file(admin.path, terms.deadline)
-            return (yield from admin.repair(committed, terms))
+        def check(store: Store, terms: Terms) -> Flow[object]:
+            return cast("TeamStore", store).dry_run_admin.restrict(profile, names, terms)
+
+        return self.operations.administer(Verb.STATUS, check)
+
+    def restrict(self, profile: str, names: Sequence[str]) -> Flow[list[Ref]]:
+        """Give a profile its own file and members; see `TeamAdmin.restrict`."""
+        return self._administer(Verb.REKEY, lambda admin, terms: admin.restrict(profile, names, terms))
+
+    def compare_with_record(self) -> Flow[RecordDifferences]:
+        """What `trust` would accept."""
+        return self._administer(Verb.STATUS, lambda admin, terms: admin.compare_with_record(terms))
+
+    def trust(self) -> Flow[None]:
+        """Accept this checkout's files as the team's newest."""
+        return self._administer(Verb.REPAIR, lambda admin, terms: admin.trust(terms))
+
+    def repair(self) -> Flow[Repair]:
+        """Take damaged lines of the team's files from git's last commit."""
+
+        def repair_file(admin: TeamAdmin, terms: Terms, profile: str, path: str) -> Flow[Sequence[str]]:
+            committed = yield from read_committed_file(path, terms.deadline)
+            if profile != MAIN and committed is None and not os.path.lexists(path):
+                return [os.path.basename(path)]
+            return (yield from admin.repair(committed, terms, profile))
+
+        def repair(admin: TeamAdmin, terms: Terms) -> Flow[Repair]:
+            lost = [*(yield from repair_file(admin, terms, MAIN, admin.path))]
+            paths = list_team_files(admin.path)  # now that the main file lists them
+            skipped = {}
+            for profile in sorted(paths.keys() - {MAIN}):
+                try:
+                    lost += yield from repair_file(admin, terms, profile, paths[profile])
+                except OutsiderError:
+                    skipped[profile] = paths.pop(profile)
+            return Repair(list(paths.values()), skipped, lost)
 
         return self._administer(Verb.REPAIR, repair)
 

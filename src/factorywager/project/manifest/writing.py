@@ -163,7 +163,7 @@ def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = 
 
 
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
-    """The text of a file in which a table has these keys, each a list or a boolean; it gets the table if need be.
+    """The text of a file in which a table has these keys, each a list, string or boolean; it gets the table if need be.
 
     Raises:
         UneditableManifestError: the table has a form that cannot be changed.
@@ -202,7 +202,8 @@ def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator
     for _ in walk.leaves():
         pass
     begin = walk.key_offsets[path]
-    for end in re.compile(r"\]" if isinstance(new_value, list) else "true|false").finditer(text, begin):
+    endings: dict[type, str] = {list: r"\]", str: "[\"']"}
+    for end in re.compile(endings.get(type(new_value), "true|false")).finditer(text, begin):
         yield f"{text[:begin]}{format_toml_key(path[-1])} = {format_toml_value(new_value)}{text[end.end() :]}"
 
 

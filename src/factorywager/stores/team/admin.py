@@ -239,11 +239,12 @@ class TeamAdmin:
             return None
         restricted = {access.profile: access for access in (yield from self._access.list_profiles(terms))}
         if profile not in restricted:
-            yield from self._access.reject_moved_profile(profile, terms)
+            if profile != MAIN:
+                yield from self._access.reject_moved_profile(profile, terms)
             if restricted:
                 raise ArgumentValueError(
-                    f"the profile {profile} is not restricted, so every member of the team can read it",
-                    hint=f"omit the profile, or name a restricted one: {', '.join(restricted)}",
+                    f"{profile!r} is not a restricted profile, so it has no members of its own",
+                    hint=f"choose one of: {', '.join(restricted)}; or omit the profile to change the whole team",
                     store=STORE,
                 )
         return restricted.get(profile)

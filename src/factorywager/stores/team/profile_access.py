@@ -12,9 +12,10 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AccessDeniedError, AuthenticationError, ConflictError, UnavailableError
-from ...flow import Flow
+from ...flow import Flow, Work
 from ...model.shell import quote_argument
 from ..store import Terms
+from . import storage
 from .access import TeamAccess
 from .file import STORE, LineNames, TeamFileContents, TeamLine
 from .profiles import MAIN, MARKER, VOUCHER, OutsiderError, find_profile, is_entry, locate_profile_file, name_note
@@ -75,6 +76,14 @@ class ProfileAccess(TeamAccess):
         if not dry_run:
             yield from self.finish_move(terms)
         return result
+
+    def repair(self, committed: bytes | None, terms: Terms) -> Flow[list[str]]:
+        try:
+            return (yield from super().repair(committed, terms))
+        except AccessDeniedError:  # the next two raise it again if the file's permissions are the cause
+            yield from self.read_bytes(terms)
+            yield Work(lambda: storage.check_replace(self.path), terms.deadline)
+            raise self._make_outsider_error(TeamFileContents((), {})) from None
 
     def finish_move(self, terms: Terms) -> Flow[None]:
         """Mark the profile in the main file, and delete the values there that this file has taken over or replaced.

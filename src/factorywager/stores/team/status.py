@@ -30,6 +30,7 @@ class RestrictedProfile(NamedTuple):
         is_member: whether the current user is one.
         leavers: the members who have left the team, and whom another member of the profile must remove.
         problem: why its file cannot be opened, unless the reason is that the user is an outsider.
+        entries: its secrets; `read_status` lists them for a member.
     """
 
     name: str
@@ -38,6 +39,7 @@ class RestrictedProfile(NamedTuple):
     is_member: bool = False
     leavers: Sequence[str] = ()
     problem: StoreError | None = None
+    entries: Sequence[Ref] = ()
 
 
 class TeamStatus(NamedTuple):
@@ -76,9 +78,11 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
     exposed: list[Ref] = []
     conflicts: list[tuple[Ref, Sequence[str]]] = []
     damaged: list[str] = []
+    refs: dict[str, list[Ref]] = {}
     for each in readable:
         file = yield from each.read(terms)
         entries = _list_values(file, restricted - {each.profile})
+        refs[each.profile] = sorted(entries)
         exposed += yield from _find_exposed_entries(main, each, entries, terms)
         for ref, lines in entries.items():
             if len(lines) > 1 or not all(map(file.uses_current_key, lines)):
@@ -93,7 +97,7 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         exposed=sorted(exposed),
         conflicts=sorted(conflicts),
         damaged=damaged,
-        profiles=profiles,
+        profiles=[profile._replace(entries=refs.get(profile.name, ())) for profile in profiles],
         older=(yield from _advise_if_older(main, readable, restricted, terms)),
     )
 

@@ -1,5 +1,8 @@
 """Add a member to the team, with read and write access.
 
+The member gets every profile that is not restricted. With `--profile`, they also get that restricted profile; KEY can
+then be omitted for somebody who is already in the team. FACTORYWAGER_PROFILE has no effect.
+
 KEY is the output of `fw team key` on the new member's machine. Any other age public key, or an Ed25519 or RSA
 SSH public key, also works. If KEY is a file with several keys, such as GitHub's USER.keys, the member can use any of
 them. SSH keys that age does not support are skipped with a warning.
@@ -9,33 +12,50 @@ The key of an age plugin, such as age1yubikey1..., needs that plugin on every ma
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from ....errors import ArgumentValueError
 from ....model.ref import validate_name
 from ....stores.team.identity import MAX_RSA_BITS
-from ...options import DryRunOptions, argument
+from ...options import DryRunOptions, argument, optional
 from ...public_keys import read_public_keys
 from ...results import Result
+from ...secrets.hints import get_hint_builder
 from ...session import Session
 from .. import current
+from ..profile_option import select_profile
 from .list import make_team_result
 
 if TYPE_CHECKING:
+    from ....stores.team.admin import TeamStatus
     from .documents import TeamShown
 
 
 class Options(DryRunOptions):
     name: str = argument("NAME", "name of the new member")
-    key: str = argument("KEY", "the member's public key, or a file that lists their keys")
+    key: str | None = optional("KEY", "the member's public key, or a file that lists their keys")
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
     name = validate_name(options.name)
-    keys = read_public_keys(session, options.key, "KEY", MAX_RSA_BITS)
-    session.run(current.team(session).add(name, "\n".join(map(str, keys))))
+    keys = [] if options.key is None else read_public_keys(session, options.key, "KEY", MAX_RSA_BITS)
+    profile = select_profile(session)
+    if profile is None and not keys:
+        raise ArgumentValueError("missing argument KEY", hint=f"ask {name} for the output of `fw team key`")
+    session.run(current.team(session).add(name, "\n".join(map(str, keys)) or None, profile))
     several = f" with {len(keys)} keys" if keys[1:] else ""
-    return make_team_result(
-        session,
-        f"{options.past_or_would('added', 'add').capitalize()} {name}{several}."
-        + ("" if options.dry_run else " Commit the team file to give them access."),
-    )
+    place = "" if profile is None else f" to {profile}"
+    note = f"{options.past_or_would('added', 'add').capitalize()} {name}{several}{place}."
+    if not options.dry_run:
+        note += f" Commit the team file{'' if profile is None else 's'} to give them access."
+    team = session.run(current.team(session).status())
+    return make_team_result(session, team, [note, *_describe_other_profiles(session, team, name, profile)])
+
+
+def _describe_other_profiles(session: Session, team: TeamStatus, name: str, added: str | None) -> Iterator[str]:
+    for profile in team.profiles:
+        if profile.name != added and name not in profile.members:
+            command = get_hint_builder(session).format_store_command("team add", name, "--profile", profile.name)
+            action = "run" if profile.is_member else "one of its members can run"
+            yield f"The new member does not get the profile {profile.name}; to change that, {action} `{command}`."

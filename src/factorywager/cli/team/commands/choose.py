@@ -1,21 +1,22 @@
 """Resolve a conflict in the team file by keeping one member's value.
 
 A secret with conflicting values cannot be read until the conflict is resolved. You can also resolve it by storing a
-new value with `fw set --store team`.
+new value with `fw set --store team`. For a secret of another profile, add `--profile`.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....model.paths import format_path
 from ....stores.team.file import STORE
+from ....stores.team.profiles import find_profile
 from ...options import DryRunOptions, argument
 from ...results import Result
-from ...secrets.hints import format_entry_command
 from ...secrets.naming import list_candidates
 from ...session import Session
 from .. import current
-from .list import label_team_secret
+from .list import describe_exposure, format_rotation_command, label_team_secret
 
 if TYPE_CHECKING:
     from ...documents import StoreResult
@@ -34,10 +35,11 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
     session.run(team.resolve_conflict(ref, options.member))
     label = label_team_secret(session, ref)
-    notes = [f"{options.past_or_would('kept', 'keep').capitalize()} {options.member}'s value of {label}."]
-    if ref in status.exposed:
-        rotate = format_entry_command(session, "rotate", ref, "--leaked", store=STORE)
-        notes.append(f"A removed member may know this value. Replace it with `{rotate}`.")
+    path = next((each.path for each in status.profiles if each.name == find_profile(ref.service)), None)
+    place = "" if path is None else f" in {format_path(path)}"
+    notes = [f"{options.past_or_would('kept', 'keep').capitalize()} {options.member}'s value of {label}{place}."]
+    if ref in status.exposed and ref in session.run(team.status()).exposed:  # perhaps only the other value was
+        notes.append(f"{describe_exposure(status).capitalize()}. Replace it with `{format_rotation_command(session)}`.")
     return Result(
         lambda: {
             "service": ref.service,

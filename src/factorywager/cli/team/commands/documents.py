@@ -32,16 +32,37 @@ class TeamConflict(TypedDict):
     by: list[str]
 
 
+class TeamProfile(TypedDict):
+    """A restricted profile."""
+
+    name: str
+    path: str
+    members: list[str]
+    is_member: Annotated[bool, Schema(description="whether you are one of its members")]
+    secrets: Annotated[list[TeamEntry], Schema(description="empty unless you are a member")]
+    leavers: Annotated[list[str], Schema(description="those who were removed from the team, but can still read it")]
+    problem: Annotated[str | None, Schema(description="why its file cannot be used")]
+
+
 class TeamShown(TypedDict):
     path: str
     me: Annotated[str, Schema(description="your member name")]
     members: list[TeamMember]
     former: list[FormerMember]
-    exposed: Annotated[
-        list[TeamEntry], Schema(description="secrets that a removed member could read and that have not changed since")
-    ]
+    exposed: Annotated[list[TeamEntry], Schema(description="secrets whose value somebody without access may know")]
     conflicts: list[TeamConflict]
     damaged: Annotated[list[str], Schema(description="parts of the team file that cannot be read")]
+    profiles: list[TeamProfile]
+    older: Annotated[str | None, Schema(description="what to do, if you have used a newer checkout than this one")]
+    dry_run: DryRun
+
+
+class ProfileRestricted(TypedDict):
+    profile: str
+    path: Annotated[str, Schema(description="the profile's team file")]
+    members: list[str]
+    moved: list[TeamEntry]
+    manifests: Annotated[list[str], Schema(description="the manifests whose `requires` was raised")]
     dry_run: DryRun
 
 
@@ -57,4 +78,21 @@ class TeamBegun(TypedDict):
 
 class TeamRepaired(TypedDict):
     damaged: Annotated[list[str], Schema(description="what could not be restored; in a dry run, what is damaged")]
+    dry_run: DryRun
+
+
+class TeamFileChange(TypedDict):
+    """A team file that is not the newest one that you have used."""
+
+    profile: Annotated[str | None, Schema(description="null for the main file")]
+    is_foreign: Annotated[bool, Schema(description="whether it was replaced, rather than being an older version")]
+    members: list[str]
+    new_readers: Annotated[list[str], Schema(description="the members who cannot read the file that you used")]
+
+
+class TeamTrusted(TypedDict):
+    files: list[TeamFileChange]
+    unrestricted: Annotated[list[str], Schema(description="restricted profiles that every member can read here")]
+    older_entries: Annotated[list[TeamEntry], Schema(description="secrets of which you have seen a newer version")]
+    reset: Annotated[bool, Schema(description="whether the record was reset")]
     dry_run: DryRun

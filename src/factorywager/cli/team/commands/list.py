@@ -1,27 +1,29 @@
-"""List the team's members and the secrets that need attention.
+"""List the team's members, its restricted profiles, and the secrets that need attention.
 
-A secret needs attention if a removed member could read it, or if two members changed it on different branches.
+A secret needs attention if somebody without access may know its value, or if two members changed it on different
+branches. The secrets of a restricted profile are listed only for its members.
 A terminal shows the public keys abbreviated; `--json` has them in full.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from ....model.plurals import join_with_and
 from ...options import CommonOptions
 from ...output import STDOUT
 from ...project.current import team_manifest
 from ...results import Result, Table
+from ...secrets.hints import format_entry_command, get_hint_builder
 from ...secrets.labels import label_secret
-from ...secrets.naming import list_declarations
 from ...session import Session
 from .. import current
 
 if TYPE_CHECKING:
     from ....model import Ref
-    from ....stores.team.admin import TeamStatus
+    from ....stores.team.status import RestrictedProfile, TeamStatus
     from .documents import TeamShown
 
 
@@ -30,41 +32,81 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
-    return make_team_result(session)
+    return make_team_result(session, session.run(current.team(session).status()))
 
 
-def make_team_result(session: Session, note: str | None = None) -> Result[TeamShown]:
-    """The team as it is now."""
-    team = session.run(current.team(session).status())
+def make_team_result(session: Session, team: TeamStatus, notes: Sequence[str] = ()) -> Result[TeamShown]:
+    """The team's table, followed by these notes and the next steps."""
+    notes = [*notes, *advise_removals(session, team)]
+    if team.exposed:
+        notes.append(f'Replace the secrets marked "to rotate" with `{format_rotation_command(session)}`.')
+    if team.conflicts:
+        command = format_entry_command(session, "team resolve", team.conflicts[0][0], "MEMBER")
+        others = ", and the others likewise" if team.conflicts[1:] else ""
+        notes.append(f"Resolve the {'first ' if others else ''}conflict with `{command}`{others}.")
+    return Result(lambda: build_team_document(session, team), table=build_team_table(session, team), note=notes)
+
+
+def build_team_table(session: Session, team: TeamStatus) -> Table:
+    """The members and profiles first, then everything that needs attention."""
     rows = [
         ("member", line.names[0], line.at[:10], _shorten_key(key)) for line in team.members for key in line.public_keys
     ]
     rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
-    rows += [
-        ("to rotate", label_team_secret(session, ref), "-", "a removed member may know this value")
-        for ref in team.exposed
-    ]
+    for profile in team.profiles:
+        rows += _list_profile_rows(session, profile)
+    rows += [("to rotate", label_team_secret(session, ref), "-", describe_exposure(team)) for ref in team.exposed]
     rows += [
         ("conflict", label_team_secret(session, ref), "-", f"changed by {' and '.join(by)}")
         for ref, by in team.conflicts
     ]
     rows += [("damaged", each, "-", "run `fw team repair` to restore it from git") for each in team.damaged]
-    notes = [] if note is None else [note]
-    if team.exposed:
-        notes.append(_advise_rotation(session, team.exposed))
-    if team.conflicts:
-        notes.append("Resolve each conflict with `fw team resolve NAME MEMBER`.")
-    table = Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, droppable=("SINCE",))
-    return Result(lambda: _document(session, team), table=table, note=notes)
+    if team.older is not None:
+        rows.append(("older", os.path.basename(team.path), "-", team.older))
+    return Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, droppable=("SINCE",))
 
 
-def _advise_rotation(session: Session, refs: Sequence[Ref]) -> str:
-    """For the project's variables, `rotate` finds the team file itself, and also updates the user's copy."""
-    is_declared = team_manifest(session) is not None and all(list_declarations(session, ref) for ref in refs)
-    command = f"`fw rotate {'' if is_declared else '--store team '}NAME --leaked`"
-    is_elsewhere = is_declared and any(ref.service != session.service for ref in refs)
-    more = " For other profiles and apps, `fw status` shows each command." if is_elsewhere else ""
-    return f'Replace each secret marked "to rotate" with {command}.{more}'
+def _list_profile_rows(session: Session, profile: RestrictedProfile) -> Iterator[tuple[str, str, str, str]]:
+    yield "profile", profile.name, "-", _describe_problem(profile) or f"only for {join_with_and(profile.members)}"
+    for ref in profile.entries:
+        yield "restricted", label_team_secret(session, ref), "-", f"in {os.path.basename(profile.path)}"
+    for name in profile.leavers:
+        yield "unfinished", profile.name, "-", f"{name} was removed from the team, but can still read it"
+
+
+def _describe_problem(profile: RestrictedProfile) -> str | None:
+    error = profile.problem
+    return None if error is None else "; ".join(filter(None, (error.message, error.hint)))
+
+
+def describe_exposure(team: TeamStatus) -> str:
+    """Say why a secret is to be rotated."""
+    return f"{'somebody without access' if team.profiles else 'a removed member'} may know this value"
+
+
+def advise_removals(session: Session, team: TeamStatus) -> Iterator[str]:
+    """Say who can finish each removal that has not reached a restricted profile."""
+    for profile in team.profiles:
+        remaining = " or ".join(name for name in profile.members if name not in profile.leavers)
+        for name in profile.leavers:
+            command = get_hint_builder(session).format_store_command("team remove", name)
+            if profile.is_member:
+                action = f"run `{command}`"
+            elif remaining:
+                action = f"ask {remaining} to pull and run `{command}`"
+            else:
+                action = f"no other member can, so add {name} again, and have them give somebody else access first"
+            yield (
+                f"The removal is not finished: {name} can still read {profile.name}; {action}. "
+                "Until then, the profile accepts no new values."
+            )
+
+
+def format_rotation_command(session: Session) -> str:
+    """In a project, `rotate` finds the team file itself, and also updates the user's copies."""
+    if team_manifest(session) is not None:
+        return get_hint_builder(session).format_store_command("rotate", "--exposed")
+    return get_hint_builder(session).format_command("rotate", "--exposed", store=current.name_team_store(session))
 
 
 def label_team_secret(session: Session, ref: Ref) -> str:
@@ -77,7 +119,8 @@ def _shorten_key(key: str) -> str:
     return f"{key[:16]}...{key[-12:]}" if os.isatty(STDOUT) else key
 
 
-def _document(session: Session, team: TeamStatus) -> TeamShown:
+def build_team_document(session: Session, team: TeamStatus) -> TeamShown:
+    """The ``--json`` output of the commands that list or change the members."""
     return {
         "path": team.path,
         "me": team.me,
@@ -89,5 +132,18 @@ def _document(session: Session, team: TeamStatus) -> TeamShown:
         "exposed": [{"service": ref.service, "name": ref.name} for ref in team.exposed],
         "conflicts": [{"service": ref.service, "name": ref.name, "by": list(by)} for ref, by in team.conflicts],
         "damaged": list(team.damaged),
+        "profiles": [
+            {
+                "name": profile.name,
+                "path": profile.path,
+                "members": list(profile.members),
+                "is_member": profile.is_member,
+                "secrets": [{"service": ref.service, "name": ref.name} for ref in profile.entries],
+                "leavers": list(profile.leavers),
+                "problem": _describe_problem(profile),
+            }
+            for profile in team.profiles
+        ],
+        "older": team.older,
         "dry_run": session.dry_run,
     }

@@ -1,6 +1,7 @@
-"""Restore damaged lines of the team file from the last git commit.
+"""Restore damaged lines of the team files from the last git commit.
 
-Intact lines are not changed. If anything cannot be restored, the command lists it and exits with status 14.
+Intact lines are not changed, and a missing file is restored whole. If anything cannot be restored, the command lists it
+and exits with status 14.
 """
 
 from __future__ import annotations
@@ -8,7 +9,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
+from ....model.paths import format_path
+from ....model.plurals import join_with_and
 from ....model.ref import escape_text
+from ....model.shell import quote_argument
 from ...options import DryRunOptions
 from ...results import Result
 from ...session import Session
@@ -23,17 +27,25 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[TeamRepaired]:
-    found = session.run(current.team(session).repair())
+    repair = session.run(current.team(session).repair())
     failure = None
-    if found and not options.dry_run:
+    if repair.lost and not options.dry_run:
         failure = CorruptError(
             "some lines of the team file could not be restored",
-            hint="set the listed secrets again; another member may still have their values",
+            hint="look for them with `git log -p`, or set the listed secrets again; another member may still have "
+            "their values",
             store="team",
         )
+    files = join_with_and([format_path(path) for path in repair.paths]) if repair.paths[1:] else "the team file"
+    notes = [f"{options.past_or_would('repaired', 'repair').capitalize()} {files}."]
+    for profile, path in repair.skipped.items():
+        notes.append(
+            f"Only a member of {profile} can check its file. "
+            f"If you have changed it by mistake, run `git restore {quote_argument(format_path(path))}`."
+        )
     return Result(
-        lambda: {"damaged": list(found), "dry_run": options.dry_run},
-        text="\n".join(map(escape_text, found)) if found else None,
-        note=f"{options.past_or_would('repaired', 'repair').capitalize()} the team file.",
+        lambda: {"damaged": list(repair.lost), "dry_run": options.dry_run},
+        text="\n".join(map(escape_text, repair.lost)) or None,
+        note=notes,
         failure=failure,
     )

@@ -1,0 +1,140 @@
+"""The commands that write two team files, killed at every write, and run beside a push."""
+
+from __future__ import annotations
+
+import shutil
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from itertools import count
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+from harness.plugin.repeats import often
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+GET = "get API_KEY --profile production --store team"
+PUSH = "team push API_KEY --profile production"
+NEW = "new8Zx7Cv6Bn5Mq"
+
+
+def iterate_fresh_states(person):
+    """Yield 1, 2 and so on, each time with the person's home and checkout as they are now."""
+    saved = person.home.with_name("saved")
+    shutil.copytree(person.home, saved)
+    for number in count(1):
+        yield number
+        shutil.rmtree(person.home)
+        shutil.copytree(saved, person.home)
+
+
+def iterate_kills(person, line):
+    """Yield after the command was killed, once for each of its writes."""
+    for number in iterate_fresh_states(person):
+        status = person.kill_at_write(number, line)
+        if status == 0:
+            assert number > 3
+            return
+        assert status == -signal.SIGKILL
+        yield number
+
+
+def read_as(reader, writer):
+    """The production value that somebody gets from the writer's files, without any record of having seen others."""
+    for path in reader.directory.glob("factorywager*"):
+        path.unlink()
+    for path in writer.directory.glob("factorywager*"):
+        shutil.copy(path, reader.directory)
+    for path in list(reader.home.rglob("team-seen")):
+        shutil.rmtree(path)
+    direct = f"{GET}://{reader.directory}/factorywager.production.team"
+    return (reader.fw(GET).out or reader.fw(direct).out).decode().strip()
+
+
+def assert_finished(person, members):
+    team = person.read_team()
+    (profile,) = team["profiles"]
+    assert (profile["members"], profile["leavers"], profile["problem"]) == (members, [], None)
+    assert (team["conflicts"], team["damaged"], team["older"]) == ([], [], None)
+
+
+def test_a_killed_restriction_is_finished_by_the_same_command(team):
+    alice, bob, carol = team
+    alice.do("set API_KEY --profile production --yes", NEW)
+    for number in iterate_kills(alice, "team restrict production bob"):
+        has_begun = (alice.directory / "factorywager.production.team").exists()
+        assert not has_begun or "requires" in (alice.directory / "factorywager.toml").read_text()
+        assert alice.do(GET) == f"{LIVE}\n", number
+        is_pushed = has_begun and alice.fw(PUSH).status == 0
+        assert read_as(carol, alice) in ("", LIVE), number
+        alice.do("team restrict production bob")
+        assert_finished(alice, ["alice", "bob"])
+        assert read_as(bob, alice) == (NEW if is_pushed else LIVE), number
+        assert len(alice.read_team()["exposed"]) == (0 if is_pushed else 1), number
+        assert read_as(carol, alice) == "", number
+
+
+@pytest.mark.parametrize("line", ["team remove bob", "team remove bob --profile production"])
+def test_a_killed_removal_is_finished_by_the_same_command(restricted, line):
+    alice, bob, _ = restricted
+    alice.push_value("known6Hj7Kl8Zx9")
+    alice.do("set API_KEY --profile production --yes", NEW)
+    for number in iterate_kills(alice, line):
+        assert alice.do("get API_KEY --store team") == f"{DEVELOPMENT}\n", number
+        assert alice.do(GET) == "known6Hj7Kl8Zx9\n", number
+        team = alice.read_team()
+        is_in_team = "bob" in [member["name"] for member in team["members"]]
+        is_in_profile = "bob" in team["profiles"][0]["members"]
+        if is_in_profile and not is_in_team:
+            assert alice.fw(PUSH).status != 0, number
+        is_done = not is_in_profile and ("--profile" in line or not is_in_team)
+        assert alice.fw(line).status == (3 if is_done else 0), number
+        assert len(alice.read_team()["exposed"]) == (1 if "--profile" in line else 2), number
+        alice.do(PUSH)
+        assert_finished(alice, ["alice"])
+        assert read_as(bob, alice) == "", number
+
+
+def test_a_killed_addition_is_finished_by_the_same_command(restricted, tmp_path):
+    alice, bob, carol = restricted
+    dave = Colleague(tmp_path, "dave")
+    line = f"team add dave {dave.do('team key')} --profile production"
+    for number in iterate_kills(alice, line):
+        is_done = read_as(dave, alice) == LIVE
+        assert alice.fw(line).status == (12 if is_done else 0), number
+        assert_finished(alice, ["alice", "bob", "dave"])
+        assert [read_as(person, alice) for person in (bob, carol, dave)] == [LIVE, "", LIVE], number
+
+
+def test_a_killed_resolution_is_finished_by_the_same_command(team):
+    alice, bob, carol = team
+    alice.do("team restrict production bob")
+    alice.share()
+    carol.push_value(NEW)  # to the main file, because she has not pulled
+    carol.git("commit -qam change", "pull -q --no-edit", "push -q")
+    alice.git("pull -q")
+    line = "team resolve API_KEY carol --profile production"
+    for number in iterate_kills(alice, line):
+        assert alice.fw(GET).out in (b"", f"{NEW}\n".encode()), number
+        alice.do(line)
+        assert_finished(alice, ["alice", "bob"])
+        assert (read_as(bob, alice), len(alice.read_team()["exposed"])) == (NEW, 1), number
+
+
+@pytest.mark.parametrize("line", ["team restrict production", "team remove bob"])
+def test_a_push_beside_a_change_of_members_is_kept_or_fails(team, line):
+    alice, bob, _ = team
+    if "remove" in line:
+        alice.do("team restrict production bob")
+    alice.do("set API_KEY --profile production --yes", NEW)
+    for number in iterate_fresh_states(alice):
+        with ThreadPoolExecutor() as pool:
+            changed, pushed = pool.map(alice.fw, (line, PUSH))
+        if changed.status != 0:
+            alice.do(line)
+        assert_finished(alice, ["alice"])
+        assert alice.do(GET) == f"{NEW if pushed.status == 0 else LIVE}\n", (changed, pushed)
+        assert read_as(bob, alice) == ""
+        if number >= max(3, often(60)):
+            break

@@ -1,0 +1,174 @@
+"""`team add`, `remove`, `list`, `resolve` and `repair` in a team with a restricted profile."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+GET = "get API_KEY --profile production"
+NEW = "new8Zx7Cv6Bn5Mq"
+PROFILE_FILE = "factorywager.production.team"
+
+
+def find_command(text, beginning):
+    """The words of the first `fw` command in a message that begins like this."""
+    return re.search(rf"`fw ({beginning}.*?)`", text)[1]
+
+
+def list_members(person):
+    """The members of the team, and of production."""
+    team = person.read_team()
+    return [member["name"] for member in team["members"]], team["profiles"][0]["members"]
+
+
+def test_a_new_member_gets_a_profile_only_when_it_is_typed(restricted, tmp_path):
+    alice, _, _ = restricted
+    dave = Colleague(tmp_path, "dave")
+    done = alice.fw(f"team add dave {dave.do('team key')}", FACTORYWAGER_PROFILE="production")
+    assert "does not get the profile production" in done.err
+    alice.share()
+    dave.clone()
+    assert (dave.do("get API_KEY"), dave.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
+    alice.do(find_command(done.err, "team add"))
+    alice.share()
+    dave.git("pull -q")
+    assert dave.do(GET) == f"{LIVE}\n"
+
+
+def test_a_new_member_is_added_to_both_files(restricted, tmp_path):
+    alice, _, carol = restricted
+    line = f"team add dave {Colleague(tmp_path, 'dave').do('team key')} --profile production"
+    for person, words, status in (
+        (carol, line, 4),
+        (carol, "team add carol --profile production", 4),
+        (alice, "team add dave --profile production", 3),
+        (alice, "team add dave", 2),
+        (alice, line.replace("dave", "carol"), 12),
+        (alice, f"{line} --dry-run", 0),
+    ):
+        before = person.read_files()
+        assert (person.fw(words).status, person.read_files()) == (status, before), words
+    alice.do(line)
+    assert list_members(alice) == (["alice", "bob", "carol", "dave"], ["alice", "bob", "dave"])
+
+
+def test_a_member_is_removed_from_every_file(restricted):
+    alice, bob, _ = restricted
+    before = alice.read_files()
+    assert "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run").err
+    assert alice.read_files() == before
+    assert alice.fw("team remove bob", FACTORYWAGER_PROFILE="production").err.splitlines() == [
+        "Removed bob from the team and from production. They know 2 secrets.",
+        "Commit, then run `fw rotate --exposed`.",
+    ]
+    alice.push_value(NEW)
+    alice.share()
+    bob.git("pull -q")
+    assert [bob.fw(line).out for line in (GET, "get API_KEY")] == [b"", b""]
+
+
+def test_a_member_is_removed_from_one_profile(restricted):
+    alice, bob, _ = restricted
+    assert "Removed bob from production. They know 1 secret." in alice.fw("team remove bob --profile production").err
+    alice.push_value(NEW)
+    alice.share()
+    bob.git("pull -q")
+    assert (bob.do("get API_KEY"), bob.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
+
+
+@pytest.mark.parametrize("profile", ["default", "default,production", ""])
+def test_a_profile_without_members_removes_nobody(restricted, profile):
+    alice, _, _ = restricted
+    before = alice.read_files()
+    assert (alice.fw(["team", "remove", "bob", "--profile", profile]).status, alice.read_files()) == (2, before)
+
+
+def test_without_a_restriction_the_option_is_ignored_aloud(team, tmp_path):
+    alice, _, _ = team
+    for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
+        done = alice.fw(f"team {words} --profile production")
+        assert (done.status, "--profile has no effect" in done.err) == (0, True)
+    assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
+
+
+def test_an_outsider_is_told_who_must_finish_a_removal(restricted):
+    alice, _, carol = restricted
+    for _ in range(2):
+        done = carol.fw("team remove bob")
+        assert done.status == 22
+        assert re.search(r"bob can still read production.*alice", done.err)
+    carol.share()
+    alice.git("pull -q")
+    for person in (alice, carol):
+        assert re.search(r"unfinished +production .*bob", person.do("team list"))
+    alice.do("set API_KEY --profile production --yes", NEW)
+    assert alice.fw("team push API_KEY --profile production").status != 0
+    assert "Removed bob from production." in alice.fw(find_command(done.err, "team remove")).err
+    alice.do("team push API_KEY --profile production")
+    assert list_members(alice) == (["alice", "carol"], ["alice"])
+
+
+def test_a_conflict_in_the_profile_is_resolved_as_listed(restricted):
+    alice, bob, _ = restricted
+    alice.push_value(NEW)
+    alice.share()
+    bob.push_value("bobs4Rt5Yu6Io7P")
+    bob.git("commit -qam change", "pull -q --no-edit")
+    command = find_command(bob.fw("team list").err, "team resolve")
+    assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice")).err
+    assert bob.do(f"{GET} --store team") == f"{NEW}\n"
+    assert bob.read_team()["conflicts"] == []
+
+
+@pytest.mark.parametrize("damage", ["deleted", "empty", "line"])
+def test_the_file_of_a_profile_is_repaired(restricted, damage):
+    _, bob, carol = restricted
+    for person in (bob, carol):
+        file = person.directory / PROFILE_FILE
+        whole = file.read_text()
+        file.write_text(whole.replace('"api-key","by":"alice"', '"api-key","by":"bob"') if damage == "line" else "")
+        if damage == "deleted":
+            file.unlink()
+    assert bob.fw(GET).out == b""
+    assert "fw team repair" in bob.do("team list")
+    before = bob.read_files()
+    bob.do("team repair --dry-run")
+    assert bob.read_files() == before
+    assert PROFILE_FILE in bob.fw("team repair").err
+    assert bob.do(GET) == f"{LIVE}\n"
+    carol.do("team repair")  # an outsider can still repair what she has
+
+
+def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):
+    alice, _, _ = restricted
+    assert "nothing to reset" in alice.fw("team trust").err
+    alice.git("switch -qc abandoned")
+    alice.do("team remove bob")
+    alice.git("commit -qam remove", "switch -q main")
+    assert "this checkout is older than one that you have used" in alice.do("team list")
+    alice.do("set API_KEY --yes", NEW)
+    for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
+        done = alice.fw(line)
+        assert (done.status, "bob" in done.out.decode() + done.err) == (status, True)
+        assert alice.fw("team push API_KEY").status != 0
+    alice.do("team trust --yes")
+    alice.do("team push API_KEY")
+    alice.push_value(NEW)
+    assert alice.read_team()["older"] is None
+
+
+def test_a_replaced_file_is_rejected_until_it_is_trusted(team, tmp_path):
+    alice, _, _ = team
+    stranger = Colleague(tmp_path, "mallory")
+    stranger.do("team init mallory")
+    stranger.do(f"team add alice {alice.do('team key')}")
+    (alice.directory / "factorywager.team").write_bytes((stranger.directory / "factorywager.team").read_bytes())
+    assert "`fw team trust`" in alice.fw("team list").err
+    done = alice.fw("team trust --yes")
+    assert (done.status, "mallory" in done.out.decode() + done.err) == (0, True)
+    assert alice.read_team()["me"] == "alice"

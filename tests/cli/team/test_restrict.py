@@ -1,0 +1,166 @@
+"""`fw team restrict`, as the team guide describes it."""
+
+from __future__ import annotations
+
+import json
+import re
+import tomllib
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+RUN = "run --profile production -- printenv API_KEY"
+MANIFEST = """[project]
+name = "{name}"
+{project}
+[profiles]
+production = {{ inherits = ["default"] }}
+{profiles}
+[sources.team]
+kind = "team"
+{source}
+[defaults]
+chain = ["store", "team"]
+
+[secrets.API_KEY]
+{secrets}"""
+
+
+def format_manifest(name="shop", project="", profiles="", source="", secrets=""):
+    return MANIFEST.format(name=name, project=project, profiles=profiles, source=source, secrets=secrets)
+
+
+def create_team(root, files):
+    """Alice alone, in a repository with these files."""
+    alice = Colleague(root, "alice")
+    alice.git("init -q")
+    for name, text in files.items():
+        (alice.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (alice.directory / name).write_bytes(text.encode())
+    alice.do("team init alice")
+    return alice
+
+
+@pytest.mark.smoke
+def test_only_the_listed_members_read_the_profile(team):
+    alice, bob, carol = team
+    alice.do("allow")
+    assert alice.fw("team restrict production bob").err.splitlines() == [
+        "Moved 1 secret to factorywager.production.team, for alice and bob.",
+        "Updated factorywager.toml to require FactoryWager 1.6.",
+        "Other members can still read the old values in git history.",
+        "Commit, then run `fw rotate --exposed`.",
+    ]
+    alice.do("team push --yes")  # the manifest is still trusted
+    alice.share()
+    bob.git("pull -q")
+    carol.git("pull -q")
+    assert bob.do(RUN) == f"{LIVE}\n"
+    assert carol.do("run -- printenv API_KEY") == f"{DEVELOPMENT}\n"
+    done = carol.fw(RUN)
+    assert (done.status, done.out) == (4, b"")
+    assert "you are not a member of the profile production" in done.err
+    assert re.search(r"profile +production .*alice and bob", carol.do("team list"))
+    assert "API_KEY" in bob.do("team list")
+    assert "API_KEY" not in carol.do("team list")
+
+
+def test_a_dry_run_reports_the_same_and_writes_nothing(team):
+    alice, _, _ = team
+    before = alice.read_files()
+    planned = json.loads(alice.do("team restrict production bob alice bob --dry-run --json"))
+    assert alice.read_files() == before
+    assert json.loads(alice.do("team restrict production bob --json")) == planned | {"dry_run": False}
+    assert (planned["members"], len(planned["moved"])) == (["alice", "bob"], 1)
+
+
+def test_a_rejected_restriction_changes_no_file(team):
+    alice, _, _ = team
+    before = alice.read_files()
+    for words, message in {
+        "default bob": "the default profile cannot be restricted",
+        "prodution bob": "did you mean",
+        "../production": "unknown profile",
+        "production bob dave": "dave is not a member",
+    }.items():
+        done = alice.fw(f"team restrict {words}")
+        assert (done.status != 0, alice.read_files()) == (True, before)
+        assert message in done.err
+
+
+def test_a_file_that_git_ignores_is_rejected(team):
+    alice, _, _ = team
+    ignored = alice.directory / ".gitignore"
+    ignored.write_text(".env*\n*.production.*\n")
+    before = alice.read_files()
+    done = alice.fw("team restrict production")
+    assert (done.status, alice.read_files()) == (12, before)
+    ignored.write_text(ignored.read_text() + re.search(r"`(!.*?)`", done.err)[1])
+    alice.do("team restrict production")
+
+
+def test_running_it_again_does_not_change_the_members(restricted):
+    alice, _, carol = restricted
+    before = alice.read_files()
+    alice.do("team restrict production bob")
+    for person, words in ((alice, "carol"), (alice, ""), (carol, "carol"), (carol, "alice bob")):
+        assert person.fw(f"team restrict production {words}").status != 0
+        assert person.read_files().items() <= before.items()
+
+
+@pytest.mark.parametrize(
+    ("before", "after"), [("", ">=1.6"), ("requires = '>=1.4'  # old", ">=1.6"), ('requires = ">= 1.6.0"', ">= 1.6.0")]
+)
+def test_the_requirement_is_raised_and_never_lowered(tmp_path, before, after):
+    text = re.sub(r"(?m)^\[", "[tool.factorywager.", format_manifest(project=before))
+    text = f'[project]\nname = "app"\n\n{text}'.replace("\n", "\r\n")
+    alice = create_team(tmp_path, {"pyproject.toml": text})
+    assert "rotate" not in alice.fw("team restrict production").err
+    document = tomllib.loads((alice.directory / "pyproject.toml").read_text())
+    assert document["project"] == {"name": "app"}
+    assert document["tool"]["factorywager"]["project"]["requires"] == after
+
+
+def test_every_project_that_uses_the_file_gets_the_requirement(tmp_path):
+    files = {f"{name}/factorywager.toml": format_manifest(name) for name in ("api", "web", "other")}
+    files["api/worker/factorywager.toml"] = '[project]\nname = "worker"\n'  # it is read together with api's
+    files["api/apart/factorywager.toml"] = format_manifest("apart", "root = true")
+    files["plain/factorywager.toml"] = '[project]\nname = "plain"\n'
+    alice = create_team(tmp_path, files)
+    top = alice.directory
+    alice.do(f"team init alice --store team://{top / 'other'}")
+    alice.directory = top / "api/worker"
+    alice.do("team restrict production")
+    changed = {name.rpartition("/")[0] for name in files if "requires" in (top / name).read_text()}
+    assert changed == {"api", "web", "api/apart"}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        format_manifest(source='service = "company"'),
+        format_manifest(project='service = "shop/production"'),
+        format_manifest(
+            secrets='[secrets.LIVE.profile.production]\nchain = ["live"]\n'
+            '[sources.live]\nkind = "team"\nservice = "live"\n'
+        ),
+    ],
+    ids=["one service", "the project's service", "a service for production"],
+)
+def test_entries_that_would_stay_in_the_main_file_are_rejected(tmp_path, text):
+    alice = create_team(tmp_path, {"factorywager.toml": text})
+    before = alice.read_files()
+    done = alice.fw("team restrict production")
+    assert (done.status, alice.read_files()) == (2, before)
+    assert "in /production" in done.err
+
+
+def test_heirs_and_shared_values_are_named(tmp_path):
+    shared = '[secrets.SENTRY]\nchain = ["company"]\n[sources.company]\nkind = "team"\nservice = "company"\n'
+    text = format_manifest(profiles='europe = { inherits = ["production"] }', secrets=shared)
+    said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production").err
+    assert "The profile europe inherits from production" in said
+    assert "team's value of SENTRY, so every member can still read it" in said

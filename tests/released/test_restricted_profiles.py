@@ -1,0 +1,91 @@
+"""The releases that know no restricted profiles, in a team that has one."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.colleagues import LIVE, found_team
+
+ROOT = Path(__file__).parents[2]
+GET = "get API_KEY --profile production"
+NEW = "new8Zx7Cv6Bn5Mq"
+
+pytestmark = [pytest.mark.long, pytest.mark.release]  # it needs the repository's history
+
+
+@pytest.fixture(params=["3ef5fb5", "0e615b9"], ids=["1.4.0", "1.5.0"])
+def run_release(request, tmp_path):
+    """Runs the released program in a colleague's checkout."""
+    packed = subprocess.run(
+        ["git", "archive", request.param, "src"], cwd=ROOT, capture_output=True, check=True, timeout=60
+    )
+    subprocess.run(["tar", "-x"], input=packed.stdout, cwd=tmp_path, check=True, timeout=60)
+
+    def run(person, line, stdin=""):
+        return subprocess.run(
+            [sys.executable, "-m", "factorywager", *line.split()],
+            input=stdin,
+            cwd=person.directory,
+            env=person.env | {"PYTHONPATH": str(tmp_path / "src"), "FACTORYWAGER_STORE": "vault"},
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
+
+    return run
+
+
+def test_a_release_fails_loudly_after_the_restriction(tmp_path, run_release):
+    alice, bob, _ = found_team(tmp_path)
+    bob.do("team pull API_KEY")  # a development copy, which production would inherit
+    assert run_release(bob, "get API_KEY").returncode == 0
+    alice.do("team restrict production bob")
+    alice.share()
+    bob.git("pull -q")
+    before = bob.read_files()
+    for line in ("run --profile production -- printenv API_KEY", GET, "export --profile production", "check"):
+        done = run_release(bob, line)
+        assert (done.returncode != 0, done.stdout) == (True, ""), done
+        assert "requires FactoryWager >=1.6" in done.stderr
+    assert run_release(bob, "set API_KEY --profile production --store team", NEW).returncode != 0
+    assert bob.read_files() == before
+
+
+def test_a_release_s_value_in_the_main_file_is_a_conflict(tmp_path, run_release):
+    alice, bob, carol = found_team(tmp_path)
+    alice.do("team restrict production bob")
+    alice.do("set API_KEY --profile production --store team --yes", "rotated3Er4Ty5U")
+    alice.share()
+    done = run_release(carol, "set API_KEY --profile production --store team", NEW)
+    assert done.returncode == 0, done
+    carol.git("commit -qam change", "pull -q --no-edit", "push -q")
+    bob.git("pull -q")
+    assert bob.fw(GET).status == 12
+    team = bob.read_team()
+    assert ([each["by"] for each in team["conflicts"]], len(team["exposed"])) == ([["alice", "carol"]], 1)
+    bob.do("team resolve API_KEY carol --profile production")
+    team = bob.read_team()
+    assert (bob.do(GET), team["conflicts"], len(team["exposed"])) == (f"{NEW}\n", [], 1)
+    bob.share()
+    carol.git("pull -q")
+    assert LIVE not in carol.fw(f"{GET} --store team").out.decode()
+    assert carol.fw(f"{GET} --store team").status == 4
+
+
+def test_a_release_s_removal_is_listed_as_unfinished(tmp_path, run_release):
+    alice, _, carol = found_team(tmp_path)
+    alice.do("team restrict production bob")
+    alice.share()
+    carol.git("pull -q")
+    run_release(carol, "team remove bob")  # which needs no manifest
+    carol.share()
+    alice.git("pull -q")
+    assert alice.read_team()["profiles"][0]["leavers"] == ["bob"]
+    assert alice.fw("set API_KEY --profile production --store team --yes", NEW).status == 12
+    alice.do("team remove bob")
+    alice.do("set API_KEY --profile production --store team --yes", NEW)
