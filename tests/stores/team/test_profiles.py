@@ -97,7 +97,11 @@ def test_a_branch_from_before_is_read_and_takes_no_value(team) -> None:
     team.bob.get(DEVELOPMENT)
     team.bob.check_out(team.first)
     assert team.bob.get(LIVE) == "made-up-live-1"
-    for attempt in (lambda: team.bob.set(NEW, "made-up"), lambda: team.bob.restrict("production")):
+    for attempt in (
+        lambda: team.bob.set(NEW, "made-up"),
+        lambda: team.bob.restrict("production"),
+        lambda: team.bob.remove("alice"),
+    ):
         with pytest.raises(ConflictError, match="before the profile production was restricted"):
             attempt()
     assert team.bob.find_older(LIVE, DEVELOPMENT).keys() == {LIVE}

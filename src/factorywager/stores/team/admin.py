@@ -256,8 +256,12 @@ class TeamAdmin:
         """
         files: list[TeamAccess] = []
         unfinished = []
-        is_in_team = name in (yield from self._access.read(terms)).members()
-        for access in (yield from self._access.list_profiles(terms)):
+        is_in_team = name in (yield from self._access.read_for_write(terms)).members()
+        restricted = yield from self._access.list_profiles(terms)
+        seen = (yield from self._access.load_record(terms)).keys
+        for moved in sorted(seen.keys() - {MAIN, *(access.profile for access in restricted)}):
+            yield from self._access.reject_moved_profile(moved, terms)  # the member would stay in its file
+        for access in restricted:
             profile = yield from describe_profile(access, terms)
             if name in profile.members and profile.is_member:
                 files.append(access)
