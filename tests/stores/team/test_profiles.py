@@ -181,7 +181,7 @@ def test_a_new_member_of_a_profile_joins_the_team_too(team, clone: Clone) -> Non
     with pytest.raises(OutsiderError):
         team.carol.add("deploy", deploy.key, "production")
     assert team.carol.commit() == before
-    with pytest.raises(ArgumentValueError, match="not restricted"):
+    with pytest.raises(ArgumentValueError, match="not a restricted profile"):
         team.alice.remove("bob", "prodcution")
     with pytest.raises(ConflictError, match="already a member"):
         team.alice.add("carol", deploy.key, "production")
