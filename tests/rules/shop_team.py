@@ -21,6 +21,8 @@ class ShopTeam:
         ada.shell(f"git init -q --bare -b main {self._origin}; git clone -q {self._origin} shop")
         ada.directory = shop = ada.home / "shop"
         (shop / ".gitignore").write_text(".env*\n")
+        self.share()
+        ada.shell("git tag before-import; git push -q --tags")
         (shop / ".env").write_text(format_lines(DEV) + "PORT=3000\n")
         (shop / ".env.production").write_text(format_lines(LIVE))
         ada.do("import --yes .env .env.production")
@@ -31,6 +33,10 @@ class ShopTeam:
 
     def share(self):
         self.ada.shell("git add -A; git commit -qm Change; git push -q origin HEAD")
+
+    def restrict(self, *members):
+        self.ada.run_module("rules.inside", "restrict", "production", *members)
+        self.share()
 
     def clone(self, name, user=None):
         """Return somebody who has a clone, and no team key."""

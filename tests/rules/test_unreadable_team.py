@@ -56,6 +56,18 @@ def make_newer(team):
     return bob
 
 
+def make_foreign(team):
+    """A stranger has replaced the file with that of a new, empty team, of which Bob is a member too."""
+    bob = store_copies(team.join("bob"))
+    bob.do("team list")
+    stranger = User(bob.home.parent / "stranger")
+    stranger.do("project init")
+    stranger.do("team init eve")
+    stranger.do(["team", "add", "bob", bob.do("team key").strip()])
+    edit_team_file(bob, lambda _: (stranger.directory / "factorywager.team").read_text())
+    return bob
+
+
 def make_deleted(team):
     bob = store_copies(team.join("bob"))
     (bob.directory / "factorywager.team").unlink()
@@ -74,7 +86,7 @@ def assert_fails_for_production(user):
         assert DEV["API_KEY"] not in said
 
 
-@pytest.mark.parametrize("make", [make_leaver, make_keyless, make_damaged, make_newer, make_deleted])
+@pytest.mark.parametrize("make", [make_leaver, make_keyless, make_damaged, make_newer, make_foreign, make_deleted])
 def test_development_copies_do_not_stand_in_for_production(team, make):
     bob = make(team)
     assert_fails_for_production(bob)

@@ -20,7 +20,7 @@ from .manifest.compiled import READ_ONLY_KINDS, Declaration, Manifest
 from .outcome import wipe_outcomes
 from .sources.source import Source
 from .sources.store_source import StoreSource
-from .sources.team_precedence import ProfileEntries
+from .sources.team_precedence import ProfileEntries, find_excluding_profile
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -65,6 +65,11 @@ class ValueLocation(NamedTuple):
     error: FactoryWagerError | None = None
 
     @property
+    def is_restricted(self) -> bool:
+        """Whether it is in a restricted profile of which the user is no member."""
+        return find_excluding_profile(self.error) is not None
+
+    @property
     def variable(self) -> str:
         return self.declaration.variable
 
@@ -82,6 +87,7 @@ class Inventory:
     Attributes:
         resolvers: one for each folder and profile, the selected one first.
         places: in the same order, then by variable, then strongest first. An inherited entry is listed once.
+            A restricted profile of which the user is no member is omitted, unless it is selected.
         distinct: for each resolver's manifest, the variables whose places differ from those in every earlier one.
     """
 
@@ -159,10 +165,15 @@ class Inventory:
                     self._add([ValueLocation(_UNKNOWN, "manifest", f"the profile {profile}", first, error=error)])
 
     def _add(self, places: Sequence[ValueLocation]) -> None:
-        for place in places:
+        for place in filter(self._is_relevant, places):
             known = self._by_variable.setdefault(place.variable, {})
             if known.setdefault(_identify_place(place), place) is place:
                 self.places.append(place)
+
+    def _is_relevant(self, place: ValueLocation) -> bool:
+        """A restricted profile's entry concerns an outsider only if they selected the profile, and `run` needs it."""
+        profile = find_excluding_profile(place.error)
+        return profile is None or (place.is_used and profile in self.resolvers[0].manifest.profiles)
 
     def _keep_distinct(
         self, resolver: Resolver, by_variable: Mapping[str, list[ValueLocation]]
@@ -200,8 +211,9 @@ class Inventory:
         for variable, chain in chains.items():
             found[variable] += [place for source in chain for place in by_source.get((source, variable), ())]
         by_variable = {each.variable: [*found[each.variable], *_find_lines(resolver, each)] for each in wanted}
-        failed = [place.declaration for places in by_variable.values() for place in places if _is_failed_team(place)]
-        unreadable = ProfileEntries(resolver.project, resolver.settings, failed)
+        failed = [place for places in by_variable.values() for place in places if _is_failed_team(place)]
+        errors = [(place.declaration, place.error) for place in failed]
+        unreadable = ProfileEntries(resolver.project, resolver.settings, errors)
         for name, places in by_variable.items():
             entries = [place for place in places if place.kind == "store" and (place.ref or place.error)]
             services = [place.ref.service if place.ref else None for place in entries]

@@ -68,6 +68,13 @@ class ValueOutcome(NamedTuple):
         return self.value is not None or self.is_protected
 
     @property
+    def is_restricted(self) -> bool:
+        """Whether it failed because it needs a restricted profile, of which the user is no member."""
+        from .sources.team_precedence import find_excluding_profile
+
+        return find_excluding_profile(self.error) is not None
+
+    @property
     def has_skipped_inherited(self) -> bool:
         """Whether the user's store has a value that the profile does not get, because the team has the profile's."""
         return any(each.why == ONLY_INHERITED for each in self.tried)

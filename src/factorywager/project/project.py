@@ -89,7 +89,14 @@ class Project(NamedTuple):
     @property
     def source_files(self) -> list[str]:
         """The files that its sources read, whether they are there or not."""
-        return [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
+        files = [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
+        if not self.manifest.reads_team:
+            return files
+        from ..stores.team.profiles import locate_profile_file
+
+        main = self.locate_team_file()
+        profiles = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]  # any may become restricted
+        return [*files, main, *(locate_profile_file(main, each) for each in profiles)]
 
 
 def load_project(

@@ -44,6 +44,9 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
     manifest = resolver.manifest
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
     failed = [each for each in failed if is_for_run or not each.is_protected]
+    for each in failed:
+        if each.error is not None and each.is_restricted:  # nothing else matters to somebody who may not use it
+            raise _copy_with_message(each.error, each.error.message) from each.error
     absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if is_for_run else _MISSING
     missing = [
         each for each in outcomes.values() if each.status in absent_statuses and manifest.requires(each.declaration)

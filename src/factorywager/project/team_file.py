@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
-from functools import cached_property
 from typing import Final
 
 from ..errors import ConflictError, FactoryWagerError
@@ -12,6 +11,7 @@ from ..formats.toml_writing import format_toml_value
 from ..model import Ref
 from ..stores.team import storage
 from ..stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
+from ..stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
 from .manifest.compiled import Manifest
 from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
 from .manifest.writing import UneditableManifestError
@@ -49,31 +49,31 @@ class TeamFileIndex:
     """
 
     def __init__(self, place: str) -> None:
-        self._path = storage.find(place)
+        paths = list_team_files(storage.find(place))
+        self._files = {profile: _read_contents(path) for profile, path in paths.items()}
 
     def may_have(self, ref: Ref) -> bool:
-        """Whether the team has an entry, or its file cannot tell."""
-        contents = self._contents
-        return contents is None or bool(contents.damaged) or bool(contents.current_lines(ref, ""))
+        """Whether the team has an entry, or its files cannot tell."""
+        files = [self._files[profile] for profile in (MAIN, find_profile(ref.service)) if profile in self._files]
+        return any(each is None or each.damaged or each.current_lines(ref, "") for each in files)
 
-    @cached_property
-    def _contents(self) -> TeamFileContents | None:
-        try:
-            return decode_team_file(storage.read(self._path))
-        except FactoryWagerError:
-            return None
+    def list_entries(self) -> list[Ref]:
+        """Return the entries of the files that can be read; `team list` reports the others."""
+        files = [each for each in self._files.values() if each is not None]
+        found = (names for file in files for names in file.lines if is_entry(names) and file.current_lines(names, ""))
+        return [Ref(*names) for names in dict.fromkeys(found)]
+
+
+def _read_contents(path: str) -> TeamFileContents | None:
+    try:
+        return decode_team_file(storage.read(path))
+    except FactoryWagerError:
+        return None
 
 
 def list_team_entries() -> list[Ref]:
-    """The entries of the nearest team file, by their names, which are not encrypted."""
-    path = storage.find("")
-    if not os.path.lexists(path):
-        return []
-    try:
-        lines = decode_team_file(storage.read(path)).lines
-    except FactoryWagerError:
-        return []  # `team list` reports it
-    return [Ref(*names) for names, each in lines.items() if len(names) == 2 and not all(line.gone for line in each)]
+    """The entries of the nearest team's files, including those of restricted profiles."""
+    return TeamFileIndex("").list_entries() if os.path.lexists(storage.find("")) else []
 
 
 def find_in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:

@@ -80,9 +80,12 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
         return []
     team = yield from with_store("team", lambda operations: TeamOperations(operations).status())
     hint = "run `fw team repair` to restore it from the last git commit"
-    return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
-        Diagnosis("ok", "team", f"{path} is intact")
-    ]
+    problems = [Diagnosis("problem", "team", each, hint, True) for each in team.damaged]
+    for profile in team.profiles:
+        if profile.problem is not None:
+            problems.append(Diagnosis("problem", "team", profile.problem.message, profile.problem.hint, True))
+    paths = [path, *(profile.path for profile in team.profiles if profile.is_member)]
+    return problems or [Diagnosis("ok", "team", f"{each} is intact") for each in paths]
 
 
 def _check_manifest() -> Flow[list[Diagnosis]]:

@@ -20,6 +20,7 @@ from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, m
 from ...project.needs.usage import has_manifest
 from ...project.project import Project, load_project
 from ...project.resolver import Resolver
+from ...project.sources.team_precedence import find_excluding_profile
 from ...project.trust import Trust
 from ...stores.team import storage as team_place
 from ...stores.team.file import STORE
@@ -179,4 +180,7 @@ def _is_required(place: ValueLocation) -> bool:
 
 
 def _is_outsider(error: FactoryWagerError) -> bool:
+    """Whether the user has no team key, or is not a member of the team or of a restricted profile."""
+    if find_excluding_profile(error) is not None:
+        return True
     return isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import os
 import shlex
 from collections.abc import Callable
@@ -20,7 +21,8 @@ from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import default_vault_directory, state_directory
 from ...model.paths import get_unresolved_directory
 from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
-from ...stores.team.file import TEAM_FILE_NAME
+from ...stores.team import storage
+from ...stores.team.profiles import locate_profile_file
 from ..diagnostics.overview.current import create_overview_builder
 from ..diagnostics.overview.details import EntryDetails, read_entry_details
 from ..diagnostics.overview.overview import Overview
@@ -31,7 +33,7 @@ if TYPE_CHECKING:
     from ...model import Ref
     from ...stores.abilities import Watch
 
-_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT, TEAM_FILE_NAME)
+_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)
 
 
 class OverviewSource:
@@ -151,8 +153,11 @@ def _create_quiet_output() -> Output:
 
 
 def stat_watched_files() -> tuple[object, ...]:
-    """Return a value that changes with the overview's files: the manifest, audit log and rejected requests."""
+    """Return a value that changes with the files: manifests, team files, audit log, rejected requests."""
     paths = [os.path.join(get_unresolved_directory(), name) for name in _FILES]
+    with suppress(FactoryWagerError, OSError):  # by name, because reading the files at each poll would take too long
+        team_path = storage.find("")
+        paths += [team_path, *sorted(glob.glob(locate_profile_file(glob.escape(team_path), "*")))]
     with suppress(FactoryWagerError):
         paths.append(os.path.join(default_vault_directory(), "audit", "state"))
     state = state_directory()

@@ -114,17 +114,19 @@ def run(session: Session, options: Options) -> Result[Checked]:
         session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
     base = "" if usage is None else _find_manifest_directory(session)
-    inherited = {} if outcomes is None else _find_inherited(session, _list_present(outcomes))
+    is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
+    inherited = {} if outcomes is None or is_restricted else _find_inherited(session, _list_present(outcomes))
     report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
     summary += f"; also checked {format_count(count, 'app')}" if count else ""
-    if failure is not None:
+    findings = [] if is_restricted else report.lines(verbose=options.verbose)  # then the error says it all
+    if failure is not None and not is_restricted:
         failure.message = summary  # the lines above it have the details
     failure = failure or delivery_error
     return Result(
         lambda: report.document(inherited),
         table=report.table() if options.verbose else None,
-        text=adapt_program_name("\n".join(map(escape_text, report.lines(verbose=options.verbose)))) or None,
+        text=adapt_program_name("\n".join(map(escape_text, findings))) or None,
         note=[*_describe_inherited(inherited), *(() if failure is not None else (f"{summary}.",))],
         failure=failure,
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property, partial
+from itertools import repeat
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, FactoryWagerError, NotFoundError, warn
@@ -172,8 +173,8 @@ class ProjectSources:
             copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, settings.named_store)
             inherited = {pair.name for pair in (yield from copies.find_inherited(declarations))}
             found = yield from copies.find_differences(each for each in declarations if each.variable not in inherited)
-        except FactoryWagerError:  # a user who is no member works with values of their own
-            entries = ProfileEntries(self._project, settings, declarations)
+        except FactoryWagerError as error:  # a user who is no member works with values of their own
+            entries = ProfileEntries(self._project, settings, zip(declarations, repeat(error)))
             names = [each.variable for each in declarations]
             inherited = {name for name in names if entries.overrides(name, lookups[name].service)}
             found = []

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ...errors import AuthenticationError, FactoryWagerError
 from ..manifest.compiled import Declaration
 from .source import SourceAttempt
 
@@ -25,20 +26,26 @@ if TYPE_CHECKING:
 class ProfileEntries:
     """The entries that the selected profiles have in the team's files. It needs no key.
 
-    If a file is missing or damaged, or has a newer format, the profile may have any entry, and counts as having it.
+    If a file is missing or damaged, has a newer format or is another team's, the profile counts as having every entry.
+
+    Args:
+        failures: the variables for which the team's files could not be read, each with the error.
     """
 
-    def __init__(self, project: Project, settings: Settings, declarations: Iterable[Declaration]) -> None:
+    def __init__(
+        self, project: Project, settings: Settings, failures: Iterable[tuple[Declaration, FactoryWagerError | None]]
+    ) -> None:
         self._manifest = manifest = project.manifest
         self._services: dict[str, str] = {}
         self._project = project
         self._settings = settings
-        for declaration in declarations:
+        for declaration, error in failures:
+            is_foreign = isinstance(error, AuthenticationError)
             source = _find_team_source(manifest, declaration)
             if source is None or declaration.foreign_entry is not None:
                 continue
             for ref in manifest.list_refs(declaration, source, manifest.sources[source].get("service")):
-                if manifest.is_profile_service(ref.service) and self._index.may_have(ref):
+                if manifest.is_profile_service(ref.service) and (is_foreign or self._index.may_have(ref)):
                     self._services[declaration.variable] = ref.service
                     break
 
@@ -60,6 +67,15 @@ class ProfileEntries:
         from ..team_file import TeamFileIndex
 
         return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
+
+
+def find_excluding_profile(error: FactoryWagerError | None) -> str | None:
+    """Return the restricted profile, if an error says that the user is not one of its members."""
+    if error is None or error.store != "team":
+        return None
+    from ...stores.team.profiles import OutsiderError
+
+    return error.profile if isinstance(error, OutsiderError) else None
 
 
 def replace_with_team_values(

@@ -10,7 +10,16 @@ import builtins
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import ArgumentValueError, ConflictError, CorruptError, StoreError, UnreadableWarning, warn
+from ...errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    CorruptError,
+    FactoryWagerError,
+    StoreError,
+    UnreadableWarning,
+    warn,
+)
 from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
@@ -147,6 +156,8 @@ class TeamStore:
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         present = None if names is None else (yield from self._list_present(service, names, terms))
         if present is not None and not present:
+            if find_profile(service):  # the caller would use an inherited value instead
+                yield from self._reject_foreign_file(service, terms)
             return {}  # also for non-members: a project may ask for entries that only its user has
         try:
             opened = yield from self._read(service, terms)
@@ -279,6 +290,15 @@ class TeamStore:
     def _read(self, service: str, terms: Terms) -> Flow[UnlockedTeamFile]:
         access = yield from self._access.select(service, terms)
         return (yield from access.read(terms))
+
+    def _reject_foreign_file(self, service: str, terms: Terms) -> Flow[None]:
+        """Raise `AuthenticationError` for another team's file, whose names say nothing about this team's entries."""
+        try:
+            yield from self._read(service, Terms(terms.deadline, False))
+        except AuthenticationError:
+            raise
+        except FactoryWagerError:  # only a member can tell
+            return
 
     def _read_entry_file(self, ref: Ref, terms: Terms) -> Flow[UnlockedTeamFile | None]:
         """Open an entry's file; ``None`` if an outsider can see that it has no such entry."""

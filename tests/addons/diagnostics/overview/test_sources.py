@@ -43,7 +43,7 @@ def test_status_shows_the_team_s_secrets(shared: CommandLine) -> None:
 
 def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> None:
     done = shared("status", env={"FACTORYWAGER_HOME": str(shared.directory / "no member")})
-    assert (done.status, "no problems" in done.err, "could not read team" in done.err) == (21, False, True)
+    assert (done.status, "no problems" in done.err, "could not read the team" in done.err) == (21, False, True)
 
 
 @pytest.mark.parametrize(

@@ -45,11 +45,8 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         ):
             dates[ref] = date
     order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
-    failures = {
-        f"could not read {describe_failure(each.description, each.error)}": each
-        for each in inventory.failures
-        if is_whole and each.error is not None
-    }
+    failures = {_describe_unreadable(each): each for each in inventory.failures if is_whole}
+    selected = [text for text, place in failures.items() if place.is_selected or place.is_restricted]
     manifest = inventory.resolvers[0].manifest
     return overview._replace(
         project=manifest.project,
@@ -62,12 +59,21 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
             if place.is_used or place.resolver.manifest.is_entry_of(place.declaration, ref.name)
         },
         missing=list(_find_missing(inventory)) if is_whole or manifest.service in overview.services else (),
-        failures=[text for text, place in failures.items() if place.is_selected],
-        unknown=[*overview.unknown, *(text for text, place in failures.items() if not place.is_selected)],
+        failures=selected,
+        unknown=[*overview.unknown, *(text for text in failures if text not in selected)],
         by_hand={ref for ref, place in used.items() if (place.declaration.rotate or {}).get("driver") == "by-hand"},
         due={ref: date.describe(overview.now) for ref, date in dates.items() if date.at <= overview.now},
         governed=frozenset(dates),
     )
+
+
+def _describe_unreadable(place: ValueLocation) -> str:
+    assert place.error is not None
+    error = place.error
+    if place.is_restricted or (error.store == "team" and place.ref is None):  # the same for all variables
+        advice = f"; {error.hint}" if error.hint else ""
+        return f"could not read the team's secrets: {error.message}{advice}"
+    return f"could not read {describe_failure(place.description, error)}"
 
 
 def _name_value(inventory: Inventory, place: ValueLocation) -> Ref | None:

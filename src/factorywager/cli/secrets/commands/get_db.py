@@ -30,6 +30,8 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
         service = find_shortcut_service(session, DATABASE_NAMES)
         if service == session.shared_service and _read_variable(session, session.service, "DATABASE_PASSWORD"):
             service = session.service  # the project has its own, for example in the team file
+        elif _has_profile_password(session, service):
+            service = session.service
         found = session.run(
             database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
@@ -44,6 +46,20 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
     password = found.password.reveal() if options.show else REDACTED
     rows = [(field, password if field == "password" else str(value)) for field, value in found._asdict().items()]
     return Result(lambda: _document(found), table=Table(("FIELD", "VALUE"), rows))
+
+
+def _has_profile_password(session: Session, service: str) -> bool:
+    """Whether the team has the selected profile's own password, so that a service which it inherits does not count."""
+    from ....project.outcome import wipe_outcomes
+    from ...project import current
+
+    manifest = current.manifest(session)
+    if manifest is None or not manifest.reads_team or manifest.select_service(service) == service:
+        return False
+    names = manifest.declarations.keys() & {"DATABASE_PASSWORD", "DB_PASSWORD"}
+    outcomes = session.run(current.resolver(session).resolve_all(list(names), unlock=False))
+    wipe_outcomes(outcomes)
+    return any(each.has_skipped_inherited for each in outcomes.values())
 
 
 def _read_variable(session: Session, service: str, name: str) -> str | None:

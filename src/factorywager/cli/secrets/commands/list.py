@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import CorruptError, FactoryWagerError, NotFoundError, UnavailableError
+from ....errors import AccessDeniedError, CorruptError, FactoryWagerError, NotFoundError, UnavailableError
 from ....model import Foreign, Info, Ref, Secret
 from ....model.home import records_directory
 from ....model.named_tuple import NamedTuple
@@ -153,6 +153,9 @@ def _take_inventory(session: Session) -> Inventory | None:
 
 def _report_failures(session: Session, inventory: Inventory) -> FactoryWagerError | None:
     """Warn of each source that could not be read. Returns an error if the list lacks what one of them has."""
+    for place in inventory.failures:
+        if place.error is not None and place.is_restricted:  # the rows would be those that the profile inherits
+            raise AccessDeniedError(place.error.message, hint=place.error.hint)
     failures = {(place.source.name if place.source else place.description): place for place in inventory.failures[::-1]}
     for name, place in failures.items():
         session.output.warning(f"could not read {name}: {place.error}")

@@ -1,0 +1,210 @@
+"""A member of the team who is not in a restricted profile gets one plain error for it, and everything else works."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from .shop_team import DEV, LIVE, PRODUCTION, ShopTeam
+from .user import User
+
+pytestmark = pytest.mark.long
+
+ERROR = "error: you are not a member of the profile production"
+READERS = ("run -- true", "get API_KEY", "get DB_PASSWORD", "export --secrets", "check", "list", "setup")
+EVERYDAY = (
+    "run -- true",
+    "list",
+    "status",
+    "status .",
+    "check",
+    "doctor",
+    "setup",
+    "scan .",
+    "checkup .",
+    "project explain API_KEY",
+    "agent run -- true",
+    "rotate API_KEY --driver generated",
+    "export --all --format bitwarden -o ../all.json",
+)
+
+
+@pytest.fixture
+def team(tmp_path):
+    return ShopTeam(User(tmp_path / "ada"))
+
+
+def exclude(team, *, user=None, has_copies=True):
+    """Return Bob, after production was restricted without him."""
+    bob = team.join("bob", user)
+    team.restrict()
+    bob.shell("git pull -q")
+    if has_copies:
+        bob.do(["team", "pull", *DEV])
+    return bob
+
+
+def assert_excluded(done):
+    error, hint = done.err.splitlines()
+    assert (done.status, done.out, error) == (4, b"", ERROR)
+    assert "fw team add" in hint
+
+
+def assert_quiet(done):
+    said = done.out.decode() + done.err
+    assert done.status == 0, said
+    assert not any(words in said for words in ("not a member", "could not", "did not search", "incomplete")), said
+
+
+@pytest.mark.parametrize("has_copies", [True, False])
+def test_the_error_is_said_once(team, has_copies):
+    manifest = team.ada.directory / "factorywager.toml"
+    text = manifest.read_text().replace("DB_PASSWORD = {}", "DB_PASSWORD = { required = false }")
+    manifest.write_text(f'{text}\n[profiles.canary]\ninherits = ["production"]\n')
+    bob = exclude(team, has_copies=has_copies)
+    for line in READERS:
+        assert_excluded(bob.fw(line, FACTORYWAGER_PROFILE="production"))
+    assert_excluded(bob.fw("run --profile canary -- true"))
+    assert_excluded(bob.fw(f"run {PRODUCTION} --only DB_PASSWORD -- true"))
+    assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}"))
+    status = bob.fw(f"status {PRODUCTION}")
+    said = status.out.decode() + status.err
+    assert (status.status, said.count("not a member")) == (21, 1)
+    assert "no problems" not in said
+    assert "missing" not in said.lower()
+
+
+@pytest.mark.parametrize("has_copies", [True, False])
+def test_everything_else_works(team, has_copies):
+    bob = exclude(team, has_copies=has_copies)
+    for line in EVERYDAY:
+        assert_quiet(bob.fw(line))
+    assert_quiet(bob.fw(["store", "backup", "../backup.age", "--to", bob.do("team key").strip()]))
+    assert "no problems found" in bob.show_ui()
+    bob.shell("echo NEW_TOKEN=new8Qm2Lp9Rt4Kz >> .env")
+    for line in ("import --yes", "import --undo", "scan --install-hook"):
+        assert_quiet(bob.fw(line))
+    assert_quiet(bob.start("bash", "-ec", "echo a > a; git add a; git commit -qm Add; git push -q origin HEAD"))
+
+
+def test_on_the_default_store(user):
+    bob = exclude(ShopTeam(User(user.home.parent / "lead")), user=user)
+    assert_excluded(bob.fw(f"run {PRODUCTION} -- true"))
+    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
+    assert_quiet(bob.fw("status"))
+
+
+def test_own_values_for_the_profile_work(team):
+    bob = exclude(team)
+    for name in LIVE:
+        bob.do(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp")
+    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY") == "own7Hq2Lm9Rt4Kpp\n"
+    for line in ("run -- true", "check", "list", "status"):
+        assert_quiet(bob.fw(line, FACTORYWAGER_PROFILE="production"))
+
+
+def test_a_protected_development_copy_does_not_stand_in(team):
+    bob = exclude(team)
+    bob.prepare_protection()
+    bob.do("protect API_KEY")
+    for line in ("run -- true", "get API_KEY", "check"):
+        assert_excluded(bob.fw(line, FACTORYWAGER_PROFILE="production"))
+    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
+
+
+def test_get_db_does_not_print_the_development_password(team):
+    ada = team.ada
+    parts = {"HOST": "db.example.com", "PORT": "5432", "USER": "app", "NAME": "shop", "PASSWORD": DEV["DB_PASSWORD"]}
+    for part, value in parts.items():
+        ada.do(f"set DATABASE_{part}", value)
+    ada.do(f"set DATABASE_PASSWORD {PRODUCTION}", LIVE["DB_PASSWORD"])
+    ada.do(f"team push DATABASE_PASSWORD {PRODUCTION}")
+    bob = exclude(team)
+    for part, value in parts.items():
+        bob.do(f"set DATABASE_{part}", value)
+    assert DEV["DB_PASSWORD"] in bob.do("get-db --url")
+    done = bob.fw(f"get-db --url {PRODUCTION}")
+    assert (done.status, done.out) == (4, b"")
+
+
+def test_in_an_app_a_worktree_and_a_branch_from_before_the_team(team):
+    ada = team.ada
+    ada.shell(
+        "mkdir -p apps/web; cd apps/web; echo '{}' > package.json\n"
+        "echo WEB_TOKEN=devWeb8Qm2Lp9Rt4 > .env; echo WEB_TOKEN=liveWeb3Xn7Kd5Fs > .env.production; cd ../..\n"
+        "fw import --yes apps/web/.env apps/web/.env.production\n"
+        f"cd apps/web; fw team push WEB_TOKEN; fw team push WEB_TOKEN {PRODUCTION}"
+    )
+    bob = exclude(team)
+    shop = bob.directory
+    bob.shell("cd apps/web; fw team pull WEB_TOKEN; git worktree add -q ~/other")
+    bob.shell(f"git worktree add -q ~/early -b early before-import; cp {ada.directory}/.env ~/early")
+    for folder in (shop, shop / "apps/web", bob.home / "other", bob.home / "early"):
+        bob.directory = folder
+        assert_excluded(bob.fw(f"get {'API_KEY' if folder.name == 'early' else 'WEB_TOKEN'} {PRODUCTION}"))
+        for line in ("list", "status", "scan ."):
+            assert_quiet(bob.fw(line))
+
+
+def test_only_the_deployment_key_reads_production(team):
+    job = team.clone("job")
+    for name in ("ci", "deploy"):
+        job.shell(f"ssh-keygen -q -t ed25519 -N '' -f ~/{name}")
+        team.ada.do(["team", "add", name, job.home / f"{name}.pub"])
+    team.restrict("deploy")
+    job.shell("git pull -q")
+    job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "ci")
+    for line in ("check", "scan .", "run -- true"):
+        assert_quiet(job.fw(line))
+    assert_excluded(job.fw(f"run {PRODUCTION} -- true"))
+    assert job.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
+    job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "deploy")
+    assert job.do(f"run {PRODUCTION} -- printenv API_KEY") == LIVE["API_KEY"] + "\n"
+
+
+@pytest.fixture
+def member(team):
+    """A member of production who has no copies."""
+    cy = team.join("cy")
+    team.restrict("cy")
+    cy.shell("git pull -q")
+    return cy
+
+
+def test_a_member_s_scan_and_hooks_know_production(member):
+    member.do("scan --install-hook")
+    (member.directory / "leak").write_text(LIVE["API_KEY"])
+    assert member.fw("scan .").status == 20
+    assert "API_KEY" in member.start("bash", "-c", "git add leak; git commit -m Leak").err
+    member.shell("git commit -qm Leak --no-verify")
+    assert member.start("git", "push", "origin", "HEAD").status != 0
+
+
+def test_doctor_names_the_profile_s_file(member):
+    path = member.directory / "factorywager.production.team"
+    assert path.name in member.do("doctor --json")
+    path.write_text("junk\n")
+    done = member.fw("doctor")
+    assert done.status != 0
+    assert path.name in done.out.decode()
+    assert f"{path.name} is not a valid team file" in member.fw("status").err
+
+
+def test_a_removed_member_s_copies_do_not_stand_in(team, member):
+    member.do(["team", "pull", *DEV])
+    team.ada.do("team remove cy")
+    team.share()
+    member.shell("git pull -q")
+    explained = json.loads(member.do(f"project explain API_KEY {PRODUCTION} --json"))
+    assert explained["status"] == "failed"
+
+
+def test_the_shell_hook_reloads_when_the_profile_s_file_changes(team, member):
+    team.ada.do(f"set API_KEY {PRODUCTION} --yes", "live2Kd4Fg6Hj8Lp")
+    team.ada.do(f"team push API_KEY {PRODUCTION}")
+    team.share()
+    member.do(f"allow --shell {PRODUCTION}")
+    prompt = 'eval "$PROMPT_COMMAND"; printenv API_KEY'
+    script = f'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; {prompt}; git pull -q; {prompt}'
+    assert member.shell(script).split() == [LIVE["API_KEY"], "live2Kd4Fg6Hj8Lp"]
