@@ -62,6 +62,7 @@ class FactoryWagerError(Exception):
     code: ClassVar[str] = ""
     exit_status: ClassVar[int] = 1
     is_protected = False  # see `LockedError`; also true if the prompt for a protected secret failed
+    is_about_project = False  # whether it concerns the whole project, so that no store or secret is added to its text
 
     def __init__(
         self,

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError, NotFoundError
@@ -90,15 +90,18 @@ def read_setting(secrets: SecretsBase, service: str | None, variables: Sequence[
 
 
 def _list_project_services() -> Sequence[str]:
+    """The services of the program's project, without those that its manifest may not use."""
     from ..project.project import load_project
+    from ..project.service_guard import ServiceGuard
+    from ..project.trust import Trust
 
     profiles = Settings.current().profiles
     for folder in list_search_folders(list_program_files()):
         with suppress(FactoryWagerError):
-            if found := list_declared_services(
-                folder, partial(load_project, folder, profiles, os.environ, __version__)
-            ):
-                return found
+            load = cache(partial(load_project, folder, profiles, os.environ, __version__))
+            if found := list_declared_services(folder, load):
+                guard = ServiceGuard(load(), partial(Trust().is_allowed, load()))
+                return list(filter(guard.may_reach, found))
             if folder_service := find_folder_service(folder):
                 return (folder_service,)
     return ()

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from ..model import Ref
     from ..model.settings import Settings
     from ..project.project import Project
+    from ..project.service_guard import ServiceGuard
     from ..stores.vault.store import VaultStore
 
 
@@ -53,6 +54,17 @@ class CommandSession(Session):
         vault = super().make_vault(settings)
         vault.on_created = on_created
         return vault
+
+    def _find_app_guard(self, service: str) -> ServiceGuard | None:
+        from ..project.service_owners import BUILT_IN_PREFIX
+
+        if service.startswith(BUILT_IN_PREFIX):
+            return None
+        from .project.current import add_guard
+        from .secrets.naming import find_project
+
+        app = find_project(self, service)
+        return None if app is None else add_guard(self, app)
 
     def _is_project_service(self, service: str) -> bool:
         from .secrets.naming import is_project_service

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from ..middleware.stack import ChangeLog, Middleware, Unlocker
     from ..operations import Operations
     from ..project.project import Project
+    from ..project.service_guard import ServiceGuard
     from ..stores.choice import StoreChoice
     from ..stores.registry import Registry
     from ..stores.store import Store
@@ -76,6 +77,8 @@ class Session(ABC):
         purpose: the tool that the store is asked for (`Caller.purpose`); set before the first operation.
         middleware: additional middleware.
         new_services: the services of projects that this run is creating, whose manifests may not exist yet.
+        guards: one for each project that this run has loaded.
+        typed_services: the services of the references that the user has typed, which no guard covers.
     """
 
     middleware: Sequence[Middleware] = ()
@@ -85,6 +88,8 @@ class Session(ABC):
         self.ends_process = ends_process
         self.purpose: str | None = None
         self.new_services: set[str] = set()
+        self.guards: list[ServiceGuard] = []
+        self.typed_services: set[str] = set()
         self.options = options
         self.output = output
         self.settings = Settings.current(
@@ -231,12 +236,13 @@ class Session(ABC):
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
-        from ..middleware.stack import NewProjectMiddleware
+        from ..middleware.stack import NewProjectMiddleware, SelectedMiddleware
         from ..model.operation import Caller
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
-        middleware = (*self.middleware, self.changes, NewProjectMiddleware(self._is_project_service))
+        guard = SelectedMiddleware(self.find_guard)
+        middleware = (guard, *self.middleware, self.changes, NewProjectMiddleware(self._is_project_service))
         if self.ends_process and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_guard import MemoryWriteGuard
 
@@ -259,6 +265,19 @@ class Session(ABC):
             unlocker=self.unlocker,
             caller=Caller("factorywager", self.command, self.settings.reason, self.purpose, internal=internal),
         )
+
+    def find_guard(self, service: str) -> ServiceGuard | None:
+        """The guard of the manifest that names a service, unless the user has named it."""
+        if not self.guards or service in self.typed_services or (self.has_named_service and service == self.service):
+            return None
+        guard = next((each for each in self.guards if each.covers(service)), None)
+        if guard is None and any(each.project.manifest.members for each in self.guards):
+            return self._find_app_guard(service)
+        return guard
+
+    @abstractmethod
+    def _find_app_guard(self, service: str) -> ServiceGuard | None:
+        """Like `find_guard`, for the apps of this directory's monorepo."""
 
     @abstractmethod
     def _is_project_service(self, service: str) -> bool:
@@ -445,6 +464,7 @@ class Session(ABC):
                 "expected a plain reference to a secret in this store: fw://SERVICE/NAME",
                 hint="use --store to select another store, and remove any ?version= or ?field= from the reference",
             )
+        self.typed_services.add(reference.ref.service)
         return reference.ref
 
     @property

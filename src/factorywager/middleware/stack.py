@@ -150,6 +150,11 @@ class MiddlewareStack:
         """Return a copy with one middleware replaced."""
         return MiddlewareStack([new if middleware is old else middleware for middleware in self._layers])
 
+    def with_added(self, new: Middleware) -> MiddlewareStack:
+        """Return a copy with one more middleware, in the place of the custom ones."""
+        at = next(at for at, layer in enumerate(self._layers) if isinstance(layer, ReservedServiceMiddleware))
+        return MiddlewareStack([*self._layers[:at], new, *self._layers[at:]])
+
     def close(self) -> None:
         """Close what the middleware has opened. The next operation opens it again."""
         for middleware in self._layers:
@@ -292,6 +297,23 @@ class NewProjectMiddleware:
         """See `SplitKeyring.claim_service`; does nothing in any other store."""
         if hasattr(store, "claim_service"):
             yield from store.claim_service(service, self._is_project, terms, dry_run=dry_run)
+
+
+class SelectedMiddleware:
+    """Passes an operation through the middleware that ``select`` returns for its service, if any.
+
+    That is one of FactoryWager's own, which may answer in place of the store, so it gets no `GuardedMiddleware`.
+    """
+
+    verbs = None
+    every_read = False
+
+    def __init__(self, select: Callable[[str], Middleware | None]) -> None:
+        self._select = select
+
+    def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
+        middleware = None if operation.service is None else self._select(operation.service)
+        return call_next() if middleware is None else middleware(operation, context, call_next)
 
 
 class GuardedMiddleware:

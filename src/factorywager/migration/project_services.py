@@ -20,6 +20,8 @@ from ..model.ref import validate_name
 from ..project.folder_services import list_folder_services
 from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import find_migrated_service
+from ..project.repository_identity import REMOTE_ADDRESS, read_remote_urls
+from ..project.service_owners import find_ownership
 from ..records.journal import Journal
 from ..system.files.reading import decode_file_text, read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file
@@ -28,11 +30,6 @@ from .importing.finding import find_repository_root
 _MAX_BYTES: Final = 1 << 20  # bytes of a package manifest
 _LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
 
-_REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S+)', re.MULTILINE)
-# git-fetch's documentation, "GIT URLS": a URL, or host:path; an account before the host is not part of the name
-_ADDRESS: Final = re.compile(
-    r"(?:[a-z][a-z0-9+.-]*://)?(?:[^/@\s]*@)?(?P<host>[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+)(?::[0-9]+(?=/))?[:/]+(?P<path>\S+)"
-)
 _INVALID_CHARACTERS: Final = re.compile(r"[^a-z0-9_-]+")
 
 
@@ -97,7 +94,8 @@ def _derive_service(folder: str) -> str:
     for parts in _list_name_candidates(folder, len(taken)):
         service = ".".join(part for part in map(_slugify, parts) if part)
         try:
-            if "." in service and service not in taken and not may_be_secret(service):
+            is_usable = "." in service and service not in taken and not may_be_secret(service)
+            if is_usable and find_ownership(folder, service).relation != "foreign":
                 return validate_name(service)
         except ArgumentValueError:
             continue
@@ -155,9 +153,9 @@ def _find_remote(root: str) -> re.Match[str] | None:
     """The remote from which a repository came: ``origin``, else its first one."""
     if (git_dir := _find_repository(root)) is None:
         return None
-    remotes = dict(reversed(_REMOTE.findall(_read_text(os.path.join(git_dir, "config")))))
+    remotes = dict(reversed(read_remote_urls(git_dir)))
     url = remotes.get("origin") or next(reversed(remotes.values()), "")
-    return _ADDRESS.fullmatch(url)
+    return REMOTE_ADDRESS.fullmatch(url)
 
 
 def _find_repository(top: str) -> str | None:

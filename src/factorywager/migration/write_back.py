@@ -20,6 +20,7 @@ from ..project.dotenv.header import remove_header
 from ..project.dotenv.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from ..project.dotenv.loaders import LOADERS, DotenvLoader
 from ..project.dotenv.values import has_1password_reference, list_used_variables, unquote_template
+from ..project.service_guard import ServiceGuard
 from ..project.trust import Trust
 from ..system.files.private import check_can_make_directory
 from . import drafts
@@ -349,8 +350,7 @@ def is_foreign_service(project: Project | None, service: str) -> bool:
     """Whether a file in this project, which may be a stranger's, has no right to a service's secrets."""
     if project is None:
         return False
-    own_services = [*project.manifest.services, *(each.get("service") for each in project.manifest.sources.values())]
-    return not (service in own_services or service.rpartition("/")[0] in own_services or Trust().is_allowed(project))
+    return not ServiceGuard(project, lambda: Trust().is_allowed(project)).may_reach(service)
 
 
 def describe_foreign_placeholder(mark: Placeholder) -> str:

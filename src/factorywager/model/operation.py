@@ -147,6 +147,8 @@ class Operation(NamedTuple):
 
     def annotate_error(self, error: StoreError, store: str) -> None:
         """Add the store and the secret to an error, and warn that a write that timed out may have succeeded."""
+        if error.is_about_project:
+            return
         error.store = error.store or store
         if error.service is not None:
             return

@@ -15,6 +15,7 @@ from ..middleware.stack import (
     NewProjectMiddleware,
     ProtectionMiddleware,
     ReservedServiceMiddleware,
+    SelectedMiddleware,
     Unlocker,
 )
 from ..model.operation import ANONYMOUS_CALLER, Caller
@@ -100,7 +101,7 @@ class Operations(BaseOperations):
     ) -> None:
         stack: list[Middleware] = [
             AuditMiddleware(cache, audit),
-            *map(GuardedMiddleware, links),
+            *(link if isinstance(link, SelectedMiddleware) else GuardedMiddleware(link) for link in links),
             ReservedServiceMiddleware(),
             ProtectionMiddleware(),
         ]
@@ -147,6 +148,12 @@ class Operations(BaseOperations):
             unlocker=self.unlocker,
             **self._init_args,
         )
+
+    def with_link(self, middleware: Middleware) -> Self:
+        """Return a copy with one more of FactoryWager's own middleware, which `on` keeps too."""
+        link = SelectedMiddleware(lambda _: middleware)
+        init_args = self._init_args | {"links": (*self._init_args["links"], link)}
+        return self._copy_with(_middleware=self._middleware.with_added(link), _init_args=init_args)
 
     def online(self) -> Self:
         """Return a copy that does not read from the offline cache.

@@ -141,6 +141,13 @@ def list_folder_services() -> Iterator[tuple[str, str]]:
                 yield folder, service
 
 
+def list_folders_by_age(accepts: Callable[[str], bool]) -> list[str]:
+    """The folders whose service is accepted, starting with the one that was recorded first."""
+    root = _find_records_root() or ""
+    folders = [folder for folder, service in list_folder_services() if accepts(service)]
+    return sorted(folders, key=lambda folder: os.stat(_locate_record(root, folder)).st_mtime_ns)
+
+
 def _restore_anchor(name: str) -> str:
     """The beginning of a path, from its first mirrored folder: on Windows a drive, or the server of a UNC path."""
     if os.name != "nt":

@@ -45,7 +45,8 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
     failed = [each for each in failed if is_for_run or not each.is_protected]
     for each in failed:
-        if each.error is not None and each.is_restricted:  # nothing else matters to somebody who may not use it
+        # nothing else matters to somebody who may not use the profile or the service
+        if each.error is not None and (each.is_restricted or each.error.is_about_project):
             raise _copy_with_message(each.error, each.error.message) from each.error
     absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if is_for_run else _MISSING
     missing = [

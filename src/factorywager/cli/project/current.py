@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError, NotFoundError
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from ...project.manifest.compiled import Declaration, Manifest
     from ...project.project import Project
     from ...project.resolver import Resolver
+    from ...project.service_guard import ServiceGuard
     from ...project.sources.lease_source import LeaseProvider
     from ..session import Session
 
@@ -42,7 +44,23 @@ def load_project(session: Session, profiles: Sequence[str], directory: str | Non
     found = load_project(directory, profiles, os.environ, __version__)
     for warning in found.warnings:
         session.output.warning(warning)
+    add_guard(session, found)
     return found
+
+
+def add_guard(session: Session, project: Project) -> ServiceGuard:
+    """Have the session check its operations on the services that a project's manifest names."""
+    from ...project.service_guard import ServiceGuard
+
+    guard = ServiceGuard(project, partial(_is_allowed, project))
+    session.guards.append(guard)
+    return guard
+
+
+def _is_allowed(project: Project) -> bool:
+    from ...project.trust import Trust
+
+    return Trust().is_allowed(project)
 
 
 def manifest(session: Session) -> Manifest | None:
@@ -103,18 +121,13 @@ def create_resolver(
     """A resolver of a project's values; the caller closes it."""
     from ...project.resolver import Resolver
 
-    def allowed() -> bool:
-        from ...project.trust import Trust
-
-        return Trust().is_allowed(project)
-
     return Resolver(
         project,
         session.operations,
         environment=os.environ,
         timeout=session.options.timeout,
         ask=ask,
-        allowed=allowed,
+        allowed=partial(_is_allowed, project),
         settings=session.settings,
         leases=leases,
     )

@@ -51,7 +51,7 @@ from ..importing.targets import ServiceDefaults
 from ..mcp.configs import is_mcp_file
 from ..mcp.tokens import list_files_with_tokens
 from ..migrations import Migrator
-from . import migrate
+from . import migrate, ownership
 from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
 from .import_recovery import recover_interrupted
 from .import_report import ImportReport
@@ -80,7 +80,8 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
     if options.undo:
         from .undo_import import undo_import
 
-        return cast("Result[Any]", undo_import(session, options))
+        with ownership.release_undone_services(session):
+            return cast("Result[Any]", undo_import(session, options))
     _recover(session, options, {identify_path(file) for file in options.files if os.path.isfile(file)})
     deadline = Deadline(options.timeout)
     if any(map(is_mcp_file, options.files)):
@@ -156,6 +157,8 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
     migrate.check_interrupted(session, paths, journals)
     _check_names(session, options, [file.source for file in gathered.files])
+    for target, _ in gathered.folders:
+        ownership.check_service(session, target.folder, target.service)
     may_ask = _may_ask(session, options)
     context = _make_context(session, options, gathered)
     context = context._replace(op_values=_resolve_op(session, options, gathered, may_ask=may_ask))
@@ -182,6 +185,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
                 session.run(
                     run_batch(migrations, context, batch, report.job_progresses, progress, session.output.warning)
                 )
+            ownership.claim_services(each.target for each in batch.plans if each.moves)
     except BaseException as error:
         if all(job_progress.plan is None for job_progress in report.job_progresses):
             raise

@@ -25,6 +25,7 @@ from ..transaction import MigrationProgress
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_current_store, describe_replaced, format_run
 from .migrated_document import build_migration_document, describe_step
+from .ownership import check_service, claim_services
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -57,6 +58,7 @@ def import_encrypted(
 ) -> Result[Any]:
     """Store the variables of decrypted files, and declare them."""
     target = find_target(_find_folder(sources), (), services, ())
+    check_service(session, target.folder, target.service)
     plan = session.run(
         plan_encrypted(session.operations, target, sources, selection, profile, session.settings.service)
     )
@@ -85,6 +87,7 @@ def import_encrypted(
             except FactoryWagerError as error:
                 session.run(undo_batch(migrations, job_progresses, error))
                 raise
+            claim_services([target])
     except BaseException as error:  # Ctrl-C too: the report must say what was written
         if all(job_progress.plan is None for job_progress in job_progresses):
             raise

@@ -49,6 +49,7 @@ from ..selection import limit_to_service
 from .choice import MigrateChoice, apply_selection, choose_values
 from .declare import mark_undeclarable, plan_manifest, write_initial_manifest
 from .destination import MigrationDestination, find_destination
+from .ownership import check_service
 from .readers import offer_credential_helpers, warn_of_readers
 from .report import MigrateReport, format_name_list
 from .runs import (
@@ -243,6 +244,7 @@ def _migrate(
         return report.result()
     project = plan_manifest(session, options, chosen, destination)
     report.other_files = project.other_secret_files
+    check_service(session, destination.folder, choice.service, may_share=bool(project.files))
     job = MigrationJob(
         choice.service,
         chosen,

@@ -10,6 +10,7 @@ from ...model import Ref
 from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ..outcome import ValueStatus, reveal_and_wipe
+from ..service_guard import ServiceGuard
 from .lines import get_shadowed_entry_name
 
 if TYPE_CHECKING:
@@ -92,6 +93,7 @@ class LineReader:
     ) -> Flow[dict[str, str]]:
         skipped = self.protected if self._request.is_hook else skipped
         operations = resolver.operations if skipped is None else resolver.operations.locked()
+        operations = operations.with_link(ServiceGuard(resolver.project, resolver.is_allowed))
         entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
         try:
             value = yield from read_first(

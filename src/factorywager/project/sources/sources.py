@@ -18,6 +18,7 @@ from ...model.settings import Settings
 from ...operations import Operations
 from ..manifest.compiled import READ_ONLY_KINDS, Declaration
 from ..outcome import ValueStatus
+from ..service_guard import ServiceGuard
 from .source import ONLY_INHERITED, AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source
 from .store_source import StoreSource
 
@@ -45,6 +46,7 @@ class ProjectSources:
     ) -> None:
         self._project = project
         self._manifest = project.manifest
+        self._guard = ServiceGuard(project, allowed)
         self._operations = operations
         self._environment = environment
         self._ask = ask
@@ -80,9 +82,8 @@ class ProjectSources:
         from .cached_source import CachedSource
 
         service = f"{self._manifest.services[0]}/kept/{name}"
-        return CachedSource(
-            source, self._operations.declared(), service, parse_duration(age).total_seconds(), update_cache=update_cache
-        )
+        operations = self._operations.with_link(self._guard).declared()
+        return CachedSource(source, operations, service, parse_duration(age).total_seconds(), update_cache=update_cache)
 
     def _create_source(self, name: str, ask: bool) -> Source:
         source_keys = self._manifest.sources[name]
@@ -121,7 +122,7 @@ class ProjectSources:
             else:
                 operations = self._open_provider(name, source_keys["kind"])
             self._stores[name] = StoreSource(
-                name, operations.declared(), self._manifest, service, self._may_reach_service
+                name, operations.with_link(self._guard).declared(), self._manifest, service, self._may_reach_service
             )
         return self._stores[name]
 
@@ -210,14 +211,12 @@ class ProjectSources:
     def may_reach(self, ref: Ref) -> bool:
         """Whether references in the manifest and in the environment may lead there.
 
-        They reach the project's own services, and those that its sources name; in a project that the user has allowed,
-        all services.
+        They reach the project's own services; in a project that the user has allowed, all services.
         """
-        return self._may_reach_service(ref.service)
+        return self._guard.may_reach(ref.service)
 
-    def _may_reach_service(self, service: str) -> bool:
-        named = {source_keys["service"] for source_keys in self._manifest.sources.values() if "service" in source_keys}
-        return service in named or service in self._manifest.services or self._allowed()
+    def _may_reach_service(self, service: str | None) -> bool:
+        return self._allowed() if service is None else self._guard.may_reach(service)
 
     def may_set(self, declaration: Declaration, value: Secret | None = None) -> bool:
         """Whether a program may get this value in its variable.

@@ -36,7 +36,7 @@ class StoreSource:
     Args:
         manifest: has the services in which a declaration's entry is looked for.
         service: the only one, if the source names one.
-        may_reach: whether the project may have entries of a service that is not its own.
+        may_reach: whether the project may have entries of a service; ``None`` stands for other programs' entries.
     """
 
     may_block = True
@@ -48,7 +48,7 @@ class StoreSource:
         operations: Operations,
         manifest: Manifest,
         service: str | None,
-        may_reach: Callable[[str], bool],
+        may_reach: Callable[[str | None], bool],
     ) -> None:
         self.name = name
         self.operations = operations
@@ -214,7 +214,7 @@ class StoreSource:
         reference = parse(foreign_entry) if is_reference(foreign_entry) else None
         service = foreign_entry if reference is None else reference.ref.service
         reject_reserved_service(operations, service)
-        if not self._may_reach(service):
+        if not self._may_reach(None if reference is None else service):
             failures[declaration.variable] = AccessDeniedError(
                 f"{foreign_entry} is outside this project", hint="review the manifest, then run `fw allow`"
             )

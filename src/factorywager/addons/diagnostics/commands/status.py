@@ -56,6 +56,7 @@ class Options(DryRunOptions, ReadingOptions):
 
 
 def run(session: Session, options: Options) -> Result[StatusReport]:
+    _require_own_services(session, options)
     found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.build())
     attention_items, report = overview.needing_attention, overview.report
@@ -94,6 +95,14 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
         note=[*scanned, *describe_profiles(profiles), *list_notes(overview, verbose=options.verbose), *written],
         status=EXIT_SCAN_INCOMPLETE if overview.failures or (report is not None and report.has_gaps) else 0,
     )
+
+
+def _require_own_services(session: Session, options: Options) -> None:
+    """A listing of the whole store passes no guard, and would count another repository's secrets as the project's."""
+    if not options.all and session.in_project:
+        for guard in session.guards:
+            for service in guard.list_foreign_services() if session.store != "team" else ():
+                guard.require_not_foreign(service)
 
 
 def _build_rows(overview: Overview) -> list[tuple[str, str, str]]:

@@ -6,6 +6,9 @@ the project, and use your credentials with the servers that it lists. Review the
 Trust applies to the selected profile and the current contents of the manifest files. Run `fw allow` again after they
 change, for example after a `git pull`. Use `fw project deny` to withdraw it.
 
+If the manifest names a service that holds another repository's secrets, such as `local.api`, this also lets the project
+read and change them, until `fw project deny`. Use `--dry-run` to see whose they are.
+
 With `--shell`, the shell hook (`fw hook`) loads the project's variables when you enter its directory, so every program
 that you start there gets the secrets. This choice is yours alone, and is not written to the manifest. In a monorepo, it
 also trusts the manifests of the apps.
@@ -13,8 +16,10 @@ also trusts the manifests of the apps.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ....errors import FactoryWagerError
 from ....model.paths import format_path
 from ...options import DryRunOptions, ProjectOptions, flag
 from ...results import Result
@@ -42,10 +47,31 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
     shell = options.shell or had_shell
     members = _list_members(session) if shell else []
     changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
+    sharing = _share_services(session, project)
     for each in () if options.dry_run else [*members, project]:
         trust.allow(each, shell=shell)
-    extra_note = _describe_loading(project, members, shell=shell)
-    return build_trust_result(session, options, allowed=True, changed=changed, extra_note=extra_note)
+    notes = [*sharing, _describe_loading(project, members, shell=shell)]
+    return build_trust_result(session, options, allowed=True, changed=changed or bool(sharing), notes=notes)
+
+
+def _share_services(session: Session, project: Project) -> list[str]:
+    """Share the services of other repositories with this project and its apps, and return a note for each."""
+    from ....project.service_claims import describe_owner, share_service
+
+    projects = [project]
+    for folder in project.list_member_folders():
+        with suppress(FactoryWagerError):  # a command that needs a broken manifest reports it
+            projects.append(current.load_project(session, (), folder))
+    guards = [current.add_guard(session, each) for each in projects]
+    owners = {service: owner for guard in guards for service, owner in guard.list_foreign_services().items()}
+    for service in () if session.dry_run else owners:
+        share_service(project.root, service)
+    verb = "could then" if session.dry_run else "can now"
+    return [
+        f"{service} holds the secrets of {describe_owner(owner)}. This project {verb} read and change them in all "
+        "profiles, until you run `fw project deny`."
+        for service, owner in owners.items()
+    ]
 
 
 def _list_members(session: Session) -> list[Project]:
@@ -76,12 +102,12 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
 
 
 def build_trust_result(
-    session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, extra_note: str | None = None
+    session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, notes: Sequence[str]
 ) -> Result[TrustResult]:
     """The report of `allow` and `deny`.
 
     Args:
-        extra_note: a further note for the user.
+        notes: further notes for the user.
     """
     from ....project.trust import describe_scope
 
@@ -101,5 +127,5 @@ def build_trust_result(
             "changed": changed and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=[message, *([extra_note] if extra_note else [])],
+        note=[message, *notes],
     )

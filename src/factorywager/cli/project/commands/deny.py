@@ -1,7 +1,8 @@
 """Stop trusting this project's manifest.
 
-Undoes `fw allow`, including `--shell`: the project can no longer run the commands in its manifest or load variables
-into your shell. A shell that has already loaded them unloads them at its next prompt.
+Undoes `fw allow`, including `--shell`: the project can no longer run the commands in its manifest, use another
+repository's secrets, or load variables into your shell. A shell that has already loaded them unloads them at its next
+prompt.
 """
 
 from __future__ import annotations
@@ -23,8 +24,12 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
+    from ....project.service_claims import unshare_services
     from ....project.trust import Trust
 
-    trust = Trust()
-    changed = trust.has_record(current.project(session)) if options.dry_run else trust.deny(current.project(session))
-    return allow.build_trust_result(session, options, allowed=False, changed=changed)
+    project = current.project(session)
+    unshared = unshare_services(project.root, dry_run=options.dry_run)
+    was_allowed = Trust().has_record(project) if options.dry_run else Trust().deny(project)
+    verb = "would no longer" if options.dry_run else "can no longer"
+    notes = [f"It {verb} use the secrets in {service}." for service in unshared]
+    return allow.build_trust_result(session, options, allowed=False, changed=was_allowed or bool(unshared), notes=notes)

@@ -100,6 +100,8 @@ def find_value(session: Session, name: str, version: int | None = None) -> Entry
     reference = parse(name) if is_reference(name) else None
     if reference is None:
         session.tolerate_broken_manifest((name,))
+    else:
+        session.typed_services.add(reference.ref.service)
     if reference is None and session.in_project:
         from .get_variable import find_in_project
 

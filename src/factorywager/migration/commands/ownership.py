@@ -1,0 +1,59 @@
+"""Keep `import` and `migrate` out of another repository's service, and record who owns the one that they fill."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...project.folder_services import list_folder_services
+from ...project.manifest_file import find_manifest_in
+from ...project.service_claims import build_foreign_error, claim_service, release_service, share_service
+from ...project.service_owners import can_be_owned, find_ownership, strip_profile
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ..importing.targets import ImportTarget
+
+
+def check_service(session: Session, folder: str, service: str, *, may_share: bool = True) -> None:
+    """Reject the service of another repository for a folder's values, unless the user has named it.
+
+    Args:
+        may_share: whether naming it also shares it with the folder, whose manifest will name it from now on.
+
+    Raises:
+        AccessDeniedError: it is another repository's.
+    """
+    ownership = find_ownership(folder, service)
+    if ownership.relation != "foreign":
+        return
+    if session.has_named_service and strip_profile(session.service) == strip_profile(service):
+        if may_share and not session.dry_run:
+            share_service(folder, service)
+    elif find_manifest_in(folder) is None:
+        hint = f"to share them, add `--service {strip_profile(service)}`; to keep them apart, specify another service"
+        raise build_foreign_error(service, ownership.owner, hint)
+    else:
+        raise build_foreign_error(service, ownership.owner, "to share them, run `fw allow`")
+
+
+def claim_services(targets: Iterable[ImportTarget]) -> None:
+    """Record the owners after an import."""
+    for target in targets:
+        claim_service(target.folder, target.service)
+
+
+@contextmanager
+def release_undone_services(session: Session) -> Iterator[None]:
+    """Wrap an undo. A service that it takes from a folder and leaves empty has no owner afterwards."""
+    before = set(list_folder_services())
+    yield
+    undone = [(folder, service) for folder, service in before - set(list_folder_services()) if can_be_owned(service)]
+    if undone:
+        with suppress(FactoryWagerError):  # a store that cannot list keeps its owners
+            used = {strip_profile(entry.service) for entry in session.run(session.operations.list())}
+            for folder, service in undone:
+                if strip_profile(service) not in used:
+                    release_service(folder, service)

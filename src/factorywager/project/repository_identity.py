@@ -1,0 +1,92 @@
+"""What makes two checkouts the same repository: a first commit or a remote that they have in common."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection
+from typing import Final
+
+from ..errors import PlatformError
+from ..flow import Deadline
+from ..model.paths import identify_path
+from ..system.files.reading import decode_file_text, read_regular_file
+from .service_owners import Checkout
+
+_MAX_BYTES: Final = 1 << 20  # bytes of git's config file
+_TIMEOUT: Final = 30  # seconds
+
+_REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S.*?)\s*$', re.MULTILINE)
+# git-fetch's documentation, "GIT URLS": a URL, or host:path; an account before the host is not part of the name
+REMOTE_ADDRESS: Final = re.compile(
+    r"(?:[a-z][a-z0-9+.-]*://)?(?:[^/@\s]*@)?(?P<host>[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+)(?::[0-9]+(?=/))?[:/]+(?P<path>\S+)"
+)
+_CREDENTIALS: Final = re.compile(r"[^/@]*@")
+
+
+def read_remote_urls(git_directory: str) -> list[tuple[str, str]]:
+    """The name and URL of each remote, in the order of the config file."""
+    try:
+        return _REMOTE.findall(decode_file_text(read_regular_file(os.path.join(git_directory, "config"), _MAX_BYTES)))
+    except OSError:
+        return []
+
+
+def list_remotes(checkout: Checkout) -> set[str]:
+    """Its remotes without credentials, in a form that is the same for SSH and HTTPS."""
+    urls = read_remote_urls(checkout.git_directory) if checkout.git_directory else []
+    return {_normalize_remote(url, checkout.path) for _, url in urls}
+
+
+def _normalize_remote(url: str, folder: str) -> str:
+    path = url.strip('"').removeprefix("file://").rstrip("/")
+    if os.path.isabs(path) or ":" not in path:
+        return identify_path(os.path.join(folder, path.removesuffix("/.git")))
+    address = REMOTE_ADDRESS.fullmatch(path)
+    remote = _CREDENTIALS.sub("", path) if address is None else f"{address['host']}/{address['path']}"
+    return remote.removesuffix(".git").lower()
+
+
+def is_named_after(service: str, remotes: Collection[str]) -> bool:
+    """Whether `import` derives this service from one of the remotes, for the repository or for an app in it."""
+    for remote in remotes:
+        host, _, path = remote.partition("/")
+        parts = [*reversed(host.split(".")), *path.split("/")]
+        derived = ".".join(re.sub(r"[^a-z0-9_-]+", "-", part).strip("-_") for part in parts)
+        if f"{service}.".startswith(f"{derived}."):
+            return True
+    return False
+
+
+def list_first_commits(checkout: Checkout) -> set[str]:
+    """The commits with which its branches begin; a history that was merged in does not count."""
+    arguments = ("rev-list", "--first-parent", "--max-parents=0", "--ignore-missing", "--branches", "HEAD", "--")
+    return set((_run_git(checkout, *arguments) or b"").decode().split())
+
+
+def has_any_commit(checkout: Checkout, commits: Collection[str]) -> bool:
+    """Whether it has one of these commits."""
+    if not commits:
+        return False
+    names = "".join(f"{commit}\n" for commit in commits).encode()
+    return b"commit" in (_run_git(checkout, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b"").split()
+
+
+def is_shallow(checkout: Checkout) -> bool:
+    """Whether its history is cut off, so that its first commits are later ones of the full repository."""
+    return bool(checkout.git_directory) and os.path.exists(os.path.join(checkout.git_directory, "shallow"))
+
+
+def _run_git(checkout: Checkout, *arguments: str, stdin: bytes | None = None) -> bytes | None:
+    """The output; ``None`` if git is missing or fails. The variables of a hook do not choose the repository."""
+    from ..system.git import git_command
+    from ..system.processes import RunProcess
+
+    if not checkout.git_directory:
+        return None
+    try:
+        command = git_command(*arguments, repository=checkout.git_directory)
+        finished = RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin).perform()
+    except PlatformError:
+        return None
+    return None if finished.status else finished.output

@@ -1,0 +1,354 @@
+"""Two repositories that name one service: who may use it, as guides/projects.md promises."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from rules.user import User
+
+pytestmark = pytest.mark.external
+
+MINE = "sk-mine8Zx7Cv6Bn5Mm4Qq3"
+THEIRS = "sk-theirs2Kd4Fg6Hj8Lp0"
+MANIFEST = '[project]\nname = "api"\nservice = "local.api"\n[profiles.production]\n[secrets.API_KEY]\n'
+REJECTED = "error: local.api holds the secrets of ~/api, which is another repository\n"
+HINT = "hint: to share them, run `fw allow`\n"
+READ = "run -- printenv API_KEY"
+
+
+def enter(user, folder):
+    user.directory = user.home / folder
+    user.directory.mkdir(parents=True, exist_ok=True)
+    return user.directory
+
+
+def commit(user):
+    user.shell('[ -d .git ] || git init -qb main; echo ".env*" > .gitignore; git add -A; git commit -qm "$PWD"')
+
+
+def create(user, folder, manifest=MANIFEST):
+    (enter(user, folder) / "factorywager.toml").write_text(manifest)
+    commit(user)
+
+
+def clone_stranger(user, manifest=MANIFEST, folder="demo"):
+    create(user, "published", manifest)
+    enter(user, "")
+    user.shell(f"git clone -q published {folder}")
+    enter(user, folder)
+
+
+def read_owners_value(user):
+    return user.do("get api-key --service local.api").strip()
+
+
+def assert_rejected(done):
+    assert (done.status, done.out) == (4, b""), done.err
+    assert "local.api holds the secrets of ~/api" in done.err
+
+
+@pytest.fixture
+def ada(tmp_path):
+    return User(tmp_path / "ada")
+
+
+@pytest.fixture
+def owner(ada):
+    create(ada, "api")
+    ada.do("set API_KEY", MINE)
+    return ada
+
+
+def test_a_clone_needs_consent_which_can_be_withdrawn(owner):
+    clone_stranger(owner)
+    assert owner.fw(READ).err == REJECTED + HINT
+    assert_rejected(owner.fw("set API_KEY", THEIRS))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow --dry-run").err
+    assert_rejected(owner.fw(READ))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow").err
+    assert owner.do(READ).strip() == MINE
+    owner.do("project deny")
+    assert_rejected(owner.fw(READ))
+
+
+@pytest.mark.long
+def test_every_way_in_is_rejected(owner):
+    clone_stranger(owner)
+    lines = (
+        *("get API_KEY", "set OTHER", "delete API_KEY --yes", "list", "list --show", "export --secrets", "status"),
+        *("setup API_KEY", "rotate API_KEY --driver generated", "secret history API_KEY", "secret copy API_KEY B"),
+        *("set API_KEY --profile production", "run --profile production -- true", "agent run --give API_KEY -- true"),
+        "push command --only API_KEY --yes -- tee {name}",
+    )
+    for line in lines:
+        done = owner.fw(line, THEIRS)
+        assert done.status == 4, (line, done.err)
+        assert "local.api holds the secrets of ~/api" in done.err, line
+        assert MINE not in done.out.decode(), line
+    assert owner.fw("check").status == 4
+    (owner.directory / ".env").write_text(f"API_KEY={THEIRS}\n")
+    assert_rejected(owner.fw("import --force --yes"))
+    assert REJECTED.removeprefix("error: ") in owner.start("python", "-c", "import factorywager as f; f.load()").err
+    assert read_owners_value(owner) == owner.do("get fw://local.api/api-key").strip() == MINE
+    assert owner.do("list --all --names").split() == ["local.api/api-key"]
+
+
+@pytest.mark.long
+def test_an_earlier_allow_is_no_consent_also_for_the_hook(ada):
+    referring = MANIFEST + '[secrets.OTHER]\nfrom = "fw://local.api/api-key"\n'
+    clone_stranger(ada, referring)
+    ada.do("allow --shell")
+    create(ada, "api")
+    ada.do("set API_KEY", MINE)
+    enter(ada, "demo")
+    assert_rejected(ada.fw(READ))
+    assert ada.fw("get OTHER").status == 4
+    load = 'eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; echo "$API_KEY"'
+    assert MINE not in ada.start("bash", "-c", load).out.decode()
+    ada.do("allow")
+    assert MINE in ada.start("bash", "-c", load).out.decode()
+
+
+@pytest.mark.long
+def test_a_scan_in_the_clone_works_and_finds_the_owners_value(owner):
+    clone_stranger(owner)
+    owner.shell("echo text > notes; git add notes")
+    owner.do("scan --staged")
+    owner.shell(f"echo {MINE} > notes; git add notes")
+    assert owner.fw("scan --staged").status not in (0, 4)
+
+
+REWRITE = "git checkout -q --orphan new; git commit -qm new; git branch -D main; git reflog expire --all --expire=now"
+PUBLISH = "git init -q --bare -b main ../remote.git; git remote add origin ../remote.git; git push -q origin main"
+RELATIVES = {
+    "worktree": "git worktree add -q ../other",
+    "clone": "git clone -q . ../other; git -C ../other remote remove origin",
+    "shallow": "git commit -qm b --allow-empty; git clone -q --depth 1 file://$PWD ../other; cd ../other; "
+    "git remote remove origin",
+    "shallow from the remote": f"git commit -qm b --allow-empty; {PUBLISH}; cd ..; "
+    "git clone -q --depth 1 file://$PWD/remote.git other",
+    "moved": "mv ../api ../other",
+    "rewritten and moved": "git commit -q --amend -m b; git reflog expire --expire-unreachable=never; mv $PWD ../other",
+    "rewritten and cloned": f"{REWRITE}; git gc -q --prune=now; git clone -q . ../other",
+    "started anew": "rm -rf .git; git init -q; git add -A; git commit -qm b; ln -s api ../other",
+    "deleted and cloned": f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git other",
+    "same remote": "git remote add origin git@example.com:a/api.git; mkdir ../other; cp *.toml ../other; cd ../other; "
+    "git init -q; git add -A; git commit -qm b; git remote add origin https://u:pw@example.com/a/api",
+    "no commits": "mkdir ../other; cp *.toml ../other; git -C ../other init -q",
+    "no git": "mkdir ../other; cp *.toml ../other",
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("case", RELATIVES)
+def test_relatives_are_not_asked_and_strangers_still_are(owner, case):
+    owner.shell(RELATIVES[case])
+    enter(owner, "other")
+    assert owner.do(READ).strip() == MINE
+    owner.do("set API_KEY --yes", MINE + "2")
+    clone_stranger(owner)
+    assert owner.fw(READ).status == 4
+    assert all("pw@" not in path.read_text() for path in owner.home.rglob("owners/*"))
+
+
+@pytest.mark.long
+def test_a_clone_in_the_deleted_owners_place_is_a_stranger(owner):
+    shutil.rmtree(owner.directory)
+    clone_stranger(owner, folder="api")
+    assert owner.fw(READ).status == 4
+
+
+@pytest.mark.long
+def test_an_import_before_the_first_commit_owns_the_service(ada):
+    (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
+    ada.do("import --yes")
+    clone_stranger(ada)
+    assert_rejected(ada.fw(READ))
+    enter(ada, "api")
+    commit(ada)
+    ada.do(READ)
+    ada.shell(f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git again")
+    enter(ada, "again")
+    assert ada.do(READ).strip() == MINE
+    enter(ada, "demo")
+    assert ada.fw(READ).status == 4
+
+
+@pytest.mark.long
+def test_a_release_left_only_a_folder_record_or_none(ada):
+    (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
+    ada.do("import --yes")
+    commit(ada)
+    state = ada.home / ".local/state/factorywager"
+    shutil.rmtree(state / "owners")
+    clone_stranger(ada)
+    assert_rejected(ada.fw(READ))
+    shutil.rmtree(state / "owners")
+    shutil.rmtree(state / "folders")
+    enter(ada, "api")
+    assert ada.do(READ).strip() == MINE
+
+
+@pytest.mark.long
+def test_the_owner_and_a_known_relative_start_no_git(owner):
+    owner.shell("git clone -q . ../other; git -C ../other remote remove origin")
+    enter(owner, "other")
+    owner.do(READ)
+    spy = enter(owner, "spy") / "git"
+    spy.write_text(f"#!/bin/sh\ntouch {spy}.started\nexit 1\n")
+    spy.chmod(0o755)
+    for folder in ("api", "other"):
+        enter(owner, folder)
+        owner.shell("git remote add new https://example.com/a/b")
+        assert owner.do(READ, PATH=f"{spy.parent}:{owner.env['PATH']}").strip() == MINE
+    assert not spy.with_suffix(".started").exists()
+
+
+@pytest.mark.long
+def test_a_local_chain_keeps_a_repository_apart(ada):
+    create(ada, "demo")
+    ada.do("team init ada")
+    ada.do("set API_KEY --store team", THEIRS)
+    create(ada, "api")
+    ada.do("set API_KEY", MINE)
+    enter(ada, "demo")
+    for line in (READ, "team pull --yes --force", "team push --yes --force"):
+        assert_rejected(ada.fw(line))
+    (ada.directory / "factorywager.local.toml").write_text('[defaults]\nchain = ["env", "team"]\n')
+    assert "holds" not in ada.fw("allow").err
+    for line in (READ, "get API_KEY", "list --show", "export --secrets"):
+        assert THEIRS in ada.do(line)
+    for line in ("check", "status", "setup", "rotate API_KEY --driver generated"):
+        ada.do(line)
+    for line in ("set API_KEY", "delete API_KEY --yes", "team pull --yes", "team push --yes", "store sync --yes"):
+        assert ada.fw(line, THEIRS).status in (2, 4), line
+    ada.do("set API_KEY --store team --yes", THEIRS + "2")
+    assert ada.do(READ).strip() == THEIRS + "2"
+    assert read_owners_value(ada) == MINE
+
+
+def import_monorepo(user, folder, value):
+    app = enter(user, folder) / "apps/web"
+    app.mkdir(parents=True)
+    (app / "package.json").write_text(json.dumps({"name": "web", "dependencies": {"dotenv": "16"}}))
+    (app / ".env").write_text(f"API_KEY={value}\n")
+    commit(user)
+    user.do("import apps/web/.env --yes")
+    commit(user)
+
+
+@pytest.mark.long
+def test_two_monorepos_keep_their_apps_apart(ada, tmp_path):
+    import_monorepo(ada, "one", MINE)
+    import_monorepo(ada, "two", THEIRS)
+    for folder, value in (("one", MINE), ("two", THEIRS)):
+        enter(ada, f"{folder}/apps/web")
+        assert ada.do("get API_KEY").strip() == value
+    bob = User(tmp_path / "bob")
+    import_monorepo(bob, "shop", THEIRS)
+    enter(ada, "")
+    ada.shell(f"git clone -q {bob.directory} shop")
+    enter(ada, "shop/apps/web")
+    assert "~/one" in ada.fw("get API_KEY").err
+    enter(ada, "shop")
+    for line in ("run -- env", "export --secrets", "list --show", "set API_KEY --yes"):
+        assert MINE not in ada.fw(line, THEIRS).out.decode()
+    assert "~/one" in ada.fw("allow").err
+    enter(ada, "shop/apps/web")
+    assert ada.do("get API_KEY").strip() == MINE
+
+
+@pytest.mark.long
+def test_import_avoids_an_owned_service_unless_it_is_named(owner):
+    for folder, options, value in (("a/api", "", THEIRS), ("b/api", "--service local.api", MINE)):
+        (enter(owner, folder) / ".env").write_text(f"API_KEY={value}\n")
+        commit(owner)
+        owner.do(f"import --yes {options}")
+        assert owner.do(READ).strip() == value
+    assert read_owners_value(owner) == MINE
+
+
+@pytest.mark.long
+def test_an_undone_import_leaves_no_owner(ada):
+    (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
+    commit(ada)
+    ada.do("import --yes")
+    ada.do("import --undo")
+    clone_stranger(ada)
+    ada.do("set API_KEY", THEIRS)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("service", "status"), [("com.example.acme.api", 4), ("com.example.shared", 0), ("api", 0)])
+def test_a_name_from_the_remote_is_owned_and_a_chosen_one_not(ada, service, status):
+    manifest = MANIFEST.replace("local.api", service)
+    create(ada, "api", manifest)
+    ada.shell("git remote add origin git@example.com:Acme/api.git")
+    ada.do("set API_KEY", MINE)
+    clone_stranger(ada, manifest)
+    assert ada.fw(READ).status == status
+
+
+HELPERS = "com.factorywager.helpers"
+SHARED = "com.factorywager.cli"
+SOURCE = '[project]\nname = "demo"\n[sources.other]\nkind = "{kind}"\nservice = "{service}"\n[secrets.API_KEY]\n{key}\n'
+CHAIN = 'chain = ["other", "env"]'
+REACHING = {
+    "source": (HELPERS, SOURCE.format(kind="store", service=HELPERS, key=CHAIN)),
+    "vault source": ("acme", SOURCE.format(kind="vault", service="acme", key=CHAIN)),
+    "reference": ("acme", SOURCE.format(kind="store", service="acme", key='from = "fw://acme/api-key"')),
+    "project": (HELPERS, MANIFEST.replace("local.api", HELPERS)),
+    "shared": (SHARED, MANIFEST.replace("local.api", SHARED)),
+}
+
+
+@pytest.mark.parametrize(
+    "case", [pytest.param(case, marks=() if case == "source" else pytest.mark.long) for case in REACHING]
+)
+def test_another_service_needs_allow(ada, case):
+    service, manifest = REACHING[case]
+    clone_stranger(ada, manifest)
+    if case != "reference":
+        assert ada.do(READ, API_KEY=THEIRS).strip() == THEIRS  # as in CI, whose store is empty
+    ada.do(f"set api-key --service {service}", MINE)
+    for line in (READ, "get API_KEY"):
+        done = ada.fw(line)
+        assert (done.status, done.out) == (4, b""), done.err
+        assert "run `fw allow`" in done.err
+    ada.fw("set API_KEY --yes", THEIRS)
+    assert ada.do(f"get api-key --service {service}").strip() == MINE
+    ada.do("allow")
+    assert ada.do(READ).strip() == MINE
+
+
+@pytest.mark.long
+def test_a_project_named_like_a_tools_entry_does_not_get_it(ada):
+    entry = "git:https://example.com"
+    ada.do("helper git store", f"protocol=https\nhost=example.com\nusername=ada\npassword={MINE}\n")
+    clone_stranger(ada, f'[project]\nname = "demo"\nservice = "{entry}"\n[secrets.API_KEY]\nfrom = "{entry}"\n')
+    assert ada.fw(READ).status == 4
+    ada.do("allow")
+    assert ada.do(READ).strip() == MINE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "manifest",
+    [
+        '[secrets.API_KEY]\ndefault = "{}"\n',
+        '[secrets.API_KEY]\ncompose = "{}"\n',
+        '[dotenv]\nfiles = ["values"]\n[secrets.API_KEY]\n',
+        '[dotenv]\nfiles = ["values"]\n',
+        '[sources.file]\nkind = "file"\npath = "values"\n[secrets.API_KEY]\nchain = ["file"]\n',
+    ],
+    ids=["default", "compose", "line", "setting", "file"],
+)
+def test_a_committed_reference_does_not_reach_the_owner(owner, manifest):
+    reference = "fw://local.api/api-key"
+    (enter(owner, "published") / "values").write_text(f"API_KEY={reference}\n")
+    clone_stranger(owner, '[project]\nname = "api"\nservice = "local.api"\n' + manifest.format(reference))
+    for line in (READ, "get API_KEY", "export --secrets"):
+        assert MINE not in owner.fw(line).out.decode(), line
