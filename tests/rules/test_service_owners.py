@@ -81,7 +81,7 @@ def test_every_way_in_is_rejected(owner):
         *("get API_KEY", "set OTHER", "delete API_KEY --yes", "list", "list --show", "export --secrets", "status"),
         *("setup API_KEY", "rotate API_KEY --driver generated", "secret history API_KEY", "secret copy API_KEY B"),
         *("set API_KEY --profile production", "run --profile production -- true", "agent run --give API_KEY -- true"),
-        "push command --only API_KEY --yes -- tee {name}",
+        "push command --profile default --yes -- tee {name}",
     )
     for line in lines:
         done = owner.fw(line, THEIRS)
@@ -215,7 +215,7 @@ def test_a_local_chain_keeps_a_repository_apart(ada):
     create(ada, "api")
     ada.do("set API_KEY", MINE)
     enter(ada, "demo")
-    for line in (READ, "team pull --yes --force", "team push --yes --force"):
+    for line in (READ, "team pull API_KEY --yes --force", "team push API_KEY --yes --force"):
         assert_rejected(ada.fw(line))
     (ada.directory / "factorywager.local.toml").write_text('[defaults]\nchain = ["env", "team"]\n')
     assert "holds" not in ada.fw("allow").err

@@ -197,7 +197,10 @@ SOURCE: Final = {
         "file sources: path of the file. OpenBao sources: ENGINE/SERVICE. In both, {profile} is replaced with the "
         "profile. Leases: the OpenBao path that issues the credentials",
     ),
-    "service": ManifestKey("text", "store sources: service to read from (default: the project's service)"),
+    "service": ManifestKey(
+        "text",
+        "store sources: service to read from (default: the project's); another one in your store needs `fw allow`",
+    ),
     "command": ManifestKey(
         "texts",
         "command sources and leases: command to run, with its arguments; {name} is replaced with the secret's name",
