@@ -21,7 +21,7 @@ from ..project.folder_services import list_folder_services
 from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import find_migrated_service
 from ..project.repository_identity import REMOTE_ADDRESS, read_remote_urls
-from ..project.service_owners import find_ownership
+from ..project.service_guard import find_ownership
 from ..records.journal import Journal
 from ..system.files.reading import decode_file_text, read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file

@@ -141,6 +141,11 @@ def list_folder_services() -> Iterator[tuple[str, str]]:
                 yield folder, service
 
 
+def has_folder_records() -> bool:
+    """Whether any folder may have a record."""
+    return os.path.isdir(_find_records_root() or "")
+
+
 def list_folders_by_age(accepts: Callable[[str], bool]) -> list[str]:
     """The folders whose service is accepted, starting with the one that was recorded first."""
     root = _find_records_root() or ""

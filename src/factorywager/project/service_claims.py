@@ -18,7 +18,6 @@ from .service_owners import (
     Ownership,
     can_be_owned,
     find_checkout,
-    find_ownership,
     find_records_directory,
     locate_record,
     read_record,
@@ -81,7 +80,7 @@ def release_service(folder: str, service: str) -> None:
     from ..system.files.private import remove
 
     path = locate_record(service)
-    if path is not None and find_ownership(folder, service).relation == "own":
+    if path is not None and decide_ownership(find_checkout(folder), service, read_record(service)).relation == "own":
         with suppress(StoreError):
             remove(path)
 

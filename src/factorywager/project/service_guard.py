@@ -14,8 +14,9 @@ from ..errors import AccessDeniedError
 from ..model.operation import Verb
 from ..model.ref import DEMO_SERVICE
 from ..model.settings import DEFAULT_SERVICE
+from .folder_services import has_folder_records
 from .manifest.compiled import READ_ONLY_KINDS
-from .service_owners import BUILT_IN_PREFIX, Ownership, find_checkout, find_ownership, strip_profile
+from .service_owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -33,6 +34,25 @@ _APART_HINT: Final = "this project does not use your store; to change the team's
 _LOOKUP_COMMANDS: Final = ("get", "list", "status", "set", "edit", "delete", "rotate", "setup", "push")
 _LOOKUPS: Final = (Verb.GET, Verb.GET_MANY, Verb.EXISTS, Verb.LIST)
 _STORING: Final = (Verb.SET, Verb.SET_MANY, Verb.CREATE_MANY, Verb.GET_OR_CREATE)
+
+
+def find_ownership(folder: str, service: str) -> Ownership:
+    """Find out whose service this is, for the project in a folder.
+
+    Raises:
+        UnavailableError: a later version wrote the record.
+    """
+    if not can_be_owned(service):
+        return Ownership("unowned")
+    record = read_record(service)
+    checkout = find_checkout(folder)
+    if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
+        return Ownership("own")
+    if record is None and not has_folder_records():
+        return Ownership("unowned")
+    from .service_claims import decide_ownership
+
+    return decide_ownership(checkout, service, record)
 
 
 class ServiceGuard:

@@ -1,11 +1,11 @@
-"""Which repository a project's service belongs to.
+"""The records of which repository a project's service belongs to.
 
 Everybody's ``api`` folder gets the service ``local.api``, so a clone can name the service of an unrelated project. The
 first repository that stores a secret in a service owns it, with its profiles. Another one may use it if it is related
 (`repository_identity`), or once the user shares it with `fw allow`.
 
 Each service has a record in ``owners/`` of the state directory. A checkout that is on record needs only that file and
-its own ``.git``; all other cases are in `service_claims`.
+its own ``.git`` (`service_guard.find_ownership`); all other cases are in `service_claims`.
 """
 
 from __future__ import annotations
@@ -64,25 +64,6 @@ class Ownership(NamedTuple):
 
     relation: Relation
     owner: str = ""
-
-
-def find_ownership(folder: str, service: str) -> Ownership:
-    """Find out whose service this is, for the project in a folder.
-
-    Raises:
-        UnavailableError: a later version wrote the record.
-    """
-    if not can_be_owned(service):
-        return Ownership("unowned")
-    record = read_record(service)
-    checkout = find_checkout(folder)
-    if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
-        return Ownership("own")
-    if record is None and not os.path.isdir(os.path.join(state_directory() or "", "folders")):
-        return Ownership("unowned")
-    from .service_claims import decide_ownership
-
-    return decide_ownership(checkout, service, record)
 
 
 def strip_profile(service: str) -> str:

@@ -10,7 +10,8 @@ from ...errors import FactoryWagerError
 from ...project.folder_services import list_folder_services
 from ...project.manifest_file import find_manifest_in
 from ...project.service_claims import build_foreign_error, claim_service, release_service, share_service
-from ...project.service_owners import can_be_owned, find_ownership, strip_profile
+from ...project.service_guard import find_ownership
+from ...project.service_owners import can_be_owned, strip_profile
 
 if TYPE_CHECKING:
     from ...cli.session import Session
