@@ -106,6 +106,7 @@ CHANGING = (
     Step("team add", f"carol {CAROL}", "Added carol"),
     Step("team remove", "bob", "Removed bob"),
     Step("team list", "", "to rotate"),
+    Step("rotate", "--exposed --dry-run", "to replace"),
     Step("team repair", "", "team file"),
     Step("team restrict", "production carol", "factorywager.production.team"),
     Step("team trust", "", "nothing to reset"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.addons.push.commands.plan import PushRequest, plan_step
+from factorywager.addons.push.plan import PushRequest, plan_step
 from factorywager.project.local_values import LocalValue
 from factorywager.project.outcome import ValueOutcome, ValueStatus
 from factorywager.records.pushes import PushedSecret

@@ -165,6 +165,7 @@ def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced
 
 def test_a_rotation_does_not_overwrite_a_different_value_of_the_team(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)
+    _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
     assert "still has a different value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
     assert _read_values(synced)[1] == NEW
 

@@ -19,9 +19,11 @@ A target accepts a value, rejects it, or fails. A failure changes nothing. Start
 `embedded_secret`  replace one secret inside a URL or document
 `record`           the journal record of a rotation
 `state_machine`    the states above, forward and back
+`mirror`           the copies in a second store, which a rotation writes too
 `claims`           one machine at a time, where several share a store
 `rotations`        start, resume and undo one store's rotations, one process at a time
 `schedule`         the rotations that a manifest requires
+`exposure`         what `status` says about `rotate --exposed`, which is in `commands/exposed.py`
 `revocation`       revoke old values through their issuers' APIs
 =================  ===================================================================
 

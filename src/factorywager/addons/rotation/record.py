@@ -6,11 +6,15 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
+from ...errors import ConflictError
 from ...model import Ref
 from ...model.ref import format_ref_arguments
 from ...model.stored_format import StoredFormat
 from ...records.journal import Codec, Journal, Stage
 from ...records.reader import JournalKind
+
+# The overlap of a rotation by `rotate --exposed`, which only that command ends. Earlier versions wait for 136 years.
+UNTIL_DEPLOYED: Final = 1 << 32
 
 
 class RotationState(StrEnum):
@@ -56,13 +60,45 @@ class RotationRecord(NamedTuple):
     def ref(self) -> Ref:
         return Ref(self.service, self.names[0])
 
+    @property
+    def refs(self) -> list[Ref]:
+        """All entries that it changes."""
+        return [Ref(self.service, name) for name in self.names]
+
     def command(self, option: str) -> str:
         """Return the `fw rotate` command with this option. It includes the entry, so it works in any directory."""
         return f"fw rotate {option} {format_ref_arguments(self.ref)}"
 
+    def advise_finishing(self) -> str:
+        """Return the hint for a rotation that is not finished."""
+        if self.is_held:
+            return "run `fw rotate --exposed` to finish it"
+        return f"run `{self.command('--resume')}` to finish it, or `{self.command('--undo')}` to undo it"
+
+    def make_unfinished_error(self) -> ConflictError:
+        """Return the error for another rotation of the same secret."""
+        return ConflictError(
+            "the previous rotation of this secret is not finished; nothing was changed",
+            hint=self.advise_finishing(),
+            service=self.service,
+            name=self.names[0],
+        )
+
+    @property
+    def is_held(self) -> bool:
+        """Whether the old value is revoked only when the user says that the new one is deployed."""
+        return self.overlap == UNTIL_DEPLOYED
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether the entries and their copies have got the new value."""
+        return self.state in (RotationState.DRAINING, RotationState.REVOKING)
+
     @property
     def waits_until(self) -> int | None:
-        """The time at which it can go on, in seconds since 1970; ``None`` if it does not wait."""
+        """The time at which it can go on, in seconds since 1970; ``None`` if it does not wait for a time."""
+        if self.is_held and self.is_stored:
+            return None
         duration = {RotationState.INSTALLED: self.settling, RotationState.DRAINING: self.overlap}.get(self.state)
         return None if duration is None else self.since + duration
 

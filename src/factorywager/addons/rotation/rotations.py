@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from ...errors import ArgumentValueError, ConflictError, CorruptError, HistoryWarning, NotFoundError, StoreError, warn
+from ...errors import ArgumentValueError, CorruptError, HistoryWarning, NotFoundError, StoreError, warn
 from ...flow import Flow
 from ...matching.logins import contains_secret, find_logins, list_contained_secrets
 from ...model import Ref, Secret
@@ -16,8 +16,9 @@ from ...operations import Operations, leaks
 from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals
 from ...records.writer import JournalWriter
-from .driver import Checking, Driver, Means
-from .record import JOURNAL_KIND, RotationRecord, RotationState
+from .driver import Checking, Driver, Facts, Means
+from .mirror import Mirror
+from .record import JOURNAL_KIND, UNTIL_DEPLOYED, RotationRecord, RotationState
 from .state_machine import RotationMachine
 
 
@@ -29,7 +30,8 @@ class RotationTask(NamedTuple):
         also: names of further entries of the same service that hold the value, or a URL with it.
         driver: the target's kind; see ``drivers/``.
         options: what that driver needs to know of the target.
-        overlap: seconds for which the old value stays valid, where the target accepts both; ``None`` for its default.
+        overlap: seconds for which the old value stays valid, where the target accepts both; ``None`` for its default,
+            or `UNTIL_DEPLOYED`.
         leaked: others may have the old value, so it ends at once, together with its open sessions.
     """
 
@@ -40,6 +42,11 @@ class RotationTask(NamedTuple):
     also: Sequence[str] = ()
     overlap: int | None = None
     leaked: bool = False
+
+    @property
+    def refs(self) -> list[Ref]:
+        """All entries that it changes."""
+        return [Ref(self.ref.service, name) for name in (self.ref.name, *self.also)]
 
 
 class EntryCopy(NamedTuple):
@@ -64,6 +71,7 @@ class Rotations:
         environment: for programs that drivers start.
         now: seconds since 1970.
         ask: see `Means.ask`.
+        mirror: has copies of the entries.
     """
 
     def __init__(
@@ -74,12 +82,14 @@ class Rotations:
         now: int,
         *,
         ask: Callable[[str], Secret] | None = None,
+        mirror: Mirror | None = None,
     ) -> None:
         self._operations = operations
         self._make = make
         self._environment = environment
         self._now = now
         self._ask = ask
+        self._mirror = mirror
         self._records: JournalReader[RotationRecord] | None = None
         self._writer: JournalWriter[RotationRecord] | None = None
 
@@ -95,11 +105,26 @@ class Rotations:
         """
         _check_no_open_rotation((yield from self.journals()), task)
         yield from (yield from self._open_reader()).check_writable()
+        yield from self._prepare_mirror(task.refs)
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
         stored = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
         yield from _check_target(driver, stored[0])
         return accepted
+
+    def read_facts(self, task: RotationTask) -> Flow[Facts]:
+        """Return how a task's target behaves, after the checks of `check_writable`."""
+        _check_no_open_rotation((yield from self.journals()), task)
+        yield from self._prepare_mirror(task.refs)
+        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        yield from _check_target(driver, (yield from self._read_values(task))[0])
+        return driver.facts
+
+    def read_old_values(self, journal: Journal[RotationRecord]) -> Flow[dict[Ref, Secret]]:
+        """Return the values that a rotation's entries had. The caller wipes them."""
+        refs = {f"old/{number}": ref for number, ref in enumerate(journal.items[0].refs)}
+        saved = yield from (yield from self._open_reader()).read_saved_many(journal, list(refs))
+        return {refs[name]: value for name, value in saved.items()}
 
     def find_copies(self, task: RotationTask) -> Flow[list[EntryCopy]]:
         """Further entries that hold the value, or a URL or a document with it, and would keep it.
@@ -144,6 +169,7 @@ class Rotations:
         """
         writer = yield from self._open_writer()
         _check_no_open_rotation((yield from writer.drop_expired(self._now)), task)
+        yield from self._prepare_mirror(task.refs)
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
         stored = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
@@ -155,7 +181,7 @@ class Rotations:
             options=task.options,
             directory=task.directory,
             settling=0 if task.leaked else driver.facts.settling,
-            overlap=0 if task.leaked or not driver.facts.overlap else _or_default(task.overlap, driver.facts.lasts),
+            overlap=_choose_overlap(task, driver.facts),
             leaked=task.leaked,
             refused=not accepted,
             state=RotationState.PLANNED,
@@ -165,7 +191,7 @@ class Rotations:
             yield from leaks.record_leaks(self._operations, {task.ref: "reported by hand"}, self._now)
         kept = {f"old/{number}": value for number, value in enumerate(stored)}
         journal = yield from writer.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
-        machine = RotationMachine(self._operations, writer, journal, driver, self._now)
+        machine = RotationMachine(self._operations, writer, journal, driver, self._now, mirror=self._mirror)
         return (yield from self._run_machine(machine, machine.run_forward()))
 
     def resume(
@@ -180,7 +206,9 @@ class Rotations:
         Raises:
             ConflictError, StoreError: as `rotate`.
         """
-        machine = yield from self._machine(journal, waits=waits, force=force)
+        (rotated,) = journal.items
+        only_revokes = journal.stage is Stage.ACTING and rotated.is_stored and not rotated.is_held
+        machine = yield from self._machine(journal, waits=waits, force=force, writes=not only_revokes)
         is_undoing = machine.journal.stage is Stage.UNDOING
         return (yield from self._run_machine(machine, machine.roll_back() if is_undoing else machine.run_forward()))
 
@@ -232,7 +260,13 @@ class Rotations:
     def _driver(self, ref: Ref, name: str, options: Mapping[str, Any], directory: str) -> Flow[Driver]:
         return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
 
-    def _machine(self, journal: Journal[RotationRecord], *, waits: bool, force: bool) -> Flow[RotationMachine]:
+    def _prepare_mirror(self, refs: Sequence[Ref]) -> Flow[None]:
+        if self._mirror is not None:
+            yield from self._mirror.prepare(refs)
+
+    def _machine(
+        self, journal: Journal[RotationRecord], *, waits: bool, force: bool, writes: bool = True
+    ) -> Flow[RotationMachine]:
         writer = yield from self._open_writer()
         now = {each.identity: each for each in (yield from writer.journals())}  # another process may have gone on
         if journal.identity not in now:
@@ -240,8 +274,12 @@ class Rotations:
         journal = now[journal.identity]
         (rotated,) = journal.items
         yield from writer.reader.unlock(journal)
+        if writes:
+            yield from self._prepare_mirror(rotated.refs)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
-        return RotationMachine(self._operations, writer, journal, driver, self._now, waits=waits, force=force)
+        return RotationMachine(
+            self._operations, writer, journal, driver, self._now, waits=waits, force=force, mirror=self._mirror
+        )
 
     def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
         """Run the state machine, and add the entry and helpful commands to any error."""
@@ -250,7 +288,7 @@ class Rotations:
         except StoreError as error:
             error.service, error.name = machine.rotated.ref
             if error.hint is None and machine.is_open:
-                error.hint = _resume_or_undo_hint(machine.rotated)
+                error.hint = machine.rotated.advise_finishing()
             raise
         if self._writer is not None and not machine.is_open:
             yield from record_revoked_values(self._operations, self._writer, machine, self._now)
@@ -309,23 +347,15 @@ def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: R
     for journal in journals:
         (rotated,) = journal.items
         if journal.is_unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
-            raise ConflictError(
-                "the previous rotation of this secret is not finished; nothing was changed",
-                hint=_resume_or_undo_hint(rotated),
-                **_error_context(rotated),
-            )
+            raise rotated.make_unfinished_error()
 
 
-def _resume_or_undo_hint(rotated: RotationRecord) -> str:
-    return f"run `{rotated.command('--resume')}` to finish it, or `{rotated.command('--undo')}` to undo it"
-
-
-def _or_default(value: int | None, default: int) -> int:
-    return default if value is None else value
-
-
-def _error_context(rotated: RotationRecord) -> dict[str, str]:
-    return {"service": rotated.service, "name": rotated.names[0]}
+def _choose_overlap(task: RotationTask, facts: Facts) -> int:
+    if task.overlap == UNTIL_DEPLOYED:  # also if the target has only one value: the deployment is still to do
+        return UNTIL_DEPLOYED
+    if task.leaked or not facts.overlap:
+        return 0
+    return facts.lasts if task.overlap is None else task.overlap
 
 
 def _find_hosts(text: str) -> set[str]:

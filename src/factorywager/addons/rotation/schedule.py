@@ -110,15 +110,23 @@ def plan_rotations(
         ref = (yield from _find_entry(resolver, declaration)) if is_scheduled or names is not None else None
         if ref is None:
             continue
-        task = _build_task(resolver, declaration, ref)
-        is_inherited = resolver.manifest.select_service(ref.service) != ref.service
-        attention_reason = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
-        planned = ScheduledRotation(name, ref, task, dates.get(name), attention_reason, declaration.window)
+        planned = plan_entry(resolver, declaration, ref, allowed)._replace(due=dates.get(name))
+        task = planned.task
         if declaration.on_leak == "due" and ref in leaked:
             due = DueDate("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
         found.append(planned)
     return found
+
+
+def plan_entry(
+    resolver: Resolver, declaration: Declaration, ref: Ref, allowed: Callable[[], bool]
+) -> ScheduledRotation:
+    """Return the rotation of one entry of a variable, without its due date. No store is read."""
+    task = _build_task(resolver, declaration, ref)
+    is_inherited = resolver.manifest.select_service(ref.service) != ref.service
+    attention_reason = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
+    return ScheduledRotation(declaration.variable, ref, task, None, attention_reason, declaration.window)
 
 
 def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError, TooLongError
 from ...flow import Flow
 from ...matching.logins import apply_secret_change
-from ...model import Secret
+from ...model import Ref, Secret
 from ...operations import Operations
 from ...records.journal import Journal, Stage
 from .acceptance import check_new_values, wait_for_answer
@@ -18,6 +18,7 @@ from .record import RotationRecord, RotationState
 
 if TYPE_CHECKING:
     from ...records.writer import JournalWriter
+    from .mirror import Mirror
 
 
 class RotationMachine:
@@ -28,6 +29,7 @@ class RotationMachine:
         waits: whether to keep the old value valid for as long as the rotation requires; otherwise it is revoked at
             once.
         force: overwrite changes that others have made to an entry, or at the target, in the meantime.
+        mirror: has copies of the entries.
 
     Attributes:
         journal: as it was last written.
@@ -45,6 +47,7 @@ class RotationMachine:
         *,
         waits: bool = True,
         force: bool = False,
+        mirror: Mirror | None = None,
     ) -> None:
         self.journal = journal
         self.is_open = True
@@ -55,6 +58,7 @@ class RotationMachine:
         self._now = now
         self._waits = waits
         self._force = force
+        self._mirror = mirror
         self._claims = RotationClaims(operations, writer, journal, force=force)
 
     @property
@@ -80,7 +84,8 @@ class RotationMachine:
         new = yield from self._get_or_mint(old)
         if self.rotated.state is RotationState.PLANNED:
             yield from self._advance_to(RotationState.MINTED)
-        if self.rotated.published:
+        later = (yield from self._follow_entry(new, old)) if self.rotated.is_held and self.rotated.is_stored else None
+        if self.rotated.published and later is None:
             yield from self._reinstall_if_forgotten(new, old)
         is_retry = self.rotated.state is RotationState.INSTALLING
         steps = {  # by state: the step to take, a flow that only runs when its turn comes, and the state after it
@@ -96,7 +101,9 @@ class RotationMachine:
             step, following = steps[self.rotated.state]
             yield from step
             yield from self._advance_to(following)
-        yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
+        # of two alternating accounts, a later rotation has given the old value's account to the value in use
+        if later is None or not self.facts.answers or (yield from self._driver.verify(old)):
+            yield from self._driver.revoke(old, later or new, sessions=self.rotated.leaked or self.rotated.is_held)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
             raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
         self.journal = yield from self._writer.set_stage(self.journal, Stage.DONE)
@@ -255,6 +262,22 @@ class RotationMachine:
         yield from self._put(new, old)
         yield from self._check_accepted(new)
 
+    def _follow_entry(self, new: Secret, old: Secret) -> Flow[Secret | None]:
+        """Catch up with what happened to the entry while the rotation was held, and return its value if that is newer.
+
+        Raises:
+            ConflictError: the target rejects the newer value.
+        """
+        stored = yield from self._operations.get(self.rotated.ref)
+        if stored == old:  # the change of the team file was discarded
+            yield from self._advance_to(RotationState.PUBLISHING)
+        if stored is None or stored in (old, new):
+            return None
+        if not (yield from self._accepts(stored, wanted=True)):
+            what = "the secret was changed after the rotation started, and the target rejects its value"
+            raise self._error(ConflictError, what, "store a valid value, then run this command again")
+        return stored
+
     def _check_accepted(self, new: Secret) -> Flow[None]:
         """Raises:
         ConflictError: the target does not accept the new value, and everything was rolled back; or that is not
@@ -283,6 +306,7 @@ class RotationMachine:
         """
         service, names = self.rotated.service, self.rotated.names
         changes = yield from self._plan_writes(new, back=back)
+        overwritten = (yield from self._operations.get_many(service, names)) if self._mirror and self._force else {}
         if changes:
             copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
             for ref in set((yield from self._writer.reader.read_protected(self.journal)).values()):
@@ -292,6 +316,9 @@ class RotationMachine:
                 yield from self._operations.set_many(service, copies)
         if (yield from self._plan_writes(new, back=back)):
             raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
+        if self._mirror is not None:
+            for name, (before, after) in (yield from self._list_values(new, back=back)).items():
+                yield from self._mirror.update(Ref(service, name), [before, overwritten.get(name, before)], after)
 
     def _check_unchanged(self, new: Secret) -> Flow[None]:
         """Check the entries before the target is changed: it may accept a value that only an entry has by now.
@@ -353,10 +380,7 @@ class RotationMachine:
         """
         rotated, changes = self.rotated, {}
         stored = yield from self._operations.get_many(rotated.service, rotated.names)
-        for number, name in enumerate(rotated.names):
-            old = yield from self._read_old_value(number)
-            pair = [old, new if number == 0 else (yield from self._apply_to_copy(old, new))]
-            before, after = reversed(pair) if back else pair
+        for name, (before, after) in (yield from self._list_values(new, back=back)).items():
             now = stored.get(name)
             if now == after:
                 continue
@@ -365,6 +389,15 @@ class RotationMachine:
                 raise self._error(ConflictError, what, "check its current value, or overwrite it (force=True)")
             changes[name] = after
         return changes
+
+    def _list_values(self, new: Secret, *, back: bool) -> Flow[dict[str, tuple[Secret, Secret]]]:
+        """The value of each entry before and after it is written."""
+        values = {}
+        for number, name in enumerate(self.rotated.names):
+            old = yield from self._read_old_value(number)
+            rotated = new if number == 0 else (yield from self._apply_to_copy(old, new))
+            values[name] = (rotated, old) if back else (old, rotated)
+        return values
 
     def _apply_to_copy(self, text: Secret, new: Secret) -> Flow[Secret]:
         first = yield from self._read_old_value(0)
@@ -392,6 +425,8 @@ class RotationMachine:
         is_early = self._waits and self._now < (self.rotated.waits_until or 0)
         if self.rotated.state is not RotationState.DRAINING:
             return is_early
+        if self.rotated.is_held:
+            return self._waits
         keeps_old = self._driver.facts.overlap and self._waits and not self.rotated.leaked
         return keeps_old and (is_early or not (yield from self._driver.drain(old)))
 

@@ -1,6 +1,6 @@
 """Keep a secret in sync between the user's store and the team file, or warn that the copies differ.
 
-A rotation invalidates the old value, so it updates every copy of it.  Any other change may be meant for one
+A rotation updates every copy of the old value (`addons/rotation`). Any other change may be meant for one
 machine, so it leaves the other copy as it is, and prints the command that changes it.
 """
 
@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import copy
 import os
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError, UnavailableError
@@ -17,8 +16,6 @@ from ...model import Ref, Secret
 from ...model.settings import Settings
 from ...project.known_copies import ChangedSide, mark_written
 from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
-from ...project.team_file import list_team_entries
-from ...stores.store import Options as StoreOptions
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ..project import current
@@ -179,48 +176,6 @@ class TeamCopyUpdater:
     @staticmethod
     def _describe(operations: Operations) -> str:
         return TEAM_FILE_NAME if operations.name == STORE else f"your {operations.name} store"
-
-    @contextmanager
-    def mirror_changes(self) -> Iterator[None]:
-        """Give each copy the value that its entry gets in this block, if both had the same one before."""
-        session = self._session
-        found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
-        pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
-        stored = self._command_store.stored()  # the block may unlock a protected value
-        before = session.run(read_entries(stored, pairs))
-        try:
-            yield
-        finally:  # a rotation that fails halfway may have stored its new value
-            after: dict[Ref, Secret | None] = {}
-            try:
-                after = session.run(read_entries(stored, before))
-            except FactoryWagerError as error:
-                session.output.warning(
-                    f"{self.other_store_label} was not updated: {error.message}; run `fw check` to compare your store "
-                    f"with the "
-                    f"team file"
-                )
-            for ref, new in after.items():
-                if new is not None and new != before[ref]:
-                    self._update(pairs[ref], before[ref], new)
-            wipe_entries(before)
-            wipe_entries(after)
-
-    def _update(self, pair: EntryPair, old: Secret | None, new: Secret) -> None:
-        session, (ref, other) = self._session, self._split(pair)
-        with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
-            other_values = session.run(read_entries(self.operations, [other]))
-            plain = None if old is None else session.run(self._command_store.decrypt(ref, old))
-            is_copy = plain is not None and other_values.get(other) == plain
-            wipe_entries({other: plain})
-            wipe_entries(other_values)
-            if is_copy:
-                value = session.run(self._command_store.decrypt(ref, new))
-                session.run(self.operations.set(other, value, StoreOptions(expires=new.expires)))
-                session.output.note(
-                    f"Also updated {pair.name} in "
-                    f"{self.other_store_label}.{'' if self.in_team else ' Commit the file to share the change.'}"
-                )
 
     def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""

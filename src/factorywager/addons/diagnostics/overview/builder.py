@@ -242,11 +242,13 @@ class OverviewBuilder:
         if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(storage.find(""))):
             return
         from ....cli.team.team import TeamOperations
+        from ...rotation.exposure import describe_exposed
 
         operations = self.subject.operations if is_here else self.subject.another(STORE)
         try:
             team = yield from TeamOperations(operations).status()
             yield from self._load_conflicts(operations, [ref for ref, _ in team.conflicts])
+            exposed = yield from describe_exposed(operations, team, self._hints)
             if resolver is not None and not is_here:
                 yield from self._compare_with_team(operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
@@ -255,11 +257,7 @@ class OverviewBuilder:
         finally:
             if not is_here:
                 operations.close()
-        store = None if is_here else STORE
-        known = [
-            (ref, f"a removed team member had access; {self._advise_rotation(ref, store)}") for ref in team.exposed
-        ]
-        self._add(replaced=[*self.overview.replaced, *known])
+        self._add(replaced=[*self.overview.replaced, *exposed.items()])
 
     def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:
         """Warn of merge conflicts, also to a member who has no copy of these secrets."""

@@ -22,15 +22,14 @@ from ....cli.project import current
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
-from ....cli.terminal.interrupts import guarantee_cleanup
-from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
-from ....model.plurals import format_count
+from ....errors import ArgumentValueError, FactoryWagerError
 from ....project.pushed_copies import locate_records
 from ....records import keys
 from ....records.fingerprints import Fingerprints
 from ..hosts import HOSTS
-from .plan import PushRequest
-from .pushing import Push
+from ..plan import PushRequest
+from ..pushing import Push
+from ..sending import push_targets
 from .targets import build_record, select_records
 
 if TYPE_CHECKING:
@@ -85,7 +84,7 @@ def run(session: Session, options: Options) -> Result[Pushed]:
                     push.read_values(resolver, key)
                 except FactoryWagerError as error:
                     errors[push] = error
-            _push_targets(session, options, records, pushes, errors)
+            push_targets(session, records, pushes, errors, yes=options.yes, is_read_only=is_read_only)
     steps = [step for push in pushes for step in push.steps]
     if options.check:
         status = EXIT_FOUND if any(step.is_outdated for step in steps) else 0
@@ -98,79 +97,6 @@ def run(session: Session, options: Options) -> Result[Pushed]:
     return Result(
         lambda: {"targets": shown, "dry_run": is_read_only}, status=status, failure=next(iter(errors.values()), None)
     )
-
-
-def _push_targets(
-    session: Session,
-    options: Options,
-    records: PushRecords,
-    pushes: Sequence[Push],
-    errors: dict[Push, FactoryWagerError],
-) -> None:
-    """Push to each target that has no error yet. One that fails or is declined does not stop the others."""
-    is_read_only = options.check or options.dry_run
-    for push in (each for each in pushes if each not in errors):
-        try:
-            session.output.progress(f"checking {push.record.label}")
-            try:
-                push.make_plan(unlock=not is_read_only)
-            finally:
-                session.output.progress(None)
-            _show_plan(session, push)
-            if not is_read_only:
-                _apply_plan(session, options, records, push)
-            elif changes := _count_changes(push):
-                session.output.note(f"Would make {changes} on {push.record.label}.")
-        except FactoryWagerError as error:
-            errors[push] = error
-
-
-def _show_plan(session: Session, push: Push) -> None:
-    output, label = session.output, push.record.label
-    rows = [
-        (step.name, f"{step.action}: {step.detail}" if step.detail else step.action)
-        for step in push.steps
-        if step.action != "unchanged"
-    ]
-    if not any(step.is_outdated for step in push.steps):
-        is_current = any(step.action == "unchanged" for step in push.steps)
-        output.note(f"{label} is up to date." if is_current else f"Nothing to push to {label}.")
-    else:
-        output.note(f"{label}:")
-    if output.as_json:  # the document comes last, and the user may have to answer before that
-        for name, change in rows:
-            output.note(f"{name}  {change}")
-    elif rows:
-        output.write_table(("NAME", "CHANGE"), rows)
-
-
-def _apply_plan(session: Session, options: Options, records: PushRecords, push: Push) -> None:
-    changes, label = _count_changes(push), push.record.label
-    if changes and not options.yes:
-        if not session.can_prompt_at_terminal:
-            raise ArgumentValueError("nothing was pushed, because there is no terminal to ask at", hint="add --yes")
-        if not session.prompts.confirm(f"{push.host.caution} Make {changes} on {label}?".lstrip()):
-            raise CanceledError("nothing was pushed")
-        push.require_unchanged_host()
-    with guarantee_cleanup(lambda: _report_push(session, push)):
-        push.apply(records)
-
-
-def _report_push(session: Session, push: Push) -> None:
-    session.output.progress(None)
-    label = push.record.label
-    deleted = sum(step.action == "delete" and step.name in push.done for step in push.steps)
-    counts = {"Pushed {} to {}.": len(push.done) - deleted, "Deleted {} from {}.": deleted}
-    if push.done:
-        sentences = [text.format(format_count(count, "secret"), label) for text, count in counts.items() if count]
-        session.output.note(" ".join([*sentences, push.host.afterwards]).rstrip())
-    if left := [step.name for step in push.steps if step.is_change and step.name not in push.done]:
-        session.output.warning(f"not confirmed on {label}: {', '.join(left)}")
-
-
-def _count_changes(push: Push) -> str:
-    count = sum(step.is_change for step in push.steps)
-    return format_count(count, "change") if count else ""
 
 
 def _forget_targets(session: Session, options: Options, records: PushRecords, targets: Sequence[PushRecord]) -> None:

@@ -42,18 +42,21 @@ class RotationPlanned(TypedDict):
 
 
 class ChecklistItem(TypedDict):
-    """One secret to replace after an incident."""
+    """One secret to replace after an incident, or after a team member has left."""
 
     service: str
     name: str
-    step: Annotated[Literal["replace", "revoke", "done", "ignored"], Schema(description="what is left to do")]
+    step: Annotated[Literal["replace", "deploy", "revoke", "done", "ignored"], Schema(description="what is left to do")]
 
 
 class RotationsShown(TypedDict):
     store: str
     rotations: list[RotationShown]
     planned: Annotated[list[RotationPlanned], Schema(description="the rotation schedule (only with --plan)")]
-    checklist: NotRequired[Annotated[list[ChecklistItem], Schema(description="every secret (only with --all)")]]
+    checklist: NotRequired[Annotated[list[ChecklistItem], Schema(description="every secret (with --all or --exposed)")]]
+    problems: NotRequired[
+        Annotated[list[str], Schema(description="what keeps the checklist from being finished (only with --exposed)")]
+    ]
     timer: NotRequired[
         Annotated[
             str, Schema(description="the path of the timer file, or the timer's definition (only with --install-timer)")

@@ -94,7 +94,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
             notes or "No secrets are due for rotation; nothing would change.",
             status=_warn_needs_attention(session, wanted, skipped),
         )
-    result = resume_rotations(session, rotations, unfinished, ended=leaked)
+    result = resume_rotations(session, [(journal, rotations) for journal in unfinished], ended=leaked)
     done, notes, failure = [], list(result.notes), result.failure
     for each in wanted:
         if each.task is None or each.person is not None:
@@ -114,8 +114,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
 
 def resume_rotations(
     session: Session,
-    rotations: Rotations,
-    journals: Sequence[Journal[RotationRecord]],
+    journals: Sequence[tuple[Journal[RotationRecord], Rotations]],
     *,
     waits: bool = True,
     force: bool = False,
@@ -124,10 +123,11 @@ def resume_rotations(
     """Continue each of these rotations, even if others fail.
 
     Args:
+        journals: each with the rotations of its store.
         ended: entries whose rotations do not wait, because a new one has to begin.
     """
     done, failure = [], None
-    for journal in journals:
+    for journal, rotations in journals:
         try:
             waiting = waits and journal.items[0].ref not in ended
             done.append(session.run(rotations.resume(journal, waits=waiting, force=force)))

@@ -102,6 +102,8 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
                 f"{done} The old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}."
             )
         return done
+    if rotated.is_held and rotated.is_stored:
+        return f"The rotation of {name} is waiting for its deployment; {rotated.advise_finishing()}."
     until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = format_entry_command(session, "rotate", rotated.ref, "--resume")
     return f"The rotation of {name} is waiting; run `{resume}` {until} to finish it."

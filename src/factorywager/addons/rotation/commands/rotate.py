@@ -13,14 +13,16 @@ to factorywager.toml.
 
 After an incident, first clean the affected machine or move to another one. `--leaked --all` then works through every
 secret in the store as a checklist; run it again to continue. It exits with 22 while secrets are left.
+
+After `fw team remove` or `fw team restrict`, `--exposed` replaces the values that others still know, in every profile.
+It pushes them to your hosts, and revokes the old ones only after that. It too exits with 22 until it has finished.
 """
 
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, closing, nullcontext, suppress
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -35,22 +37,21 @@ from ....cli.secrets.naming import (
     find_project,
     list_declarations,
     resolve_for_changing,
-    select_writable_service,
 )
-from ....cli.secrets.team_changes import choose_session, get_team_copy_updater
+from ....cli.secrets.team_changes import choose_session
 from ....cli.session import Session
-from ....cli.terminal.secret_input import read_secret
 from ....cli.times import parse_duration_option
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref, standard_names
-from ....model.plurals import format_count
 from ....model.storable import EMPTY_VALUE
 from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
-from ..drivers import DRIVERS, detect_driver, make
+from ..drivers import DRIVERS, detect_driver
 from ..drivers import names as list_driver_names
 from ..rotations import Rotations, RotationTask
 from ..schedule import plan_rotations
+from .existing import manage_existing
+from .opening import open_rotations
 from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
 from .revoking import parse_issuer_url, revoke_after_leak
 
@@ -88,7 +89,12 @@ class Options(DryRunOptions, ReadingOptions):
     )
     leaked: bool = flag("--leaked", help="the old value has leaked: revoke it immediately and close its open sessions")
     all: bool = flag("--all", help="with --leaked: replace and revoke every secret, as a checklist that you can resume")
-    yes: bool = flag("--yes", "-y", help="with --all: rotate the secrets that need no input without asking")
+    exposed: bool = flag(
+        "--exposed", help="replace, deploy and revoke the values that a removed team member or an outsider knows"
+    )
+    yes: bool = flag(
+        "--yes", "-y", help="with --all or --exposed: rotate the secrets that need no input without asking"
+    )
     at: str | None = option(
         "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=parse_issuer_url
     )
@@ -105,11 +111,11 @@ class Options(DryRunOptions, ReadingOptions):
         choices=KINDS,
         implied=AUTO,
     )
-    no_wait: bool = flag("--no-wait", help="with --resume: revoke the old value now instead of waiting")
+    no_wait: bool = flag("--no-wait", help="with --resume or --exposed: revoke the old value now instead of waiting")
     force: bool = flag(
         "--force",
         help="with --resume or --undo: overwrite values that changed after the rotation started; "
-        "with --all: start a new checklist",
+        "with --all: start a new checklist; with --exposed: overwrite values that changed on a host",
     )
 
     def check(self) -> None:
@@ -130,6 +136,9 @@ class Options(DryRunOptions, ReadingOptions):
             raise ArgumentValueError(
                 f"--install-timer does not accept a secret name; expected a scheduler: {', '.join(KINDS)}"
             )
+        if self.exposed:
+            self._check_exposed()
+            return
         if self.all:
             if not self.leaked:
                 raise ArgumentValueError("--all requires --leaked", hint="to rotate on a schedule, use --due")
@@ -137,7 +146,7 @@ class Options(DryRunOptions, ReadingOptions):
             self.reject_other_options("--all", allowed=("leaked", "yes", "dry_run", "profile", "reason", *last))
             return
         if self.yes:
-            raise ArgumentValueError("--yes requires --leaked --all")
+            raise ArgumentValueError("--yes requires --leaked --all, or --exposed")
         for verb in _VERBS:
             if getattr(self, verb):
                 self.reject_other_options(_format_flag(verb), allowed=allowed_options[verb])
@@ -148,6 +157,14 @@ class Options(DryRunOptions, ReadingOptions):
             raise ArgumentValueError("--at requires --leaked")
         if self.no_wait or self.force:
             raise ArgumentValueError("--no-wait requires --resume, and --force requires --resume or --undo")
+
+    def _check_exposed(self) -> None:
+        for_one = ("name", "driver", "given", "also")
+        self.reject_other_options(
+            "--exposed", allowed=(*for_one, "yes", "no_wait", "force", "resume", "dry_run", "profile", "reason")
+        )
+        if self.name is None and (self.driver or self.given or self.also):
+            raise ArgumentValueError("--driver, --with and --also require the name of a secret")
 
 
 def _format_flag(verb: str) -> str:
@@ -163,38 +180,33 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         from .timer import install_rotation_timer
 
         return install_rotation_timer(session, options, options.install_timer)
+    if options.exposed:
+        from .exposed import rotate_exposed
+
+        return rotate_exposed(session, options, _group_options(options.given))
     if options.name is not None:
         session = choose_session(session, options.name)
-    rotations = Rotations(
-        session.operations, make, os.environ, int(time.time()), ask=partial(read_secret, session, None)
-    )
-    try:
-        if not (options.due or options.plan):
-            session.allow_protected()
-        if options.all:
-            from .incident import IncidentRotation
-
-            perform = partial(_perform_leaked, session, rotations)
-            return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
-        if options.due or options.plan:
-            from .due import rotate_due, show_plan
-
-            if options.plan:
-                return show_plan(session)
-            with _update_copies(session):
-                return rotate_due(session, rotations, dry_run=options.dry_run)
-        if options.status or options.resume or options.undo:
-            with nullcontext() if options.status else _update_copies(session):
-                return _manage_existing(session, options, rotations)
-        return _rotate(session, options, rotations)
-    finally:
-        rotations.close()
+    with closing(open_rotations(session)) as rotations:
+        return _dispatch(session, options, rotations)
 
 
-def _update_copies(session: Session) -> AbstractContextManager[None]:
-    """In a team project, the values that change in this block also reach their copies."""
-    other = None if session.dry_run else get_team_copy_updater(session)
-    return nullcontext() if other is None else other.mirror_changes()
+def _dispatch(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
+    if not (options.due or options.plan):
+        session.allow_protected()
+    if options.all:
+        from .incident import IncidentRotation
+
+        perform = partial(_perform_leaked, session, rotations)
+        return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
+    if options.due or options.plan:
+        from .due import rotate_due, show_plan
+
+        if options.plan:
+            return show_plan(session)
+        return rotate_due(session, rotations, dry_run=options.dry_run)
+    if options.status or options.resume or options.undo:
+        return manage_existing(session, options, rotations)
+    return _rotate(session, options, rotations)
 
 
 def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
@@ -209,7 +221,7 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         return build_rotations_result(
             session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
-    with _update_copies(session), warn_of_kept_secrets(session, task):
+    with warn_of_kept_secrets(session, task):
         try:
             journal = session.run(rotations.rotate(task))
         except ArgumentValueError as error:
@@ -232,7 +244,7 @@ def _advise_new_value(session: Session, task: RotationTask) -> str:
 def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) -> None:
     """Rotate one secret of the checklist."""
     warn_of_copies(session, rotations, task)
-    with _update_copies(session), warn_of_kept_secrets(session, task):
+    with warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
     session.output.note(describe_rotation(session, journal, remind=False))
 
@@ -308,42 +320,3 @@ def _group_options(pairs: Sequence[tuple[str, str]]) -> dict[str, Any]:
     for key, value in pairs:
         found.setdefault(key, []).append(value)
     return {key: values[0] if len(values) == 1 else values for key, values in found.items()}
-
-
-def _manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
-    """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    selected_services = (
-        [select_writable_service(session, each) for each in session.services] if options.undo else session.services
-    )
-    services = {*selected_services, session.shared_service}
-    names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
-    found = [
-        journal
-        for journal in session.run(rotations.journals())
-        if journal.items[0].service in services and (names is None or not names.isdisjoint(journal.items[0].names))
-    ]
-    if options.status:
-        note = () if found else "No rotations in progress, and none to undo."
-        return build_rotations_result(session, found, note, listed=True)
-    if options.resume:
-        from .due import resume_rotations
-
-        found = [journal for journal in found if journal.is_unfinished]
-        if options.dry_run or not found:
-            note = f"Would resume {format_count(len(found), 'rotation')}." if found else "No rotations to resume."
-            return build_rotations_result(session, found, note)
-        return resume_rotations(session, rotations, found, waits=not options.no_wait, force=options.force)
-    if not found:
-        raise NotFoundError("no rotation to undo", service=session.service, name=options.name)
-    journal = found[-1]
-    name = label_secret(session, journal.items[0].ref)
-    if options.dry_run:
-        session.run(rotations.check_undo(journal, force=options.force))
-        return build_rotations_result(session, [journal], f"Would undo the rotation of {name}.")
-    is_back = session.run(rotations.undo(journal, force=options.force))
-    note = (
-        f"Restored the old value of {name}."
-        if is_back
-        else f"Canceled the rotation of {name} and kept the newer value that was stored after it started."
-    )
-    return build_rotations_result(session, [journal], note, state="undone")

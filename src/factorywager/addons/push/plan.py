@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
-from ....project.outcome import ValueStatus
-from ....project.pushed_copies import is_removed
+from ...project.outcome import ValueStatus
+from ...project.pushed_copies import is_removed
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ....project.local_values import LocalValue
-    from ....records.pushes import PushedSecret
-    from ..hosts import Listing
+    from ...project.local_values import LocalValue
+    from ...records.pushes import PushedSecret
+    from .hosts import Listing
 
 Action: TypeAlias = Literal["add", "update", "delete", "unchanged", "skip"]
 SkipReason: TypeAlias = Literal[

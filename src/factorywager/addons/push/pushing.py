@@ -5,24 +5,24 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
-from ....project.delivery import list_deliverable
-from ....project.hints import format_project_command
-from ....project.local_values import LocalValue, are_comparable, read_local_values
-from ....project.older_checkout import find_older_variables
-from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ....project.pushed_copies import open_target_resolver
-from ....records.pushes import PushedSecret, PushRecord, PushRecords
-from ..client import HostClient
-from ..hosts import HOSTS, Listing
+from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
+from ...project.delivery import list_deliverable
+from ...project.hints import format_project_command
+from ...project.local_values import LocalValue, are_comparable, read_local_values
+from ...project.older_checkout import find_older_variables
+from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
+from ...project.pushed_copies import open_target_resolver
+from ...records.pushes import PushedSecret, PushRecord, PushRecords
+from .client import HostClient
+from .hosts import HOSTS, Listing
 from .plan import PushRequest, PushStep, plan_step
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from ....cli.session import Session
-    from ....project.resolver import Resolver
-    from ....records.fingerprints import Fingerprints
+    from ...cli.session import Session
+    from ...project.resolver import Resolver
+    from ...records.fingerprints import Fingerprints
 
 _MAX_CHECKPOINTS: Final = 10  # each rewrites the whole record
 

@@ -1,0 +1,117 @@
+"""Show each target's plan, ask, and push: for `fw push`, and for `fw rotate --exposed`."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+from ...cli.terminal.interrupts import guarantee_cleanup
+from ...errors import ArgumentValueError, CanceledError, FactoryWagerError
+from ...model.plurals import format_count
+from ...project.pushed_copies import locate_records
+from ...records import keys
+from .plan import PushRequest
+from .pushing import Push
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...cli.session import Session
+    from ...project.resolver import Resolver
+    from ...records.pushes import PushRecords, PushTarget
+
+
+def update_target(session: Session, resolver: Resolver, target: PushTarget, request: PushRequest, *, yes: bool) -> None:
+    """Push to one recorded target, from any folder.
+
+    The push record then shows which secrets arrived.
+
+    Args:
+        resolver: of any folder and profile of the project.
+    """
+    records = session.run(locate_records(resolver))
+    with ExitStack() as cleanup:
+        cleanup.enter_context(closing(session.run(records.lock(session.start_deadline()))))
+        key = session.run(keys.get_or_create(resolver.operations))
+        cleanup.callback(key.wipe)
+        errors: dict[Push, FactoryWagerError] = {}
+        for record in (each for each in records.read() if each.target == target):
+            push = cleanup.enter_context(closing(Push(session, record, request)))
+            push.read_values(resolver, key)
+            push_targets(session, records, [push], errors, yes=yes, is_read_only=False)
+        for error in errors.values():
+            raise error
+
+
+def push_targets(
+    session: Session,
+    records: PushRecords,
+    pushes: Sequence[Push],
+    errors: dict[Push, FactoryWagerError],
+    *,
+    yes: bool,
+    is_read_only: bool,
+) -> None:
+    """Push to each target that has no error yet. One that fails or is declined does not stop the others."""
+    for push in (each for each in pushes if each not in errors):
+        try:
+            session.output.progress(f"checking {push.record.label}")
+            try:
+                push.make_plan(unlock=not is_read_only)
+            finally:
+                session.output.progress(None)
+            _show_plan(session, push)
+            if not is_read_only:
+                _apply_plan(session, records, push, yes=yes)
+            elif changes := _count_changes(push):
+                session.output.note(f"Would make {changes} on {push.record.label}.")
+        except FactoryWagerError as error:
+            errors[push] = error
+
+
+def _show_plan(session: Session, push: Push) -> None:
+    output, label = session.output, push.record.label
+    rows = [
+        (step.name, f"{step.action}: {step.detail}" if step.detail else step.action)
+        for step in push.steps
+        if step.action != "unchanged"
+    ]
+    if not any(step.is_outdated for step in push.steps):
+        is_current = any(step.action == "unchanged" for step in push.steps)
+        output.note(f"{label} is up to date." if is_current else f"Nothing to push to {label}.")
+    else:
+        output.note(f"{label}:")
+    if output.as_json:  # the document comes last, and the user may have to answer before that
+        for name, change in rows:
+            output.note(f"{name}  {change}")
+    elif rows:
+        output.write_table(("NAME", "CHANGE"), rows)
+
+
+def _apply_plan(session: Session, records: PushRecords, push: Push, *, yes: bool) -> None:
+    changes, label = _count_changes(push), push.record.label
+    if changes and not yes:
+        if not session.can_prompt_at_terminal:
+            raise ArgumentValueError("nothing was pushed, because there is no terminal to ask at", hint="add --yes")
+        if not session.prompts.confirm(f"{push.host.caution} Make {changes} on {label}?".lstrip()):
+            raise CanceledError("nothing was pushed")
+        push.require_unchanged_host()
+    with guarantee_cleanup(lambda: _report_push(session, push)):
+        push.apply(records)
+
+
+def _report_push(session: Session, push: Push) -> None:
+    session.output.progress(None)
+    label = push.record.label
+    deleted = sum(step.action == "delete" and step.name in push.done for step in push.steps)
+    counts = {"Pushed {} to {}.": len(push.done) - deleted, "Deleted {} from {}.": deleted}
+    if push.done:
+        sentences = [text.format(format_count(count, "secret"), label) for text, count in counts.items() if count]
+        session.output.note(" ".join([*sentences, push.host.afterwards]).rstrip())
+    if left := [step.name for step in push.steps if step.is_change and step.name not in push.done]:
+        session.output.warning(f"not confirmed on {label}: {', '.join(left)}")
+
+
+def _count_changes(push: Push) -> str:
+    count = sum(step.is_change for step in push.steps)
+    return format_count(count, "change") if count else ""

@@ -1,0 +1,263 @@
+"""`rotate --exposed`: replace, deploy and revoke the values that a removed member or an outsider knows, in this order.
+
+Each value gets a rotation in the team file, which is held before it revokes the old value (`UNTIL_DEPLOYED`).
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing, contextmanager, suppress
+from typing import TYPE_CHECKING, Any, Final
+
+from ....cli.results import Result, Table
+from ....cli.secrets.hints import get_hint_builder
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import resolve_for_changing
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....errors import CanceledError, FactoryWagerError
+from ....model.plurals import format_count
+from ....model.ref import escape_text
+from ....operations import leaks
+from ....operations.previous_versions import PreviousVersion
+from ....project.manifest.compiled import DEFAULT_PROFILE
+from ....stores.team.file import STORE
+from ....stores.team.profiles import find_profile
+from . import revoking
+from .exposed_checklist import ExposedChecklist, ExposedItem, ExposedState, needs_revoking, reveal_text
+from .exposed_replacing import ExposedReplacer
+from .team_mirror import TeamStores
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ....cli.session import Session
+    from ....model import Ref, Secret
+    from ....records.journal import Journal
+    from ..record import RotationRecord
+    from .documents import RotationsShown
+    from .rotate import Options
+
+_ONLY_THESE_HOSTS: Final = "This command knows only the hosts that you have pushed to from this computer: {}."
+
+
+def rotate_exposed(session: Session, options: Options, driver_options: Mapping[str, Any]) -> Result[RotationsShown]:
+    """Start or continue the checklist, and return what is left."""
+    session.allow_protected()
+    with (
+        closing(ExposedReplacer(session, options, driver_options)) as replacer,
+        closing(ExposedChecklist(session, replacer.rotations)) as checklist,
+    ):
+        return _ExposedRotation(session, options, replacer, checklist).run()
+
+
+class _ExposedRotation:
+    def __init__(
+        self, session: Session, options: Options, replacer: ExposedReplacer, checklist: ExposedChecklist
+    ) -> None:
+        self._session = session
+        self._options = options
+        self._replacer = replacer
+        self._rotations = replacer.rotations
+        self._checklist = checklist
+        self._stores = session.get_cached(TeamStores)
+        self._named = None if options.name is None else self._find_named(options.name)
+        self._has_replaced = False
+        self._has_named_hosts = False
+
+    def run(self) -> Result[RotationsShown]:
+        session = self._session
+        first = state = self._checklist.read_state()
+        may_act = not session.dry_run and (self._options.yes or session.can_prompt_at_terminal)
+        if may_act and self._select(state):
+            try:
+                self._replace_values(state)
+                self._deploy_values(self._checklist.read_state())
+                self._revoke_values(self._checklist.read_state())
+            except CanceledError:
+                session.output.note("Stopped; your progress is saved.")
+            state = self._checklist.read_state()
+        return self._report(first, state, has_run=may_act)
+
+    # --- the selection ----------------------------------------------------------------------------
+
+    def _find_named(self, name: str) -> Ref:
+        team = self._stores.view_team()
+        ref = resolve_for_changing(team, name)
+        if not any(info.name == ref.name for info in team.run(team.operations.list(ref.service))):
+            team.run(team.operations.require(ref)).wipe()  # raises why it is not listed
+        return ref
+
+    def _select(self, state: ExposedState) -> dict[Ref, ExposedItem]:
+        """Return the items that a name, ``--service`` or ``--profile`` selects. The environment selects none."""
+        return {ref: item for ref, item in state.items.items() if self._is_selected(ref)}
+
+    def _is_selected(self, ref: Ref) -> bool:
+        if self._named is not None:
+            return ref == self._named
+        if self._options.service is not None:
+            return ref.service == self._options.service
+        return self._is_profile_selected(find_profile(ref.service) or DEFAULT_PROFILE)
+
+    def _is_profile_selected(self, profile: str) -> bool:
+        return not self._options.profile or profile in self._session.settings.profiles
+
+    # --- the three steps --------------------------------------------------------------------------
+
+    def _replace_values(self, state: ExposedState) -> None:
+        session, replacer = self._session, self._replacer
+        held = {item.journal.identity: item.journal for item in state.items.values() if item.journal is not None}
+        texts = self._checklist.read_team_texts()
+        replacer.known = {ref: texts[ref] for ref in state.items if ref in texts}
+        replacer.known |= {ref: reveal_text(old) for ref, old in self._checklist.read_old_values(held.values()).items()}
+        left = {ref: item for ref, item in self._select(state).items() if item.step == "replace" and not item.obstacle}
+        covered: set[Ref] = set()  # a rotation may change several entries
+        disruptive = []
+        for number, (ref, item) in enumerate(left.items(), 1):
+            if ref in covered:
+                continue
+            with self._continue_after_error():
+                if item.journal is not None:
+                    covered.update(item.journal.items[0].refs)
+                    replacer.resume_rotation(item.journal)
+                    self._has_replaced = True
+                    continue
+                task = replacer.choose_task(ref, f"[{number}/{len(left)}] {escape_text(label_secret(session, ref))}")
+                if task is None:
+                    continue
+                covered.update(task.refs)
+                if replacer.causes_downtime(task):
+                    disruptive.append(task)
+                else:
+                    replacer.replace_value(task)
+                    self._has_replaced = True
+        for task in disruptive:  # last, so that the push follows at once
+            with self._continue_after_error():
+                if replacer.confirm_downtime(task):
+                    replacer.replace_value(task)
+                    self._has_replaced = True
+
+    def _deploy_values(self, state: ExposedState) -> None:
+        selected = self._select(state).keys()
+        copies = [each for each in state.old_copies if not selected.isdisjoint(each.refs)]
+        self._checklist.hosts.push(copies, yes=self._options.yes, force=self._options.force)
+
+    def _revoke_values(self, state: ExposedState) -> None:
+        options = self._options
+        ready = self._select_revocable(state)
+        agreed = {ref for ref, item in ready.items() if options.no_wait or (options.yes and not needs_revoking(item))}
+        if len(agreed) < len(ready) and self._confirm_deployed(len(ready)):
+            agreed = set(ready)
+            ready = self._select_revocable(self._checklist.read_state())  # the answer may have taken long
+        journals = (item.journal for ref, item in ready.items() if ref in agreed)
+        for journal in {journal.identity: journal for journal in journals if journal is not None}.values():
+            with self._continue_after_error():
+                if journal.items[0].driver != "by-hand" or self._revoke_by_hand(journal):
+                    self._session.run(self._rotations.resume(journal, waits=False))
+
+    def _select_revocable(self, state: ExposedState) -> dict[Ref, ExposedItem]:
+        return {ref: item for ref, item in self._select(state).items() if item.step == "revoke" and not item.obstacle}
+
+    def _confirm_deployed(self, count: int) -> bool:
+        session = self._session
+        if not session.can_prompt_at_terminal:
+            return False
+        session.output.note(self._describe_hosts())
+        self._has_named_hosts = True
+        values = "the old value" if count == 1 else f"the {count} old values"
+        return session.prompts.confirm(f"Deploy now, and share the team file. Revoke {values}?")
+
+    def _revoke_by_hand(self, journal: Journal[RotationRecord]) -> bool:
+        """Have the issuer or the user revoke an old value, and return whether one of them did."""
+        session, team = self._session, self._stores.view_team()
+        ref = journal.items[0].ref
+        value = self._checklist.read_old_values([journal])[ref]
+        if not self._is_revoked(value):
+            old = [PreviousVersion(ref, value, None, None)]
+            notes, left, how = revoking.revoke_at_issuer(team, ref, old, None, yes=self._options.yes)
+            for note in notes:
+                session.output.note(note)
+            label = escape_text(label_secret(session, ref))
+            question = f"{label}: {how or 'Revoke the old value with its issuer.'} Have you revoked it?"
+            if left and not (session.can_prompt_at_terminal and session.prompts.confirm(question)):
+                return False
+            revoking.mark_revoked(team, ref, left)
+        if self._stores.own is not None:  # so that `scan` stops searching for the copy's previous version
+            with suppress(FactoryWagerError):
+                session.run(leaks.record_revocation(self._stores.own, ref, [value], int(time.time())))
+        return True
+
+    def _is_revoked(self, value: Secret) -> bool:
+        """Whether an earlier run, or `fw secret revoke`, has recorded that."""
+        for operations in filter(None, (self._stores.team, self._stores.own)):
+            with suppress(FactoryWagerError):
+                if self._session.run(leaks.read_leak_records(operations)).is_revoked(value):
+                    return True
+        return False
+
+    @contextmanager
+    def _continue_after_error(self) -> Iterator[None]:
+        try:
+            yield
+        except CanceledError:
+            raise
+        except FactoryWagerError as error:
+            self._session.output.error(error)
+
+    # --- the result -------------------------------------------------------------------------------
+
+    def _report(self, first: ExposedState, state: ExposedState, *, has_run: bool) -> Result[RotationsShown]:
+        session, left = self._session, self._select(state)
+        items = dict.fromkeys(self._select(first), ExposedItem("done")) | left
+        is_whole = self._named is None and self._options.service is None
+        problems = [
+            text for profile, text in state.problems if is_whole and (not profile or self._is_profile_selected(profile))
+        ]
+        for text in problems:
+            session.output.warning(text)
+        rows = [(label_secret(session, ref), f"to {item.step}", item.obstacle or "-") for ref, item in left.items()]
+        notes = ["Commit the team file."] if self._has_replaced else []
+        if items and not self._has_named_hosts:
+            notes.append(self._describe_hosts())
+        if left:
+            notes.append(f"{format_count(len(left), 'secret')} left. {self._advise_continuing(left, has_run=has_run)}")
+        else:
+            notes.append(self._describe_end(state, has_problems=bool(problems)))
+        problems += dict.fromkeys(item.obstacle for item in left.values() if item.obstacle)
+        return Result(
+            lambda: {
+                "store": STORE,
+                "rotations": [],
+                "planned": [],
+                "checklist": [{"service": ref.service, "name": ref.name, "step": items[ref].step} for ref in items],
+                "problems": problems,
+                "dry_run": session.dry_run,
+            },
+            table=Table(("SECRET", "STATE", "DETAIL"), rows) if rows else None,
+            note=notes,
+            status=EXIT_NEEDS_ATTENTION if (left or problems) and not session.dry_run else 0,
+        )
+
+    def _describe_end(self, state: ExposedState, *, has_problems: bool) -> str:
+        if has_problems:
+            return "No secret that you can check here is left, but the warnings above need attention."
+        if state.items or state.problems:
+            return f"The selected secrets need no rotation. For the others, run `{self._format_command()}`."
+        return "Nothing is left to rotate."
+
+    def _advise_continuing(self, left: Mapping[Ref, ExposedItem], *, has_run: bool) -> str:
+        if self._session.dry_run:
+            return "Nothing was changed."
+        if not has_run:
+            return "Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."
+        if self._session.can_prompt_at_terminal:
+            return f"To continue, run `{self._format_command()}`."
+        if not self._options.no_wait and any(item.step == "revoke" and not item.obstacle for item in left.values()):
+            return "Deploy now. Then add --no-wait to revoke the old values, or run this in a terminal."
+        return f"To continue, run `{self._format_command()}` in a terminal."
+
+    def _format_command(self) -> str:
+        return get_hint_builder(self._session).format_store_command("rotate", "--exposed")
+
+    def _describe_hosts(self) -> str:
+        labels = dict.fromkeys(target.record.label for target in self._checklist.hosts.targets)
+        return _ONLY_THESE_HOSTS.format(", ".join(labels) or "none")

@@ -1,0 +1,209 @@
+"""What is left to do for the values that a removed member or an outsider knows.
+
+There is no record of its own. The team file tells which values are still to replace, the held rotations of the team
+file which old ones are still valid, and the push records which hosts still have them.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+
+from ....cli.secrets.hints import format_entry_command, get_hint_builder
+from ....cli.secrets.labels import label_secret
+from ....cli.team.team import TeamOperations
+from ....errors import ConflictError, FactoryWagerError
+from ....matching.logins import contains_secret, list_contained_secrets
+from ....model import Ref, Secret
+from ....records.journal import Stage
+from ..rotations import read_text_values
+from .exposed_hosts import OldCopy, RecordedHosts
+from .team_mirror import TeamStores
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from ....cli.session import Session
+    from ....records.journal import Journal
+    from ....stores.team.admin import TeamStatus
+    from ..record import RotationRecord
+    from ..rotations import Rotations
+
+ExposedStep: TypeAlias = Literal["replace", "deploy", "revoke", "done"]
+
+
+class ExposedItem(NamedTuple):
+    """One secret of the checklist.
+
+    Attributes:
+        journal: of its rotation, if that has started.
+        obstacle: why its step cannot be taken now, with the next step; empty if it can.
+    """
+
+    step: ExposedStep
+    journal: Journal[RotationRecord] | None = None
+    obstacle: str = ""
+
+
+class ExposedState(NamedTuple):
+    """The checklist at one moment.
+
+    Attributes:
+        old_copies: the hosts that may have the old value of a replaced entry.
+        problems: what else keeps it from being finished, as clauses; each with the profile that it is about, if known.
+    """
+
+    items: Mapping[Ref, ExposedItem]
+    old_copies: list[OldCopy]
+    problems: list[tuple[str | None, str]]
+
+
+class ExposedChecklist:
+    """Reads the state of the checklist. Close it after use."""
+
+    def __init__(self, session: Session, rotations: Rotations) -> None:
+        self._session = session
+        self._rotations = rotations
+        self._stores = stores = session.get_cached(TeamStores)
+        self._read_status()
+        held = [journal.items[0].ref for journal in self._list_held()]
+        self._entries = {Ref(info.service, info.name) for info in session.run(stores.team.list())}
+        self.hosts = RecordedHosts(session, stores, sorted({*self._entries, *held}))
+
+    def close(self) -> None:
+        self.hosts.close()
+
+    def read_state(self) -> ExposedState:
+        """Return what is left to do now."""
+        status = self._read_status()
+        items = dict.fromkeys(status.exposed, ExposedItem("replace"))
+        for ref, writers in status.conflicts:
+            if ref in items:
+                items[ref] = ExposedItem("replace", obstacle=self._advise_resolving(ref, writers))
+        held = self._list_held()
+        old_values = self.read_old_values(held)
+        replaced = self._find_replaced(held, old_values)
+        has_outsiders = bool(status.former or status.profiles)
+        others = self._entries - items.keys() - old_values.keys() if has_outsiders else set()
+        old_copies = self.hosts.find_old_copies(replaced | others, {ref: old_values[ref] for ref in replaced})
+        for journal in held:
+            refs = journal.items[0].refs
+            item = ExposedItem("replace", journal)
+            if replaced.issuperset(refs):
+                advice = [each.advice for each in old_copies if not set(refs).isdisjoint(each.refs)]
+                item = ExposedItem("deploy", journal, advice[0]) if advice else ExposedItem("revoke", journal)
+            items |= dict.fromkeys(refs, item)
+        items |= self._find_values_in_use(items, old_values)
+        problems = list(self._list_problems(status, items))
+        problems += [(None, each.advice) for each in old_copies if each.variable and replaced.isdisjoint(each.refs)]
+        pending = [each for each in old_copies if not replaced.isdisjoint(each.refs)]
+        return ExposedState(dict(sorted(items.items())), pending, problems)
+
+    def read_old_values(self, journals: Collection[Journal[RotationRecord]]) -> dict[Ref, Secret]:
+        """Return the values that these rotations replace."""
+        found: dict[Ref, Secret] = {}
+        for journal in journals:
+            found |= self._session.run(self._rotations.read_old_values(journal))
+        return found
+
+    def read_team_texts(self) -> dict[Ref, str]:
+        """Return the values of all entries of the team that the user can read."""
+        services = {ref.service for ref in self._entries}
+        team = self._stores.team.internally("searched for exposed values")
+        texts: dict[Ref, str] = {}
+        for service in services:
+            texts |= self._session.run(read_text_values(team, service, everywhere=False))
+        return texts
+
+    def _read_status(self) -> TeamStatus:
+        """Raise in an older checkout, which lacks removals, values or both."""
+        status = self._session.run(TeamOperations(self._stores.team).status())
+        if status.older is not None:
+            problem, _, hint = status.older.partition("; ")
+            raise ConflictError(problem, hint=hint or None)
+        return status
+
+    def _list_held(self) -> list[Journal[RotationRecord]]:
+        journals = self._session.run(self._rotations.journals())
+        return [journal for journal in journals if journal.is_unfinished and journal.items[0].is_held]
+
+    def _find_replaced(self, held: Collection[Journal[RotationRecord]], old_values: Mapping[Ref, Secret]) -> set[Ref]:
+        """Return the entries that have got their new values, and have not been set back."""
+        stored = [journal for journal in held if journal.stage is Stage.ACTING and journal.items[0].is_stored]
+        texts = self.read_team_texts() if stored else {}
+        refs = (ref for journal in stored for ref in journal.items[0].refs)
+        return {ref for ref in refs if texts.get(ref) != reveal_text(old_values[ref])}
+
+    def _find_values_in_use(
+        self, items: Mapping[Ref, ExposedItem], old_values: Mapping[Ref, Secret]
+    ) -> dict[Ref, ExposedItem]:
+        """Return the items whose old value must stay valid, because another secret or its host still has it."""
+        ready = {ref: item for ref, item in items.items() if item.step == "revoke" and needs_revoking(item)}
+        if not ready:
+            return {}
+        label = self._label
+        texts = self.read_team_texts()
+        holders = [(text, f"{label(ref)} has the old value too; replace it first") for ref, text in texts.items()]
+        holders += [
+            (reveal_text(old_values[ref]), f"{label(ref)} had the same value, and is not deployed yet")
+            for ref, item in items.items()
+            if item.step == "deploy"
+        ]
+        holders += self._list_own_values()
+        blocked: dict[Ref, ExposedItem] = {}
+        for ref, item in ready.items():
+            assert item.journal is not None
+            secrets = list_contained_secrets(reveal_text(old_values[ref]))
+            if found := [advice for text, advice in holders if text and contains_secret(text, secrets)]:
+                blocked |= dict.fromkeys(item.journal.items[0].refs, item._replace(obstacle=found[0]))
+        return blocked
+
+    def _list_own_values(self) -> Iterator[tuple[str, str]]:
+        """Yield the user's own values in the team's services, each with the advice for the case that it is old."""
+        own = self._stores.own
+        if own is None or not self._stores.has_copies:
+            return
+        own = own.internally("searched for exposed values")
+        for service in {ref.service for ref in self._entries}:
+            texts: dict[Ref, str] = {}
+            with suppress(FactoryWagerError):  # a CI job has no store of its own
+                texts = self._session.run(read_text_values(own, service, everywhere=False))
+            for ref, text in texts.items():
+                yield text, f"{self._label(ref)} in your {own.name} store has the old value; change or delete it first"
+
+    def _list_problems(self, status: TeamStatus, items: Collection[Ref]) -> Iterator[tuple[str | None, str]]:
+        hints = get_hint_builder(self._session)
+        for ref, writers in status.conflicts:
+            if ref not in items:
+                yield None, f"{self._label(ref)} has {self._advise_resolving(ref, writers)}"
+        for damage in status.damaged:
+            yield None, f"{damage}; run `{hints.format_store_command('team repair')}`"
+        for profile in status.profiles:
+            members = ", ".join(profile.members)
+            for name in profile.leavers:
+                remove = hints.format_store_command("team remove", name)
+                yield profile.name, f"{name} can still read the profile {profile.name}; its members must run `{remove}`"
+            if not profile.is_member:
+                command = hints.format_store_command("rotate", "--exposed")
+                problem = f"you are not a member of the profile {profile.name}, so it was not checked"
+                yield profile.name, f"{problem}; one of its members ({members}) must run `{command}`"
+            elif profile.problem:
+                yield profile.name, f"the profile {profile.name} was not checked: {profile.problem}"
+
+    def _advise_resolving(self, ref: Ref, writers: Collection[str]) -> str:
+        resolve = format_entry_command(self._session, "team resolve", ref, "MEMBER")
+        return f"a merge conflict (changed by {' and '.join(writers)}); run `{resolve}`"
+
+    def _label(self, ref: Ref) -> str:
+        return label_secret(self._session, ref)
+
+
+def needs_revoking(item: ExposedItem) -> bool:
+    """A generated value has no target: it stops working when the new one is deployed."""
+    return item.journal is not None and item.journal.items[0].driver != "generated"
+
+
+def reveal_text(value: Secret) -> str:
+    """Return a value's text without wiping it; bytes that are no text are replaced."""
+    with value.bytes as view:
+        return str(view, "utf-8", "replace")

@@ -1,0 +1,194 @@
+"""Find the hosts that may still have an old value of the team's entries, from this computer's push records."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING, NamedTuple
+
+from ....cli.project import current
+from ....cli.secrets.hints import get_hint_builder
+from ....errors import CanceledError, FactoryWagerError, NotFoundError, UnavailableError
+from ....project.local_values import list_secret_inputs, read_local_values
+from ....project.outcome import wipe_outcomes
+from ....project.pushed_copies import locate_records, open_target_resolver
+from ....project.team_copies import TeamCopies
+from ....records import keys
+from ....stores.team.file import STORE
+from ...push.plan import PushRequest
+from ...push.sending import update_target
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ....cli.session import Session
+    from ....model import Ref, Secret
+    from ....operations import Operations
+    from ....project.local_values import LocalValue
+    from ....project.resolver import Resolver
+    from ....records.pushes import PushedSecret, PushRecord
+    from .team_mirror import TeamStores
+
+
+class HostTarget(NamedTuple):
+    """A recorded target, with a resolver of its project for the store from which it was pushed."""
+
+    record: PushRecord
+    resolver: Resolver
+
+
+class OldCopy(NamedTuple):
+    """A host that may have an old value.
+
+    Attributes:
+        refs: the team's entries that the value is made of.
+        variable: its name on the host, if a push can update it.
+        advice: a clause that says so, with the next step.
+    """
+
+    target: HostTarget
+    refs: Collection[Ref]
+    variable: str | None
+    advice: str
+
+
+class RecordedHosts:
+    """The targets of the projects that the team's entries belong to. Only `push` contacts them. Close it after use.
+
+    Attributes:
+        targets: as `find_old_copies` last read them.
+    """
+
+    def __init__(self, session: Session, stores: TeamStores, refs: Collection[Ref]) -> None:
+        self._session = session
+        self._stores = stores
+        self._cleanup = ExitStack()
+        self._resolvers = list(self._open_resolvers(refs))
+        self.targets: list[HostTarget] = []
+
+    def close(self) -> None:
+        self._cleanup.close()
+
+    def find_old_copies(self, refs: Collection[Ref], old_values: Mapping[Ref, Secret]) -> list[OldCopy]:
+        """Return the hosts that are not known to have the current values of these entries.
+
+        Raises:
+            CorruptError, UnavailableError: the push records cannot be read.
+        """
+        records = {resolver: self._session.run(locate_records(resolver)).read() for resolver in self._resolvers}
+        self.targets = [HostTarget(record, resolver) for resolver in records for record in records[resolver]]
+        found = []
+        for target in self.targets:
+            try:
+                with closing(open_target_resolver(target.resolver, target.record)) as resolver:
+                    found += self._compare_target(target, resolver, refs, old_values)
+            except CanceledError:
+                raise
+            except FactoryWagerError as error:
+                hint = error.hint or f"run `{self._format_push(target, '--check')}`"
+                advice = f"{target.record.label} may have old values ({error.message}); {hint}"
+                found.append(OldCopy(target, refs, None, advice))
+        return found
+
+    def push(self, copies: Sequence[OldCopy], *, yes: bool, force: bool) -> None:
+        """Update these values. A host that fails or is declined does not stop the others."""
+        for target in self.targets:
+            names = [each.variable for each in copies if each.target is target and each.variable is not None]
+            try:
+                if names:
+                    request = PushRequest(names, force=force, prune=False)
+                    update_target(self._session, target.resolver, target.record.target, request, yes=yes)
+            except CanceledError:
+                self._session.output.note(f"Nothing was pushed to {target.record.label}.")
+            except FactoryWagerError as error:
+                self._session.output.error(error)
+
+    def _open_resolvers(self, refs: Collection[Ref]) -> Iterator[Resolver]:
+        session, stores = self._session, self._stores
+        found = map(stores.find_project, {ref.service: ref for ref in refs}.values())
+        projects = {project.manifest.document["services"][0]: project for project in found if project is not None}
+        views = [stores.view_team()]
+        if stores.own is not None and self._is_available(stores.own):
+            views.append(session.switch_store(stores.own.name, stores.own))
+        for view in views:
+            for project in projects.values():
+                yield self._cleanup.enter_context(closing(current.create_resolver(view, project)))
+
+    def _is_available(self, own: Operations) -> bool:
+        """A CI job has no store of its own."""
+        try:
+            self._session.run(own.serving(own.terms()))
+        except UnavailableError:
+            if not self._stores.is_team_selected:
+                raise
+            return False
+        return True
+
+    def _compare_target(
+        self, target: HostTarget, resolver: Resolver, refs: Collection[Ref], old_values: Mapping[Ref, Secret]
+    ) -> list[OldCopy]:
+        session, record = self._session, target.record
+        if (key := session.run(keys.find(resolver.operations))) is None:
+            raise NotFoundError("the store has no fingerprint key")
+        try:
+            wanted = set(refs)
+            inputs = {name: _list_entries(resolver, name, pushed) & wanted for name, pushed in record.secrets.items()}
+            values = session.run(read_local_values(resolver, [name for name in inputs if inputs[name]], key))
+            wipe_outcomes({name: each.outcome for name, each in values.items()})
+            old = {ref: key.compute_for_value(value) for ref, value in old_values.items()}
+        finally:
+            key.wipe()
+        overrides = self._find_overrides(resolver, values)
+        found = []
+        for name, pushed in record.secrets.items():
+            local = values.get(name)
+            same = {ref for ref, fingerprint in old.items() if fingerprint == pushed.fingerprint}
+            overridden = sorted(inputs[name] & overrides.keys())
+            is_changed = local is not None and local.fingerprint != pushed.fingerprint
+            if overridden:
+                advice = f"{record.label} gets your own value: {overrides[overridden[0]]}"
+                found.append(OldCopy(target, inputs[name] | same, None, advice))
+            elif is_changed and local is not None and _may_send(local, pushed):
+                advice = f"{record.label} still has the old value of {name}; run `{self._format_push(target)}`"
+                found.append(OldCopy(target, inputs[name] | same, name, advice))
+            elif is_changed or same:
+                advice = (
+                    f"{record.label} may still have the old value in {name}, which no push would replace; see why "
+                    f"with `{self._format_push(target, '--check')}`"
+                )
+                found.append(OldCopy(target, inputs[name] | same, None, advice))
+        return found
+
+    def _find_overrides(self, resolver: Resolver, names: Collection[str]) -> dict[Ref, str]:
+        """Return the team's entries in whose place a push would send another value of the user's, with the advice."""
+        stores = self._stores
+        if not names or stores.own is None or resolver.operations is stores.team:
+            return {}
+        manifest = resolver.manifest
+        copies = TeamCopies(manifest, stores.own, stores.team, stores.own_store)
+        inputs = {each for name in names for each in list_secret_inputs(resolver, name)}
+        differences = self._session.run(copies.find_differences(manifest.declarations[name] for name in inputs))
+        return {each.pair.team: each.detail for each in differences if not each.is_outdated}
+
+    def _format_push(self, target: HostTarget, *arguments: str) -> str:
+        store = STORE if target.resolver.operations is self._stores.team else None
+        return get_hint_builder(self._session).format_command("push", *arguments, store=store)
+
+
+def _list_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
+    """Return the entries that a pushed variable may have been made of."""
+    manifest = resolver.manifest
+    if name not in manifest.declarations:
+        return set()
+    refs = {
+        ref
+        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
+        for item in declaration.chain
+        if manifest.sources[item.source]["kind"] in ("store", STORE)
+        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
+    }
+    return {ref for ref in refs if pushed.origin != "profile" or manifest.select_service(ref.service) == ref.service}
+
+
+def _may_send(local: LocalValue, pushed: PushedSecret) -> bool:
+    """A value from the shell is never sent, and an inherited one only if the user has sent one before."""
+    return local.fingerprint is not None and (local.origin == "profile" or local.origin == pushed.origin == "inherited")

@@ -1,0 +1,201 @@
+"""The first step of `rotate --exposed`: choose how to replace each value, and start a rotation that is then held."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from ....cli.project import current
+from ....cli.secrets.hints import format_entry_command, get_hint_builder
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import resolve_for_changing
+from ....cli.terminal.secret_input import read_secret
+from ....errors import AccessDeniedError, CanceledError, ConflictError
+from ....matching.logins import contains_secret, list_contained_secrets
+from ....model.operation import Verb
+from ....model.ref import escape_text
+from ....project.trust import Trust
+from ....records.journal import Journal, Stage
+from ....stores.team.file import STORE
+from ..drivers import ENGINES, detect_driver
+from ..record import UNTIL_DEPLOYED, RotationRecord
+from ..rotations import RotationTask
+from ..schedule import plan_entry
+from .exposed_checklist import reveal_text
+from .opening import open_team_rotations
+from .report import describe_rotation
+from .team_mirror import TeamStores
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ....cli.session import Session
+    from ....flow import Flow
+    from ....model import Ref, Secret
+    from ....stores.store import Store, Terms
+    from ....stores.team.store import TeamStore
+    from .rotate import Options
+
+_DOWNTIME: Final = "its old value stops working at once, so an app that uses it fails until you deploy the new one"
+_ALTERNATING: Final = {"postgresql": "roles", "rabbitmq": "users"}  # the option that names two accounts
+
+
+class ExposedReplacer:
+    """Starts the rotations. Close it after use.
+
+    Args:
+        driver_options: from ``--with``.
+
+    Attributes:
+        rotations: those of the team file.
+        known: the exposed values, by entry. None of them is accepted as a new value.
+    """
+
+    def __init__(self, session: Session, options: Options, driver_options: Mapping[str, Any]) -> None:
+        self._session = session
+        self._options = options
+        self._driver_options = driver_options
+        self._stores = session.get_cached(TeamStores)
+        self._asked_for: Ref | None = None
+        self.rotations = open_team_rotations(session, self._ask_for_value)
+        self.known: dict[Ref, str] = {}
+
+    def close(self) -> None:
+        self.rotations.close()
+
+    def choose_task(self, ref: Ref, title: str) -> RotationTask | None:
+        """Return the rotation for an entry, or ``None`` to skip it.
+
+        Raises:
+            CanceledError: the user wants to stop.
+        """
+        session, options = self._session, self._options
+        task = self._plan_task(ref)
+        is_manual = task.driver == "by-hand"
+        if options.driver is not None or (options.yes and not is_manual):
+            return task
+        if not session.can_prompt_at_terminal:
+            return task if options.name is not None else None  # the value is on standard input
+        choices = {"e": task._replace(driver="by-hand", options={}, also=())}
+        if is_manual:
+            choices = {"e": task, "g": task._replace(driver="generated", options={})}
+            offer = "e = enter a new value, g = generate one (if only your app uses it)"
+        else:
+            choices["r"] = task
+            offer = f"r = rotate it ({task.driver}), e = enter a new value"
+        answer = ""
+        while answer not in (*choices, "s", "q"):
+            answer = session.prompts.line(f"{title}: {offer}, s = skip for now, q = quit", "s").strip().lower()[:1]
+        if answer == "q":
+            raise CanceledError("stopped")
+        return choices.get(answer)
+
+    def causes_downtime(self, task: RotationTask) -> bool:
+        """Whether the target cannot keep the old value valid. It raises what starting the rotation would raise."""
+        facts = self._session.run(self.rotations.read_facts(task))
+        return task.driver != "generated" and (facts.at_once or not facts.overlap)
+
+    def confirm_downtime(self, task: RotationTask) -> bool:
+        """Explain why the old value cannot stay valid, and ask. ``--yes`` does not answer this."""
+        session = self._session
+        label = label_secret(session, task.ref)
+        session.output.warning(f"{label} cannot be rotated without downtime: {_DOWNTIME}")
+        if others := self._find_sharing(task):
+            session.output.warning(f"so does {', '.join(label_secret(session, ref) for ref in others)}")
+        if (option := _ALTERNATING.get(task.driver)) is not None:
+            words = ("--with", f"{option}=FIRST", "--with", f"{option}=SECOND", "--with", "admin=NAME")
+            command = format_entry_command(session, "rotate", task.ref, "--exposed", *words)
+            session.output.note(f"To avoid that, alternate between two accounts: `{command}`.")
+        if session.can_prompt_at_terminal:
+            return session.prompts.confirm(f"Change {escape_text(label)} now?")
+        session.output.note("To accept the downtime, run this command in a terminal.")
+        return False
+
+    def replace_value(self, task: RotationTask) -> None:
+        """Store a new value, and leave the old one valid if the target can."""
+        session = self._session
+        if _ALTERNATING.get(task.driver, "") in task.options and (others := self._find_sharing(task)):
+            raise ConflictError(  # its rotation would then reset the password that this one sets
+                f"{label_secret(session, task.ref)} was not rotated: {label_secret(session, others[0])} uses the "
+                f"same account",
+                hint="give each of them its own accounts",
+            )
+        self._asked_for = task.ref
+        self._report_rotation(session.run(self.rotations.rotate(task)))
+
+    def resume_rotation(self, journal: Journal[RotationRecord]) -> None:
+        """Continue a rotation that was interrupted, up to the point where it is held."""
+        self._asked_for = journal.items[0].ref
+        journal = self._session.run(self.rotations.resume(journal))
+        self._report_rotation(journal)
+
+    def _report_rotation(self, journal: Journal[RotationRecord]) -> None:
+        session = self._session
+        if journal.stage is Stage.ACTING and journal.items[0].is_stored:
+            session.output.note(f"Replaced {', '.join(label_secret(session, ref) for ref in journal.items[0].refs)}.")
+        else:
+            session.output.note(describe_rotation(session, journal))
+
+    def _plan_task(self, ref: Ref) -> RotationTask:
+        session, options = self._session, self._options
+        task = None if options.driver is not None else self._find_declared_task(ref)
+        if task is None:
+            driver = options.driver or detect_driver(session.run(self._stores.team.require(ref))) or "by-hand"
+            task = RotationTask(ref, driver, {}, os.getcwd())  # noqa: TID251 - commands start there
+        also = [*task.also, *(resolve_for_changing(self._stores.view_team(), name).name for name in options.also)]
+        if task.driver in ENGINES:  # such as a second URL of the same database
+            copies = session.run(self.rotations.find_copies(task))
+            also += [each.ref.name for each in copies if each.ref.service == ref.service and each.host is None]
+        return task._replace(
+            ref=ref,
+            options={**task.options, **self._driver_options},
+            also=tuple(dict.fromkeys(also)),
+            overlap=UNTIL_DEPLOYED,
+        )
+
+    def _find_declared_task(self, ref: Ref) -> RotationTask | None:
+        """Return the task from the manifest of the entry's own app and profile."""
+        session = self._session
+        found = get_hint_builder(session).find_name(ref, STORE)
+        if found is None or (project := found.project) is None or not found.is_variable:
+            return None
+        declaration = project.manifest.declarations[found.name]
+        if declaration.rotate is None:
+            return None
+        with closing(current.create_resolver(self._stores.view_team(), project)) as resolver:
+            planned = plan_entry(resolver, declaration, ref, lambda: Trust().is_allowed(project))
+            try:
+                return planned.require_task(resolver)
+            except AccessDeniedError as error:
+                allow = get_hint_builder(session).format_command("allow", project=project)
+                error.hint = f"review factorywager.toml, then run `{allow}`"
+                raise
+
+    def _find_sharing(self, task: RotationTask) -> list[Ref]:
+        """Return the other exposed entries that have a task's secret, and that it does not change."""
+        secrets = list_contained_secrets(self.known.get(task.ref, ""))
+        return [ref for ref, text in self.known.items() if ref not in task.refs and contains_secret(text, secrets)]
+
+    def _ask_for_value(self, question: str) -> Secret:
+        session, ref = self._session, self._asked_for
+        if ref is not None:
+            question = question.replace(f"for {ref.name}", f"for {escape_text(label_secret(session, ref))}", 1)
+        value = read_secret(session, None, question)
+        if ref is not None and self._is_exposed(ref, value):
+            value.wipe()
+            raise ConflictError(
+                f"{label_secret(session, ref)} was not replaced: that value is exposed too",
+                hint="create a new value at its issuer",
+            )
+        return value
+
+    def _is_exposed(self, ref: Ref, value: Secret) -> bool:
+        secrets = list_contained_secrets(reveal_text(value))
+        if any(contains_secret(text, secrets) for text in self.known.values()):
+            return True
+
+        def find(store: Store, terms: Terms) -> Flow[Collection[Ref]]:
+            return (yield from cast("TeamStore", store).checkout.find_exposed_values({ref: value}, terms))
+
+        return bool(self._session.run(self._stores.team.administer(Verb.STATUS, find)))

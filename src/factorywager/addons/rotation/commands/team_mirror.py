@@ -1,0 +1,195 @@
+"""`TeamMirror`: keeps the team file and the user's own copies in sync during a rotation."""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, cast
+
+from ....cli.secrets.hints import get_hint_builder
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_project
+from ....cli.secrets.remaining_values import make_reported_entries
+from ....cli.secrets.team_changes import get_team_copy_updater
+from ....errors import CanceledError, ConflictError, FactoryWagerError
+from ....model import Ref, Secret
+from ....model.operation import Verb
+from ....model.settings import Settings
+from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from ....project.team_file import list_team_entries
+from ....records.reader import JournalReader
+from ....stores.team.file import STORE, TEAM_FILE_NAME
+from ..record import JOURNAL_KIND
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from ....cli.session import Session
+    from ....flow import Flow
+    from ....operations import Operations
+    from ....project.project import Project
+    from ....stores.store import Store, Terms
+    from ....stores.team.store import TeamStore
+
+
+class TeamStores:
+    """The team file and the user's own store, one of which is the command's. Get it with `Session.get_cached`.
+
+    Attributes:
+        is_team_selected: whether the command's store is the team file.
+        own: ``None`` if the command's store is a team file, and no project keeps copies of it.
+        own_store: its name for ``--store``; ``None`` for the default one.
+    """
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._copies: dict[str, TeamCopies | None] = {}
+        self._opened: Operations | None = None
+        self.is_team_selected = is_team_selected(session)
+        self.has_copies = get_team_copy_updater(session) is not None
+        if not self.is_team_selected:
+            self._opened = session.open_store(STORE)
+        elif self.has_copies:
+            self._opened = session.open_store(Settings.current().store)
+        self.own_store = (Settings.current() if self.is_team_selected else session.settings).named_store
+        self.own = self._opened if self.is_team_selected else session.operations
+        self.team = session.operations if self.is_team_selected else cast("Operations", self._opened)
+
+    def close(self) -> None:
+        if self._opened is not None:
+            self._opened.close()
+
+    def view_team(self) -> Session:
+        """Return the command's session, with the team file as its store."""
+        return self._session if self.is_team_selected else self._session.switch_store(STORE, self.team)
+
+    def find_project(self, ref: Ref) -> Project | None:
+        """Return the app and the profile that an entry belongs to, anywhere in the repository."""
+        found = get_hint_builder(self._session).find_name(ref, STORE)
+        return (found and found.project) or find_project(self._session, ref.service)
+
+    def find_copies(self, ref: Ref) -> TeamCopies | None:
+        """Return what compares the two stores for an entry's project."""
+        if self.own is None or not self.has_copies:
+            return None
+        if ref.service not in self._copies:
+            project = self.find_project(ref)
+            self._copies[ref.service] = project and TeamCopies(project.manifest, self.own, self.team, self.own_store)
+        return self._copies[ref.service]
+
+
+class TeamMirror:
+    """The `Mirror` of a rotation in a team project.
+
+    Args:
+        in_team: whether the rotation changes the team file, so that the user's store has the copies.
+    """
+
+    def __init__(self, session: Session, *, in_team: bool) -> None:
+        self._session = session
+        self._stores = session.get_cached(TeamStores)
+        self._in_team = in_team
+
+    def prepare(self, refs: Sequence[Ref]) -> Flow[None]:
+        found = [each for each in map(self._find_pair, refs) if each is not None]
+        yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in found])
+        for copies, pair in found:
+            yield from self._check_no_other_rotation(copies, pair)
+            if self._session.dry_run:
+                continue
+            if self._in_team:
+                yield from self._identify_copy(copies, pair)
+            else:
+                yield from self._refresh_copy(copies, pair)
+
+    def update(self, ref: Ref, replaced: Sequence[Secret], value: Secret) -> Flow[None]:
+        if (found := self._find_pair(ref)) is None:
+            return
+        copies, pair = found
+        operations = copies.own if self._in_team else copies.team
+        other = pair.own if self._in_team else pair.team
+        try:
+            stored = yield from read_entries(operations, [other])
+        except FactoryWagerError:  # the user is no member, or has no store; `Session.finish_changes` names the copy
+            return
+        is_current = stored.get(other) == value
+        is_copy = stored.get(other) in replaced
+        wipe_entries(stored)
+        if other not in stored or is_current:
+            return
+        if not is_copy and self._in_team:  # it is protected, or was outdated before
+            is_copy = (yield from copies.find_changes([pair]))[pair] == "team"
+        if not is_copy:
+            return
+        yield from operations.set(other, Secret(value.bytes))
+        yield from self._record_copy(copies, pair)
+        if self._in_team:
+            self._session.output.note(f"Also updated {pair.name} in your {copies.own.name} store.")
+        else:
+            self._session.output.note(
+                f"Also updated {pair.name} in {TEAM_FILE_NAME}. Commit the file to share the change."
+            )
+
+    def _find_pair(self, ref: Ref) -> tuple[TeamCopies, EntryPair] | None:
+        copies = self._stores.find_copies(ref)
+        pair = None if copies is None else copies.find_pair(ref, in_team=self._in_team)
+        return None if copies is None or pair is None else (copies, pair)
+
+    def _check_team_file(self, refs: Collection[Ref]) -> Flow[None]:
+        """Reject a rotation whose value could not reach the team, or that starts from a replaced value."""
+
+        def check(store: Store, terms: Terms) -> Flow[None]:
+            team = cast("TeamStore", store)
+            for ref, advice in (yield from team.checkout.find_older_entries(refs, terms)).items():
+                problem, _, hint = advice.partition("; ")
+                raise ConflictError(f"{label_secret(self._session, ref)} was not rotated: {problem}", hint=hint or None)
+            shared = set(refs) if self._in_team else set(refs).intersection(list_team_entries())
+            for service in {ref.service for ref in shared}:
+                yield from team.check_writable(service, {}, terms)
+
+        try:
+            if refs:
+                yield from self._stores.team.internally("checked before a rotation").administer(Verb.STATUS, check)
+        except FactoryWagerError as error:  # somebody who cannot read the team file rotates their own value
+            if self._in_team or isinstance(error, ConflictError | CanceledError):
+                raise
+
+    def _check_no_other_rotation(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
+        """Each store has its own journals, and two rotations of one secret would revoke each other's values."""
+        other = pair.own if self._in_team else pair.team
+        journals = []
+        reader = JournalReader.from_operations(copies.own if self._in_team else copies.team, JOURNAL_KIND)
+        with closing(reader), suppress(FactoryWagerError):
+            journals = yield from reader.journals()
+        for rotated in (journal.items[0] for journal in journals if journal.is_unfinished):
+            if rotated.service == other.service and other.name in rotated.names:
+                raise rotated.make_unfinished_error()
+
+    def _refresh_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
+        """Update an outdated copy: the team's value is the one in use, so it is the one to replace."""
+        try:
+            is_outdated = (yield from copies.find_changes([pair]))[pair] == "team"
+            value = (yield from read_entries(copies.team, [pair.team])).get(pair.team) if is_outdated else None
+        except FactoryWagerError:
+            return
+        if value is not None and (yield from copies.own.exists(pair.own)):
+            yield from copies.own.set(pair.own, value)
+            yield from self._record_copy(copies, pair)
+            self._session.output.note(f"Updated your outdated copy of {pair.name} from {TEAM_FILE_NAME} first.")
+
+    def _identify_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
+        """Unlock a protected entry if only its value can tell whether it is a copy of the team's."""
+        own = self._stores.own
+        with suppress(FactoryWagerError):
+            is_known = (yield from copies.find_changes([pair]))[pair] in ("neither", "team")
+            if own is not None and not is_known and self._session.can_prompt_at_terminal:
+                wipe_entries((yield from read_entries(own, [pair.own])))
+
+    def _record_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
+        """Record that both entries are equal, which `Session.finish_changes` cannot see if one is protected."""
+        yield from copies.record_copies([pair])
+        self._session.get_cached(make_reported_entries).update({(copies.own.name, pair.own), (STORE, pair.team)})
+
+
+def is_team_selected(session: Session) -> bool:
+    """Whether the command's store is a team file."""
+    return session.settings.store.partition("://")[0] == STORE

@@ -1,0 +1,34 @@
+"""The rows of `fw status` for the secrets that `fw rotate --exposed` has not finished."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ...records.reader import JournalReader
+from ...stores.team.profiles import find_profile
+from .record import JOURNAL_KIND
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...model import Ref
+    from ...operations import Operations
+    from ...project.hints import HintBuilder
+    from ...stores.team.admin import TeamStatus
+
+
+def describe_exposed(team: Operations, status: TeamStatus, hints: HintBuilder) -> Flow[dict[Ref, str]]:
+    """Return a clause for each entry that is still to replace, or whose old value is still valid."""
+    advice = status.older or f"run `{hints.format_store_command('rotate', '--exposed')}`"
+    restricted = {profile.name for profile in status.profiles}
+    found = {}
+    for ref in status.exposed:
+        profile = find_profile(ref.service)
+        who = f"somebody who is not a member of {profile}" if profile in restricted else "a removed team member"
+        found[ref] = f"{who} had access; {advice}"
+    with closing(JournalReader.from_operations(team, JOURNAL_KIND)) as reader:
+        journals = yield from reader.journals()
+    for rotated in (journal.items[0] for journal in journals if journal.is_unfinished and journal.items[0].is_held):
+        for ref in rotated.refs:
+            found.setdefault(ref, f"its exposed value is replaced, but may not be deployed or revoked yet; {advice}")
+    return found

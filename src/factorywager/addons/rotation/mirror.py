@@ -1,0 +1,27 @@
+"""`Mirror`: a second store with copies of the rotated entries, such as the team file beside the user's own store."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...flow import Flow
+    from ...model import Ref, Secret
+
+
+class Mirror(Protocol):
+    """A rotation invalidates the old value, so writing the copies is one of its steps, and is resumed with it."""
+
+    def prepare(self, refs: Sequence[Ref]) -> Flow[None]:
+        """Before the target is changed, check that these entries are current and that their copies can be written.
+
+        Raises:
+            ConflictError: the rotation must not go on.
+        """
+        ...
+
+    def update(self, ref: Ref, replaced: Sequence[Secret], value: Secret) -> Flow[None]:
+        """Give an entry's value to its copy, if that has one of the replaced values. It can be repeated."""
+        ...

@@ -1,0 +1,281 @@
+"""`rotate --exposed`: replace, push, and only then revoke what a removed member or an outsider knows."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.offboarding import EXPOSED, PRODUCTION, Offboarding, answer, read_steps, read_value, run_killed
+from harness.colleagues import DEVELOPMENT, LIVE
+from harness.command_line import CommandLine
+
+pytestmark = [pytest.mark.long, pytest.mark.external]
+
+NEW = "next3Bv7Xc1Zq9Wd"
+FINISHED = "Nothing is left to rotate."
+FINISH = f"{EXPOSED} --yes --no-wait"
+IN_TEAM = f"{PRODUCTION} --store team"
+
+
+@pytest.fixture
+def manual(tmp_path: Path) -> Offboarding:
+    """No driver is declared."""
+    team = Offboarding(tmp_path)
+    team.push(team.alice)
+    team.remove_bob()
+    return team
+
+
+@pytest.fixture
+def team(tmp_path: Path) -> Offboarding:
+    team = Offboarding(tmp_path)
+    team.declare_drivers()
+    team.remove_bob()
+    team.push(team.alice)
+    return team
+
+
+def is_in_status(user) -> bool:
+    return b"`fw rotate --exposed`" in user.fw("status").out
+
+
+@pytest.mark.parametrize("name", [pytest.param("alice", marks=pytest.mark.smoke), "carol"])
+def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, name: str) -> None:
+    user = getattr(team, name)
+    team.push(user)
+    assert is_in_status(user)
+    done = user.fw(f"{EXPOSED} --yes")
+    new = read_value(user, IN_TEAM)
+    assert (done.status, team.deployed, team.valid) == (22, new, {LIVE, new}), done
+    assert "only the hosts that you have pushed to from this computer" in done.err
+    assert read_value(user, "") == read_value(user, "--store team") != DEVELOPMENT
+    assert is_in_status(user)
+    done = user.fw(FINISH)
+    assert (done.status, team.valid, FINISHED in done.err, "warning" in done.err) == (0, {new}, True, False), done
+    assert (read_value(user), is_in_status(user), user.fw("run -- true").err) == (new, False, "")
+
+
+def test_without_a_terminal_or_yes_it_only_lists(team: Offboarding) -> None:
+    files = team.alice.read_files()
+    for options, status in (("", 22), ("--no-wait", 22), ("--dry-run", 0), ("--dry-run --yes --no-wait", 0)):
+        done = team.alice.fw(f"{EXPOSED} {options}")
+        assert (done.status, done.out.count(b"to replace"), "Nothing was changed" in done.err) == (status, 2, True)
+    assert (team.alice.read_files(), team.valid) == (files, {LIVE})
+
+
+def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
+    (team.root / "down").touch()
+    assert read_steps(team.alice, "--yes --no-wait") == {"default": "done", "production": "deploy"}
+    for line in (f"rotate --resume {PRODUCTION}", f"rotate --due {IN_TEAM}", f"rotate API_KEY --leaked {PRODUCTION}"):
+        assert "`fw rotate --exposed`" in team.alice.fw(line).err
+    assert team.deployed == LIVE in team.valid
+    (team.root / "down").unlink()
+    team.alice.do(FINISH)
+    assert {team.deployed} == team.valid != {LIVE}
+
+
+def test_a_value_from_the_shell_is_not_pushed(team: Offboarding) -> None:
+    manifest = team.alice.directory / "factorywager.production.toml"
+    manifest.write_text(f'{manifest.read_text()}chain = ["env", "store", "team"]\n')
+    team.alice.do(f"allow {PRODUCTION}")
+    for value in (NEW, LIVE):
+        assert team.alice.fw(FINISH, API_KEY=value).status == 22
+        assert team.deployed == LIVE in team.valid
+
+
+def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> None:
+    team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    assert b"gets your own value" in team.alice.fw(FINISH).out
+    assert (read_value(team.alice), team.deployed, LIVE in team.valid) == (NEW, LIVE, True)
+    team.alice.do(f"team pull API_KEY --force {PRODUCTION}")
+    team.alice.do(FINISH)
+
+
+def test_a_value_that_another_secret_has_is_not_revoked(team: Offboarding) -> None:
+    team.alice.do(f"set SECOND_KEY {IN_TEAM}", LIVE)
+    assert b"has the old value too" in team.alice.fw(FINISH).out
+    assert LIVE in team.valid
+
+
+def test_a_user_enters_values_and_declines_the_push_at_first(manual: Offboarding) -> None:
+    first = [("[1/2] API_KEY:", "g"), ("[2/2]", "e"), ("New value for API_KEY (", NEW), ("Make 1 change", "n")]
+    status, screen = answer(manual.alice, EXPOSED, *first, ("Revoke the old value?", "y"))
+    assert (status, manual.deployed, NEW in screen) == (22, LIVE, False)
+    assert read_steps(manual.alice) == {"production": "deploy"}
+    second = [("Make 1 change", "y"), ("Revoke the old value?", "y"), ("revoked it?", "n")]
+    assert (answer(manual.alice, EXPOSED, *second)[0], manual.deployed) == (22, NEW)
+    assert manual.alice.fw(FINISH).status == 22  # only the user knows whether it is revoked
+    status, screen = answer(manual.alice, EXPOSED, ("Revoke the old value?", "y"), ("revoked it?", "y"))
+    assert (status, FINISHED in screen, is_in_status(manual.alice)) == (0, True, False)
+
+
+def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> None:
+    line = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
+    for value in (LIVE, DEVELOPMENT):
+        assert "that value is exposed too" in manual.alice.fw(line, value).err
+        assert read_steps(manual.alice) == {"default": "replace", "production": "replace"}
+    manual.alice.fw(line, NEW)
+    assert (read_steps(manual.alice), manual.deployed) == ({"default": "replace", "production": "revoke"}, NEW)
+    manual.alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
+    done = manual.alice.fw(f"{line} --no-wait")
+    assert (done.status, FINISHED in done.err) == (0, False), done
+
+
+def test_only_the_option_selects_a_profile(team: Offboarding) -> None:
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}")
+    assert (done.status, FINISHED in done.err, read_steps(team.alice)) == (0, False, {"default": "replace"})
+    assert FINISHED in team.alice.fw(FINISH, FACTORYWAGER_PROFILE="production").err
+
+
+def test_it_asks_before_a_password_is_changed_in_place(team: Offboarding) -> None:
+    (team.root / "single").touch()
+    assert "cannot be rotated without downtime" in team.alice.fw(FINISH).err
+    assert answer(team.alice, FINISH, ("now?", "n"))[0] == 22
+    assert team.valid == {LIVE}
+    assert answer(team.alice, FINISH, ("now?", "y"))[0] == 0
+    assert team.valid == {team.deployed} != {LIVE}
+
+
+def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> None:
+    team.alice.prepare_protection()
+    team.alice.do(f"protect API_KEY {PRODUCTION}")
+    team.push(team.alice)
+    done = team.alice.fw(FINISH)
+    assert (done.status, "warning" in done.err) == (0, False), done
+    assert {read_value(team.alice, f"{PRODUCTION} --store vault")} == {team.deployed} == team.valid != {LIVE}
+    assert b"your copy only" in team.alice.fw(f"list {PRODUCTION}").out
+
+
+def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
+    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.do(f"rotate --undo {PRODUCTION}")
+    assert (read_value(team.alice), read_value(team.alice, IN_TEAM), team.valid) == (LIVE, LIVE, {LIVE})
+    assert read_steps(team.alice) == {"production": "replace"}
+
+
+def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> None:
+    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.git("checkout factorywager.team")
+    done = team.alice.fw(FINISH)
+    assert (done.status != 0, LIVE in team.valid, "fw team trust" in done.err) == (True, True, True), done
+    team.alice.do("team trust --yes")
+    team.alice.do(FINISH)
+    assert team.valid == {team.deployed} == {read_value(team.alice, IN_TEAM)}
+
+
+def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> None:
+    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.share()
+    team.carol.git("pull -q")
+    team.carol.do(f"rotate API_KEY {PRODUCTION}")
+    team.carol.share()
+    team.alice.git("pull -q")
+    team.alice.do(FINISH)
+    assert team.valid == {team.deployed} == {read_value(team.carol)}
+
+
+def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding) -> None:
+    team.carol.do(FINISH)
+    team.carol.share()
+    team.alice.git("pull -q")
+    done = team.alice.fw(FINISH)
+    assert (done.status, FINISHED in done.err, "still has the old value" in done.err) == (22, False, True)
+
+
+def test_an_older_branch_is_not_called_finished(team: Offboarding) -> None:
+    team.alice.git("checkout -qb old HEAD~1")
+    done = team.alice.fw(FINISH)
+    assert (done.status, FINISHED in done.err, "git merge" in done.err, team.valid) == (12, False, True, {LIVE})
+
+
+def test_a_conflict_is_named_and_stays_listed_when_resolved(team: Offboarding) -> None:
+    team.carol.do("set API_KEY --store team", DEVELOPMENT)
+    team.carol.share()
+    team.alice.do("set API_KEY --store team", NEW)
+    team.alice.git("commit -qam change", "pull -q --no-edit")
+    done = team.alice.fw(FINISH)
+    assert (done.status, "`fw team resolve API_KEY MEMBER`" in done.out.decode() + done.err) == (22, True), done
+    team.alice.do("team resolve API_KEY carol")
+    assert read_steps(team.alice) == {"default": "replace"}
+
+
+def test_a_copy_of_an_exposed_value_is_listed(team: Offboarding) -> None:
+    team.alice.do(f"secret copy API_KEY SECOND_KEY {IN_TEAM}")
+    names = [each["name"] for each in json.loads(team.alice.do(f"{EXPOSED} --dry-run --json"))["checklist"]]
+    assert sorted(names) == ["api-key", "api-key", "second-key"]
+
+
+def test_an_outsider_is_told_who_must_do_a_profile(team: Offboarding) -> None:
+    team.alice.do("team restrict production")
+    team.alice.share()
+    team.carol.git("pull -q")
+    team.carol.do("allow")
+    done = team.carol.fw(FINISH)
+    assert (done.status, FINISHED in done.err, "one of its members (alice)" in done.err) == (22, False, True), done
+    assert (read_value(team.carol, "") != DEVELOPMENT, team.valid) == (True, {LIVE})
+    team.carol.share()
+    team.alice.git("pull -q")
+    team.alice.do(f"allow {PRODUCTION}")
+    assert FINISHED in team.alice.fw(FINISH).err
+    assert team.valid == {team.deployed} != {LIVE}
+
+
+def test_an_unfinished_removal_is_named(tmp_path: Path) -> None:
+    team = Offboarding(tmp_path)
+    team.alice.do("team restrict production bob")
+    team.alice.share()
+    team.carol.git("pull -q")
+    assert team.carol.fw("team remove bob").status == 22
+    team.carol.share()
+    team.alice.git("pull -q")
+    done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEW)
+    assert (done.status, read_value(team.alice)) == (22, LIVE)
+    assert "`fw team remove bob`" in team.alice.fw(FINISH).err
+
+
+def test_every_app_of_a_monorepo_is_covered_from_any_folder(tmp_path: Path) -> None:
+    team = Offboarding(tmp_path)
+    alice = team.alice
+    root = alice.directory
+    for app in ("web", "api"):
+        (root / "apps" / app).mkdir(parents=True)
+        (root / "apps" / app / ".env").write_text(f"SESSION_SECRET={app}8Hq2Lm5Rt1xq\n")
+    alice.do("import --yes apps/web/.env apps/api/.env")
+    for app in ("web", "api"):
+        alice.directory = root / "apps" / app
+        manifest = alice.directory / "factorywager.toml"
+        generated = 'SESSION_SECRET = { rotate = { driver = "generated" } }'
+        manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}", generated))
+        alice.do("team push SESSION_SECRET")
+        alice.do(f"push command --profile default --only SESSION_SECRET --yes -- tee {tmp_path}/host/{app}-{{name}}")
+    alice.do("team remove bob")
+    assert sorted(read_steps(alice, "--yes").values()) == ["done", "replace"]
+    for app in ("web", "api"):
+        alice.directory = root / "apps" / app
+        deployed = (tmp_path / "host" / f"{app}-SESSION_SECRET").read_text()
+        assert alice.do("get SESSION_SECRET --store vault").strip() == deployed != f"{app}8Hq2Lm5Rt1xq"
+
+
+@pytest.mark.release
+def test_it_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
+    saved = shutil.copytree(team.root, tmp_path_factory.mktemp("saved") / "root", symlinks=True)
+    for writes in itertools.count(1):
+        if not run_killed(team.alice, f"{FINISH} {PRODUCTION}", writes):
+            break
+        assert team.deployed in team.valid, writes
+        assert LIVE not in team.valid or is_in_status(team.alice), writes
+        done = team.alice.fw(f"{FINISH} {PRODUCTION}")
+        values = {team.deployed, read_value(team.alice, IN_TEAM), read_value(team.alice, f"{PRODUCTION} --store vault")}
+        assert (done.status, values, LIVE in values) == (0, team.valid, False), (writes, done)
+        shutil.rmtree(team.root)
+        shutil.copytree(saved, team.root, symlinks=True)
+    assert writes > 3
+
+
+@pytest.mark.parametrize("options", ["--leaked", "--all", "--undo", "--due", "--overlap 1h", "--driver generated"])
+def test_options_that_do_not_fit_are_rejected(command: CommandLine, options: str) -> None:
+    assert command("rotate", "--exposed", *options.split()).status == 2

@@ -1,0 +1,156 @@
+"""Offboarding from start to end, with a real Redis or PostgreSQL, and the real gh on a mock of GitHub.
+
+The app's deployed password must log in after every step and at every write to the host.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from harness.deployment import Deployment
+from harness.parts import require
+from harness.process import eventually
+
+pytestmark = [pytest.mark.long, pytest.mark.external]
+
+PRODUCTION = ("--profile", "production")
+EXPOSED = ("fw", "rotate", "--exposed", "--timeout", "300")
+ADMIN = "made-up-admin-password"
+OLD = "made-up-app-password"
+
+
+class Shop:
+    """Ada has shared the production database's URL with Bob, and pushed it to GitHub. Only she has ``admin``.
+
+    Attributes:
+        outages: the URLs that did not log in while they were deployed.
+        leaked: the URL as Bob read it.
+    """
+
+    def __init__(self, machine: Deployment, kind: str) -> None:
+        self.machine = machine
+        self.kind = kind
+        self.outages: list[str] = []
+        url, admin, driver = self._start_redis() if kind == "redis" else self._start_postgresql()
+        machine.create_project({"DATABASE_URL": url}, f"rotate = {{ {driver}, admin = 'admin' }}\n")
+        machine.check("fw", "set", "admin", *PRODUCTION, stdin=admin.encode())
+        self.bob = {"HOME": str(machine.write_file("bob/.profile", "").parent)}
+        key = machine.check("fw", "team", "key", env=self.bob).strip()
+        for line in ("team init ada", f"team add bob {key}", "allow --profile production"):
+            machine.check("fw", *line.split())
+        machine.check("fw", "team", "push", "DATABASE_URL", *PRODUCTION)
+        assert machine.push("--yes").status == 0
+        self.leaked = machine.check("fw", "get", "DATABASE_URL", *PRODUCTION, env=self.bob).strip()
+        self.running = self.leaked
+        machine.host.after_write = self.check_app
+
+    def logs_in(self, url: str) -> bool:
+        """Ask with the server's own client."""
+        if self.kind == "redis":
+            return self.machine.run("redis-cli", "-u", url, "get", "cart").out == b"\n"
+        return self.machine.run(self._programs / "psql", "-w", url, "-c", "select 1").status == 0
+
+    def check_app(self) -> None:
+        """Both the running app's value and the one that its next deployment gets must work."""
+        self.outages += [
+            url for url in {self.running, self.machine.host.values["DATABASE_URL"]} if not self.logs_in(url)
+        ]
+
+    def deploy(self) -> None:
+        self.running = self.machine.host.values["DATABASE_URL"]
+
+    def run(self, *command: str) -> int:
+        status = self.machine.run(*command, timeout=600).status
+        self.check_app()
+        return status
+
+    def check_finished(self) -> None:
+        machine = self.machine
+        self.check_app()
+        assert (self.outages, self.logs_in(self.leaked)) == ([], False)
+        for store in ("vault", "team"):
+            assert machine.check("fw", "get", "DATABASE_URL", *PRODUCTION, "--store", store).strip() == self.running
+        assert machine.run("fw", "get", "DATABASE_URL", *PRODUCTION, env=self.bob).out == b""
+        assert b"--exposed" not in machine.run("fw", "status").out
+        assert "Nothing is left to rotate." in machine.run(*EXPOSED).err
+
+    def _start_redis(self) -> tuple[str, str, str]:
+        server, _ = require("redis-server", "redis-cli")
+        users = f"user default on >{ADMIN} ~* &* +@all\nuser app on >{OLD} ~* +@all -@admin\n"
+        acl = self.machine.write_file("redis/users.acl", users)
+        self.machine.check(server, "--daemonize", "yes", "--bind", "127.0.0.1", "--aclfile", acl, "--dir", acl.parent)
+        url = f"redis://app:{OLD}@127.0.0.1:6379/0"
+        eventually(lambda: self.logs_in(url), "Redis starts", within=60)
+        return url, f"redis://default:{ADMIN}@127.0.0.1:6379/0", "driver = 'redis'"
+
+    def _start_postgresql(self) -> tuple[str, str, str]:
+        machine = self.machine
+        self._programs = programs = Path(require("postgres")[0]).resolve().parent
+        data = machine.home / "postgres"
+        password = machine.write_file("password", ADMIN)
+        machine.check(
+            programs / "initdb", "-D", data, "-U", "admin", f"--pwfile={password}", "-A", "scram-sha-256", "-N"
+        )
+        settings = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c fsync=off"
+        machine.check(programs / "pg_ctl", "-D", data, "-l", data / "log", "-o", settings, "-w", "start")
+        admin = f"postgresql://admin:{ADMIN}@127.0.0.1:5432/postgres"
+        machine.check(programs / "psql", admin, "-c", f"create user app_a password '{OLD}'; create user app_b")
+        url = f"postgresql://app_a:{OLD}@127.0.0.1:5432/postgres"
+        return url, admin, "driver = 'postgresql', roles = ['app_a', 'app_b']"
+
+
+@pytest.fixture(params=["redis", "postgresql"])
+def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
+    with Deployment(tmp_path, "github") as machine:
+        shop = Shop(machine, request.param)
+        assert shop.run("fw", "team", "remove", "bob") == 0
+        yield shop
+
+
+def test_the_app_can_log_in_at_every_moment(shop: Shop) -> None:
+    terminal = shop.machine.open_terminal(*EXPOSED, env={"NO_COLOR": "1"})
+    for question, typed in (("r = rotate it", "r"), ("Make 1 change on GitHub", "y"), ("Deploy now", "y")):
+        terminal.expect(question)
+        shop.check_app()
+        shop.deploy()
+        terminal.type(f"{typed}\n")
+    assert terminal.end() == 0, terminal.screen
+    shop.check_finished()
+
+
+def test_it_goes_on_after_a_denied_push_and_a_kill(shop: Shop) -> None:
+    machine, host = shop.machine, shop.machine.host
+    for faults in (host.denied, host.dropped):
+        faults.add("DATABASE_URL")
+        assert shop.run(*EXPOSED, "--yes", "--no-wait") == 22
+        faults.clear()
+    terminal = machine.open_terminal(*EXPOSED)
+    terminal.expect("Make 1 change on GitHub")
+    terminal.type("\x03")
+    assert terminal.end() != 0
+    shop.check_app()
+
+    def kill() -> None:
+        shop.check_app()
+        os.killpg(process.pid, signal.SIGKILL)
+
+    host.after_write = kill
+    command = machine.wrap_command([*EXPOSED, "--yes", "--no-wait"])
+    with subprocess.Popen(command, env=machine.env, stdin=subprocess.DEVNULL, start_new_session=True) as process:
+        assert process.wait(300) == -signal.SIGKILL
+    host.after_write = shop.check_app
+    assert b"`fw rotate --exposed`" in machine.run("fw", "status").out
+
+    # The host has a value that the push could not record, so the user has to overwrite it.
+    done = machine.run(*EXPOSED, "--yes", "--no-wait")
+    assert (done.status, b"--force" in done.out, shop.logs_in(shop.leaked)) == (22, True, True), done
+    assert shop.run(*EXPOSED, "--yes", "--force") == 22
+    shop.deploy()
+    assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
+    shop.check_finished()
