@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from .colleagues import NEW, OTHER, PRODUCTION, start_team
+from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -38,6 +38,32 @@ def test_every_member_is_told_of_a_conflict(tmp_path):
         member.pull()
         assert member.do(f"run {PRODUCTION} -- printenv API_KEY") == f"{NEW}\n"
         assert "conflict" not in member.report("status")
+
+
+def make_conflict(tmp_path):
+    """Return a member without copies, whose checkout has two values for production."""
+    alice, bob, carol = start_team(tmp_path, "alice", "bob", "carol")
+    alice.change(NEW)
+    alice.share()
+    bob.change(OTHER)
+    bob.pull()
+    bob.share()
+    carol.pull()
+    return carol
+
+
+@pytest.mark.parametrize("line", ["rotate API_KEY --driver generated", "get API_KEY --store team"])
+def test_the_hint_of_any_command_resolves_the_right_profile(tmp_path, line):
+    carol = make_conflict(tmp_path)
+    carol.follow(carol.report(f"{line} {PRODUCTION}", CONFLICT).replace("MEMBER", "alice"), "fw team resolve")
+    assert carol.do(f"get API_KEY {PRODUCTION}").strip() == NEW
+
+
+def test_a_new_value_resolves_a_conflict(tmp_path):
+    carol = make_conflict(tmp_path)
+    carol.do(f"set API_KEY --store team {PRODUCTION} --generate --dry-run")
+    carol.do(f"set API_KEY --store team {PRODUCTION}", OLD)
+    assert carol.do(f"get API_KEY {PRODUCTION}").strip() == OLD
 
 
 def test_a_protected_copy_of_the_team_s_value_does_not_differ(tmp_path):

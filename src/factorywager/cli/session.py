@@ -13,9 +13,9 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
 from ..errors import (
-    AmbiguousError,
     ArgumentValueError,
     CanceledError,
+    ConflictError,
     CorruptError,
     FactoryWagerError,
 )
@@ -389,7 +389,7 @@ class Session(ABC):
     def _has_different_value(self, ref: Ref, value: Secret) -> bool:
         try:
             current_value = self.run(self.operations.stored().get(ref))
-        except (AmbiguousError, CorruptError):
+        except (ConflictError, CorruptError):
             return True  # it cannot be compared, and would be lost all the same
         if current_value is None:
             return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, cast, runtime_checkable
 
-from ..errors import AmbiguousError, CorruptError
+from ..errors import ConflictError, CorruptError
 from ..flow import Flow
 from ..model import Foreign, Ref, Secret
 from .abilities import KeepsVersions, KnowsWriters, no_version
@@ -110,7 +110,7 @@ class DryRunStore:
         """Whether there is such an entry.  Reads it, which fails if the store is locked, as writing does."""
         try:
             value = yield from self._store.get(ref, terms)
-        except (AmbiguousError, CorruptError):
+        except (ConflictError, CorruptError):
             return True  # writing would replace it, and deleting would remove it, all the same
         if value is None:
             return False

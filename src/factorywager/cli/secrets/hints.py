@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 # A command around `format_ref_arguments`, unless the entry needs quotes.
 _LIBRARY_COMMAND: Final = re.compile(
-    r"`fw (?P<command>(?:secret )?[a-z]+)(?P<before>(?: --[a-z-]+)*)"
+    r"`fw (?P<command>(?:secret |team )?[a-z]+)(?P<before>(?: --[a-z-]+)*)"
     r" --service (?P<service>[\w./-]+) (?P<name>\w[\w.-]*)(?P<after>(?: [\w-]+)*)`"
 )
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError, AmbiguousError, ArgumentValueError, CorruptError, StoreError, UnavailableError
+from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, CorruptError, StoreError, UnavailableError
 from ...model import Ref, Secret
 from ...model.home import default_vault_directory
 from ...model.ref import PROTECTION_SERVICE, is_reserved
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...stores.store import Store, Terms
     from .. import BaseOperations
 
-_UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)  # such a value can still be replaced
+_UNREADABLE: Final = (AccessDeniedError, ConflictError, CorruptError)  # such a value can still be replaced
 
 
 def can_protect(store: str) -> bool:

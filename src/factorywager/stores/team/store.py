@@ -146,7 +146,8 @@ class TeamStore:
         opened = yield from self._read_entry_file(ref, terms)
         if opened is None:
             return False
-        if _find_line(opened, ref) is None:
+        lines = opened.current_lines(ref)  # a conflict is no error here: a new value resolves it
+        if not lines or lines[0].gone:
             self._check_absent(opened, ref)
             return False
         return True
@@ -415,6 +416,8 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
         return None
     if len(lines) == 1 and opened.uses_current_key(lines[0]):
         return lines[0]
+    from ...model.shell import quote_argument
+
     by = " and ".join(sorted({line.by for line in lines}))
     if len(lines) > 1:
         what = "the secret has a merge conflict: it was changed by"
@@ -422,9 +425,10 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
         what = "the whole team can read this value of a restricted profile, which was written by"
     else:
         what = "a removed member still has the key that encrypts this value, which was written by"
+    entry = f"--service {quote_argument(ref.service)} {quote_argument(ref.name)}"
     raise ConflictError(
         f"{what} {by}",
-        hint=f"run `fw team resolve {ref.name} MEMBER` to keep one member's value, or set a new value",
+        hint=f"run `fw team resolve {entry} MEMBER` to keep one member's value, or set a new value",
         store=STORE,
         service=ref.service,
         name=ref.name,

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from ....errors import (
     AccessDeniedError,
-    AmbiguousError,
     ArgumentValueError,
+    ConflictError,
     CorruptError,
     ExpiredWarning,
     FactoryWagerError,
@@ -114,7 +114,7 @@ def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | 
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", ExpiredWarning)  # it is being replaced
             return session.run((session.operations if is_required else session.operations.stored()).get(ref))
-    except (AccessDeniedError, AmbiguousError, CorruptError, PlatformError):
+    except (AccessDeniedError, ConflictError, CorruptError, PlatformError):
         if is_required:
             raise
         session.output.warning("cannot read the current value, so none of its lines are kept")
