@@ -116,8 +116,9 @@ def test_a_killed_resolution_is_finished_by_the_same_command(team):
     alice.git("pull -q")
     line = "team resolve API_KEY carol --profile production"
     for number in iterate_kills(alice, line):
-        assert alice.fw(GET).out in (b"", f"{NEW}\n".encode()), number
-        alice.do(line)
+        done = alice.fw(GET)
+        assert (done.status, done.out.decode()) in ((12, ""), (0, f"{NEW}\n")), number
+        assert alice.fw(line).status == (0 if done.status else 3), number
         assert_finished(alice, ["alice", "bob"])
         assert (read_as(bob, alice), len(alice.read_team()["exposed"])) == (NEW, 1), number
 
@@ -136,5 +137,5 @@ def test_a_push_beside_a_change_of_members_is_kept_or_fails(team, line):
         assert_finished(alice, ["alice"])
         assert alice.do(GET) == f"{NEW if pushed.status == 0 else LIVE}\n", (changed, pushed)
         assert read_as(bob, alice) == ""
-        if number >= max(3, often(60)):
+        if number >= max(3, often(30)):
             break

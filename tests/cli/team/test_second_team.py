@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from harness.colleagues import Colleague, import_project
+from harness.colleagues import DEVELOPMENT, Colleague, import_project
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -46,13 +46,48 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
 
 
 def test_a_team_can_start_over(pair):
-    _, bob = pair
-    bob.git("fetch -q", "merge -q origin/adopt", "rm -q factorywager.team", "commit -qm delete")
-    bob.do("team init bob")
-    assert [member["name"] for member in bob.read_team()["members"]] == ["bob"]
+    alice, _ = pair
+    alice.git("rm -q factorywager.team", "commit -qm delete")  # origin/adopt has the file, but is merged
+    alice.do("team init alice")
+    assert [member["name"] for member in alice.read_team()["members"]] == ["alice"]
 
 
 def test_force_ignores_an_abandoned_branch(pair):
     _, bob = pair
     bob.git("fetch -q")
     bob.do("team init bob --force")
+
+
+@pytest.mark.parametrize("is_in_both", [False, True])
+def test_two_merged_teams_are_named_and_repaired(pair, is_in_both):
+    alice, bob = pair
+    bob.do("team init bob")
+    bob.do("set API_KEY --store team", "bobs4Rt5Yu6Io7P")
+    if is_in_both:
+        bob.do(f"team add alice {alice.do('team key')}")
+    bob.share()
+    alice.git("pull -q --no-edit origin main", "push -q origin HEAD:main")
+    bob.git("pull -q")
+    for person in (alice, bob):
+        for line in ("team list", "get API_KEY --store team"):
+            assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line).err)
+    done = alice.fw("team repair")
+    assert (done.status, done.out) == (14, b"local.shop/api-key of the second team\n")
+    alice.git("commit -qam repair", "push -q origin HEAD:main")
+    assert alice.read_team()["damaged"] == []
+    bob.git("pull -q")
+    assert "`fw team trust`" in bob.fw("team list").err
+    bob.do("team trust --yes")
+    assert bob.do("get API_KEY --store team") == f"{DEVELOPMENT}\n"
+
+
+def test_only_the_first_team_repairs_the_merged_file(pair, tmp_path):
+    alice, _ = pair
+    carol = Colleague(tmp_path, "carol")
+    carol.clone()
+    carol.do("team init carol --force")
+    carol.git("add -A", "commit -qm team", "pull -q --no-edit origin adopt")
+    before = carol.read_files()
+    done = carol.fw("team repair")
+    assert (done.status, carol.read_files()) == (4, before)
+    assert f"ask one of its members ({alice.name}, bob)" in done.err

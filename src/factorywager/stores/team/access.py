@@ -228,6 +228,8 @@ class TeamAccess(ABC):
         Raises:
             CorruptError: neither has the team's keys.
         """
+        from .merged_teams import keep_first_team
+
         path = self.path
         locks = yield from self._acquire_write_lock(path, terms)
         try:
@@ -236,6 +238,7 @@ class TeamAccess(ABC):
             raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
             contents, committed_contents = _decode_or_empty(raw), _decode_or_empty(committed or b"")
             identities = yield from self.own_keys.list_identities(terms)
+            contents, unrelated = keep_first_team(contents, identities)
             try:
                 keys, public = _decrypt_team_keys(contents, identities)
             except CorruptError:
@@ -271,7 +274,7 @@ class TeamAccess(ABC):
             run_after_abandoned_calls(locks.close)
             self._writing.release()
         self.forget()
-        return lost
+        return lost + unrelated
 
     def create(self, contents: TeamFileContents, terms: Terms) -> Flow[None]:
         """Make the file.
@@ -384,6 +387,10 @@ def _decrypt_team_keys(
     contents: TeamFileContents, identities: Sequence[TeamIdentity]
 ) -> tuple[Mapping[str, LockedBuffer], str]:
     """The team's keys, by name, the current one first; and the public key of the identity that opens them."""
+    if len(contents.envelopes) > 1:
+        from .merged_teams import reject_merged_teams
+
+        reject_merged_teams(contents)
     texts = []
     error: CorruptError | LockedError | UnavailableError | None = None
     for envelope in contents.envelopes:
@@ -412,8 +419,8 @@ def _decrypt_team_keys(
     if any(not keys.keys() <= found[-1][0].keys() for keys, _ in found):
         raise CorruptError(
             f"{contents.name} contains two conflicting team keys",
-            hint="this happens when two branches each remove a member. Keep one branch's file (`git checkout "
-            "--ours`), remove the other member again, then set any secrets that the other branch changed",
+            hint="this happens when two branches each remove a member or restrict the same profile. Keep one branch's "
+            f"file (`git checkout BRANCH -- {contents.name}`), then repeat the other branch's changes",
             store=STORE,
         )
     return found[-1]

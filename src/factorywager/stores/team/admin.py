@@ -226,7 +226,7 @@ class TeamAdmin:
         if not lines:
             raise NotFoundError(
                 f"{name} has not written a value for this secret",
-                hint="run `fw team list` to see whose values conflict",
+                hint="run `fw team list` to see whose values conflict, if any still do",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,
