@@ -19,15 +19,6 @@ def create_key(pinentry):
     protection.create_key(run(operations.serving(operations.terms())), pinentry)
 
 
-def restrict(profile, *members):
-    from factorywager.flow import Deadline, blocking
-    from factorywager.model.settings import Settings
-    from factorywager.stores.registry import open_team
-    from factorywager.stores.store import Terms
-
-    blocking.run(open_team(Settings.current()).admin.restrict(profile, members, Terms(Deadline(60), False)))
-
-
 def show_ui():
     """Print the first screen of `fw ui`."""
     from factorywager.addons.ui.app import OverviewApp

@@ -35,7 +35,7 @@ class ShopTeam:
         self.ada.shell("git add -A; git commit -qm Change; git push -q origin HEAD")
 
     def restrict(self, *members):
-        self.ada.run_module("rules.inside", "restrict", "production", *members)
+        self.ada.do(["team", "restrict", "production", *members])
         self.share()
 
     def clone(self, name, user=None):
