@@ -191,6 +191,11 @@ def test_doctor_names_the_profile_s_file(member):
     assert f"{path.name} is not a valid team file" in member.fw("status").err
 
 
+def test_a_difference_names_the_profile_s_file(member):
+    member.do(f"set API_KEY {PRODUCTION} --yes", "own7Hq2Lm9Rt4Kpp")
+    assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true").err
+
+
 def test_a_removed_member_s_copies_do_not_stand_in(team, member):
     member.do(["team", "pull", *DEV])
     team.ada.do("team remove cy")

@@ -17,13 +17,14 @@ from ..model.reference import format_reference
 from ..model.secret import is_protected
 from ..model.settings import Settings
 from ..operations import Operations
-from ..stores.team.file import STORE, TEAM_FILE_NAME
+from ..stores.team.file import STORE
 from . import known_copies, team_overrides
 from .known_copies import CopyDates
 from .manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
 
 if TYPE_CHECKING:
     from .hints import HintBuilder
+    from .team_file import TeamFileIndex
 
 _REASON: Final = "compared with the team file"
 
@@ -153,7 +154,7 @@ class TeamCopies:
                     if pair in older
                     else self._advise(pair, dates[pair], changes[pair], is_protected=is_protected_copy)
                 )
-                detail = f"{pair.name} in your {self.own.name} store {differs} from {TEAM_FILE_NAME}{advice}"
+                detail = f"{pair.name} in your {self.own.name} store {differs} from {self._name_file(pair)}{advice}"
             found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
         return found
 
@@ -343,7 +344,16 @@ class TeamCopies:
         subject = f"{pair.name} in your {self.own.name} store"
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
         advice = older or f"to update your copy, run {pull}"
-        return f"{subject} is outdated, so `fw run` uses the value in {TEAM_FILE_NAME}; {advice}"
+        return f"{subject} is outdated, so `fw run` uses the value in {self._name_file(pair)}; {advice}"
+
+    def _name_file(self, pair: EntryPair) -> str:
+        return self._index.name_file(pair.team.service)
+
+    @cached_property
+    def _index(self) -> TeamFileIndex:
+        from .team_file import TeamFileIndex
+
+        return TeamFileIndex("")
 
     def _advise(
         self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool

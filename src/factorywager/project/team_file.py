@@ -49,13 +49,17 @@ class TeamFileIndex:
     """
 
     def __init__(self, place: str) -> None:
-        paths = list_team_files(storage.find(place))
-        self._files = {profile: _read_contents(path) for profile, path in paths.items()}
+        self._paths = list_team_files(storage.find(place))
+        self._files = {profile: _read_contents(path) for profile, path in self._paths.items()}
 
     def may_have(self, ref: Ref) -> bool:
         """Whether the team has an entry, or its files cannot tell."""
         files = [self._files[profile] for profile in (MAIN, find_profile(ref.service)) if profile in self._files]
         return any(each is None or each.damaged or each.current_lines(ref, "") for each in files)
+
+    def name_file(self, service: str) -> str:
+        """Return the name of the file that has a service's entries."""
+        return os.path.basename(self._paths.get(find_profile(service), self._paths[MAIN]))
 
     def list_entries(self) -> list[Ref]:
         """Return the entries of the files that can be read; `team list` reports the others."""

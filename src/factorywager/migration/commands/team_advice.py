@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError
-from ...project.team_file import MANUAL_SETUP_HINT, find_in_team_file
-from ...stores.team.file import STORE, TEAM_FILE_NAME
+from ...project.team_file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
+from ...stores.team.file import STORE
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -20,7 +20,7 @@ def suggest_team_file(session: Session, manifest: Manifest, missing: Sequence[st
     available = [] if manifest.reads_team else find_in_team_file(manifest, missing)
     if not available:
         return None
-    has = f"the team file {TEAM_FILE_NAME} contains {', '.join(available)}"
+    has = f"the team file {TeamFileIndex('').name_file(manifest.services[0])} contains {', '.join(available)}"
     operations = session.open_store(STORE)
     operations.interactive = False  # a search for values never prompts
     try:
