@@ -52,7 +52,7 @@ def make_conflict(tmp_path):
     return carol
 
 
-@pytest.mark.parametrize("line", ["rotate API_KEY --driver generated", "get API_KEY --store team"])
+@pytest.mark.parametrize("line", ["rotate API_KEY --driver generated", "rotate API_KEY", "get API_KEY --store team"])
 def test_the_hint_of_any_command_resolves_the_right_profile(tmp_path, line):
     carol = make_conflict(tmp_path)
     carol.follow(carol.report(f"{line} {PRODUCTION}", CONFLICT).replace("MEMBER", "alice"), "fw team resolve")

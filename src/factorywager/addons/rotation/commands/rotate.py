@@ -309,6 +309,9 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
     with closing(current.create_resolver(session, project)) as resolver:
         planned = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(project), [declaration.variable]))
     if not planned:
+        unusable = session.run(session.operations.stored().get(ref))  # raises if it exists and cannot be read
+        if unusable is not None:
+            unusable.wipe()
         raise session.operations.missing(ref)
     task = planned[0].require_task(resolver)
     return task and task._replace(ref=ref)
