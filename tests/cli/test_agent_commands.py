@@ -39,7 +39,7 @@ DISABLED_OPTIONS = {
     "rename": "--store --to-store",
     "generate-jwt": "--show",
     "protect": "--yes NAME --project --undo --add-key --rekey --passphrase-file --sheet",
-    "rotate": "--with --at",
+    "rotate": "--with --at --exposed",
     "revoke": "--at",
     "import": "--undo",
     "migrate": "--undo",
@@ -236,6 +236,9 @@ ALLOWED_LINES = f"""
 DISABLED_LINES = f"""
 4 team add helper {PUBLIC}
 4 team remove bob
+4 team restrict production ada
+4 team trust
+4 rotate --exposed --yes
 4 store sync --yes
 4 store backup second --to {PUBLIC}
 4 secret copy SHARED_TOKEN --to-store team
