@@ -16,11 +16,10 @@ Verdict: TypeAlias = Literal[
     "missing",  # only the target has ever had it
     "deleted",  # from the source, and deleting was not requested
     "behind",  # only the target has changed it, or has deleted it
-    "conflict",
+    "conflict",  # also if a newer checkout knows more about it
     "protected",
     "unreadable",
     "ambiguous",  # stored under more than one name
-    "older",  # a newer checkout knows more about it
 ]
 
 

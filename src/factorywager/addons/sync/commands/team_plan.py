@@ -122,7 +122,7 @@ class TeamPlanner:
                 verdict = "delete"
             advice = plan.older_checkout.get(change.name)
             if advice is not None and self._transfer.is_held_when_older(verdict):
-                yield PlannedSecret(pair, syncer, change, "older", advice)
+                yield PlannedSecret(pair, syncer, change, "conflict", advice)
             else:
                 yield PlannedSecret(pair, syncer, change, verdict)
 

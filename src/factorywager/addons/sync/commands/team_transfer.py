@@ -70,7 +70,7 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     skipped = [each for each in secrets if each.reason is not None]
     for each in skipped:
         session.output.warning(f"skipped {each.pair.name}: {each.reason}")
-    is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous", "older") for each in skipped)
+    is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous") for each in skipped)
     has_problems = any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values())
     rows = [(each.pair.name, each.verdict) for each in done]
     notes = [
