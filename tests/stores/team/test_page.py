@@ -44,17 +44,13 @@ def _type(shell: Shell, *lines: str) -> None:
 @pytest.mark.long
 def test_the_page_s_commands(shells: list[Shell]) -> None:
     alice, bob = shells
-    _, creating, restricting, changing, pulling, differing, deleting = re.split(
-        r"^## (?:Create a|Restrict a|Change a|Get your|When your|Delete a)", PAGE.read_text(), flags=re.M
+    _, creating, restricting, changing, pulling, differing, deleting, removing = re.split(
+        r"^## (?:Create a|Restrict a|Change a|Get your|When your|Delete a|Remove a)", PAGE.read_text(), flags=re.M
     )
     _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo .env > .gitignore")
     _type(alice, r"printf 'STRIPE_KEY=Vx8Rm2Kq9TzLw4aa\nDB_PASSWORD=Zq81mmTTa0291kkP\n' > .env", "fw import --yes")
     _type(bob, "fw team key > ../alice/shop/bob.pub")
     follow(creating, alice)
-    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production")
-    _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production")
-    _type(alice, f"fw team add deploy {SOMEBODY}")
-    follow(restricting, alice)
     follow(changing, alice, secret="second")
     _type(alice, _COMMIT)
 
@@ -67,3 +63,9 @@ def test_the_page_s_commands(shells: list[Shell]) -> None:
     _type(alice, "printf third | fw set STRIPE_KEY", "git pull")
     follow(differing, alice, statuses={"fw team push": 22}, edit=lambda kind, block: None)
     follow(deleting, alice)
+
+    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production")
+    _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production")
+    _type(alice, f"fw team add deploy {SOMEBODY}")
+    follow(restricting, alice)
+    follow(removing, alice, edit=lambda kind, block: None)
