@@ -52,14 +52,14 @@ def git_command(*arguments: str, repository: str | None = None) -> Command:
     return Command(argv, _environment(os.environ, is_current_repository=repository is None))
 
 
-def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
-    """A file as the last commit has it; ``None`` if that does not have it."""
+def read_committed_file(path: str, deadline: Deadline, commit: str = "HEAD") -> Flow[bytes | None]:
+    """A file as a commit has it, by default the last one; ``None`` if that does not have it."""
     from ..errors import PlatformError
     from .processes import RunProcess
 
     directory, name = os.path.split(identify_path(path))
     try:
-        command = git_command("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
+        command = git_command("cat-file", "blob", f"{commit}:./{name}")._replace(directory=directory)
         finished = yield RunProcess(command, deadline, max_output=_MAX_FILE_SIZE)
     except PlatformError:  # there is no git
         return None
@@ -78,6 +78,21 @@ def parse_blobs(output: bytes) -> dict[str, bytes]:
             contents[header[0].decode()] = output[begin:end]
             begin = end + 1
     return contents
+
+
+def read_deleted_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
+    """A file as it was before a commit of this branch deleted it; ``None`` if none did."""
+    from ..errors import PlatformError
+    from .processes import RunProcess
+
+    directory, name = os.path.split(identify_path(path))
+    try:
+        command = git_command("--literal-pathspecs", "rev-list", "-1", "HEAD", "--", name)._replace(directory=directory)
+        finished = yield RunProcess(command, deadline)
+    except PlatformError:
+        return None
+    commit = finished.output.decode().strip()
+    return (yield from read_committed_file(path, deadline, f"{commit}^")) if commit else None
 
 
 def is_tracked(path: str, deadline: Deadline) -> Flow[bool]:

@@ -7,6 +7,8 @@ import re
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+from harness.team import begin, turn_back
+from harness.terminal import at_terminal
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -142,6 +144,52 @@ def test_the_file_of_a_profile_is_repaired(restricted, damage):
     assert PROFILE_FILE in bob.fw("team repair").err
     assert bob.do(GET) == f"{LIVE}\n"
     carol.do("team repair")  # an outsider can still repair what she has
+
+
+def test_a_file_that_a_commit_deleted_is_restored(restricted):
+    alice, _, _ = restricted
+    alice.git(f"rm -q {PROFILE_FILE}", "commit -qm mistake")
+    done = alice.fw("team remove bob")
+    assert done.status != 0
+    alice.do(find_command(done.err, "team repair"))
+    alice.do("team remove bob")
+    assert alice.do(f"{GET} --store team") == f"{LIVE}\n"
+
+
+def test_a_file_that_was_not_committed_is_named(team):
+    alice, bob, _ = team
+    alice.do("team restrict production bob")
+    alice.git("commit -qam incomplete", "push -q")
+    bob.git("pull -q")
+    done = bob.fw("team repair")
+    assert (done.status != 0, f"{PROFILE_FILE} was never committed" in done.err) == (True, True)
+    done = bob.fw("team remove carol")
+    assert (done.status, "The removal is not finished" in done.err) == (22, True)
+
+
+def test_the_last_member_of_a_profile_can_hand_it_over(restricted):
+    alice, _, carol = restricted
+    alice.do("team remove bob --profile production")
+    assert "did you mean" not in alice.fw("team remove bob --profile production").err
+    alice.share()
+    carol.git("pull -q")
+    assert "add alice again" in carol.fw("team remove alice").err
+    carol.do(f"team add alice {alice.do('team key')}")
+    carol.share()
+    alice.git("pull -q")
+    alice.do("team add carol --profile production")
+
+
+def test_trust_asks_at_a_terminal(command):
+    begin(command)
+    turn_back(command)
+    for answer, status in (("n", 6), ("y", 0)):
+        terminal = at_terminal(command, "team", "trust", "--quiet")
+        terminal.expect("bob can read what you store")
+        terminal.expect("[y/N]: ")
+        terminal.type(f"{answer}\n")
+        assert terminal.end() == status
+        assert command("set", "token", "--store", "team", stdin=b"other").status == (12 if status else 0)
 
 
 def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):

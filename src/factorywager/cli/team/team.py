@@ -9,7 +9,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from ...errors import ConflictError
+from ...errors import ConflictError, StoreError, UnavailableError
 from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
@@ -19,7 +19,7 @@ from ...stores.store import Options, Store, Terms
 from ...stores.team.file import STORE
 from ...stores.team.other_branches import reject_second_team
 from ...stores.team.profiles import MAIN, OutsiderError, list_team_files
-from ...system.git import read_committed_file
+from ...system.git import read_committed_file, read_deleted_file
 
 if TYPE_CHECKING:
     from ...stores.team.admin import Removal, TeamAdmin, TeamStatus
@@ -35,12 +35,14 @@ class Repair(NamedTuple):
     Attributes:
         paths: the files that were checked, the main one first.
         skipped: by profile, the files that this user cannot decrypt. A missing one is restored all the same.
-        lost: the entries, lines and files that could not be restored.
+        lost: the entries and lines that could not be restored.
+        failure: why a profile's file could not be repaired at all.
     """
 
     paths: Sequence[str]
     skipped: Mapping[str, str]
     lost: Sequence[str]
+    failure: StoreError | None
 
 
 class TeamOperations:
@@ -123,19 +125,29 @@ class TeamOperations:
         def repair_file(admin: TeamAdmin, terms: Terms, profile: str, path: str) -> Flow[Sequence[str]]:
             committed = yield from read_committed_file(path, terms.deadline)
             if profile != MAIN and committed is None and not os.path.lexists(path):
-                return [os.path.basename(path)]
+                committed = yield from read_deleted_file(path, terms.deadline)  # the main file still needs it
+                if committed is None:
+                    raise UnavailableError(
+                        f"{os.path.basename(path)} was never committed to this branch, so it cannot be restored",
+                        hint=f"ask whoever restricted the profile {profile} to commit and push it",
+                        store=STORE,
+                    )
             return (yield from admin.repair(committed, terms, profile))
 
         def repair(admin: TeamAdmin, terms: Terms) -> Flow[Repair]:
             lost = [*(yield from repair_file(admin, terms, MAIN, admin.path))]
             paths = list_team_files(admin.path)  # now that the main file lists them
             skipped = {}
+            failure = None
             for profile in sorted(paths.keys() - {MAIN}):
                 try:
                     lost += yield from repair_file(admin, terms, profile, paths[profile])
                 except OutsiderError:
                     skipped[profile] = paths.pop(profile)
-            return Repair(list(paths.values()), skipped, lost)
+                except UnavailableError as error:  # what the other files have lost must still be reported
+                    del paths[profile]
+                    failure = error
+            return Repair(list(paths.values()), skipped, lost, failure)
 
         return self._administer(Verb.REPAIR, repair)
 

@@ -150,7 +150,8 @@ class TeamAdmin:
         else:
             members = (yield from only.read(terms)).members()
             if name not in members:
-                raise make_not_member_error(name, members, f" of the profile {only.profile}")
+                is_typo = name not in (yield from self._access.read(terms)).members(strict=False)
+                raise make_not_member_error(name, members if is_typo else (), f" of the profile {only.profile}")
             files = [only]
             unfinished = []
         records = yield from self._access.open_records(terms)

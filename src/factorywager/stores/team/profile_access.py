@@ -67,6 +67,8 @@ class ProfileAccess(TeamAccess):
 
     def read_for_write(self, terms: Terms) -> Flow[UnlockedTeamFile]:
         yield from self._main.read_for_write(terms)  # an older one hides who has left the team
+        if not self.exists:  # it can still be read from another branch
+            raise self._make_missing_error()
         return (yield from super().read_for_write(terms))
 
     def write(
@@ -136,11 +138,7 @@ class ProfileAccess(TeamAccess):
         try:
             return (yield from super().read_bytes(terms, path))
         except UnavailableError:
-            raise UnavailableError(
-                f"{os.path.basename(self.path)} not found; it holds the restricted profile {self.profile}",
-                hint="run `fw team repair` to restore it from git, or ask whoever restricted the profile to commit it",
-                store=STORE,
-            ) from None
+            raise self._make_missing_error() from None
 
     def forget(self) -> None:
         super().forget()
@@ -162,6 +160,13 @@ class ProfileAccess(TeamAccess):
             if record.is_older(MAIN, main.keys):  # the removed member could have made it, so it is read but not trusted
                 return
         yield from self._record_file(path, opened, terms, is_writing=is_writing)
+
+    def _make_missing_error(self) -> UnavailableError:
+        return UnavailableError(
+            f"{os.path.basename(self.path)} not found; it holds the restricted profile {self.profile}",
+            hint="run `fw team repair` to restore it from git, or ask whoever restricted the profile to commit it",
+            store=STORE,
+        )
 
     def _make_outsider_error(self, contents: TeamFileContents) -> OutsiderError:
         members = ", ".join(sorted(_list_claimed_members(contents)))

@@ -26,9 +26,9 @@ from ..profile_option import select_profile
 from .list import advise_removals, build_team_document, build_team_table, format_rotation_command
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterator
 
-    from ....stores.team.admin import TeamStatus
+    from ....stores.team.admin import Removal, TeamStatus
     from .documents import TeamShown
 
 
@@ -40,31 +40,33 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     operations = current.team(session)
     removal = session.run(operations.remove(options.name, select_profile(session)))
     team = session.run(operations.status())
+    known = 0 if options.dry_run else _count_known_secrets(team, removal.files)
     notes = []
     if removal.files:
         places = join_with_and([f"from {profile or 'the team'}" for profile in removal.files])
-        notes.append(f"{options.past_or_would('removed', 'remove').capitalize()} {options.name} {places}.")
+        knowledge = f" They know {format_count(known, 'secret')}." if known else ""
+        notes.append(f"{options.past_or_would('removed', 'remove').capitalize()} {options.name} {places}.{knowledge}")
+    notes += [*_describe_unfinished(options, removal), *advise_removals(session, team)]
     if removal.files and not options.dry_run:
-        if known := _count_known_secrets(team, removal.files):
-            notes[0] += f" They know {format_count(known, 'secret')}."
-            notes.append(f"Commit, then run `{format_rotation_command(session)}`.")
-        else:
-            notes.append("Commit the change.")
-    for profile in removal.unfinished:
-        if profile.problem is not None:
-            notes.append(
-                f"The removal is not finished, because the file of {profile.name} cannot be opened. "
-                "See `fw team list`, then run this command again."
-            )
-        elif options.dry_run and removal.files:
-            notes.append(f"A member of {profile.name} would have to finish the removal.")
-    notes += advise_removals(session, team)
+        notes.append(f"Commit, then run `{format_rotation_command(session)}`." if known else "Commit the change.")
     return Result(
         lambda: build_team_document(session, team),
         table=None if os.isatty(STDOUT) else build_team_table(session, team),  # scripts read the rows "to rotate"
         note=notes,
         status=EXIT_NEEDS_ATTENTION if removal.unfinished else 0,
     )
+
+
+def _describe_unfinished(options: Options, removal: Removal) -> Iterator[str]:
+    """Describe the unfinished profiles that the team's status does not show as such."""
+    for profile in removal.unfinished:
+        if profile.problem is not None:
+            yield (
+                f"The removal is not finished, because the file of {profile.name} cannot be opened. "
+                "See `fw team list`, then run this command again."
+            )
+        elif options.dry_run and removal.files:
+            yield f"A member of {profile.name} would have to finish the removal."
 
 
 def _count_known_secrets(team: TeamStatus, files: Collection[str]) -> int:

@@ -28,8 +28,8 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[TeamRepaired]:
     repair = session.run(current.team(session).repair())
-    failure = None
-    if repair.lost and not options.dry_run:
+    failure = repair.failure
+    if repair.lost and failure is None and not options.dry_run:
         failure = CorruptError(
             "some lines of the team file could not be restored",
             hint="look for them with `git log -p`, or set the listed secrets again; another member may still have "
