@@ -278,3 +278,63 @@ def test_a_profile_s_file_is_not_opened_as_a_team(team) -> None:
     direct = TeamStore(str(team.alice.place / PROFILE_FILE), key_store=lambda: FixedChoice(team.alice.own))
     with pytest.raises(ArgumentValueError, match="not the team's main file"):
         Secrets(direct).set(*LIVE, "made-up")
+
+
+def test_a_write_copies_no_line_from_the_main_file(team) -> None:
+    team.carol.check_out(team.first)
+    team.carol.set(LIVE, "made-up-stray")
+    team.alice.check_out(team.alice.commit(), team.carol.commit())
+    team.alice.set(NEW, "made-up-new")
+    assert b'"by":"carol"' not in team.alice.commit()[PROFILE_FILE]
+
+
+def test_a_branch_from_before_an_outsider_s_removal_takes_no_value(team) -> None:
+    before = team.alice.commit()
+    team.carol.remove("bob")
+    team.alice.check_out(team.carol.commit())
+    team.alice.get(DEVELOPMENT)
+    team.alice.check_out(before)
+    with pytest.raises(ConflictError, match="before a member was removed"):
+        team.alice.set(LIVE, "made-up-live-2")
+    assert team.alice.commit() == before
+
+
+def test_reading_a_removed_member_s_restriction_does_not_trust_it(shared) -> None:
+    shared.alice.remove("carol")
+    current = shared.alice.commit()
+    shared.carol.restrict("production", "alice")
+    shared.alice.check_out(shared.carol.commit())
+    assert shared.alice.get(LIVE) == "made-up-live-1"
+    shared.alice.check_out(current, shared.carol.commit())
+    with pytest.raises(AuthenticationError, match="no current member vouches"):
+        shared.alice.set(LIVE, "made-up-live-2")
+
+
+@pytest.mark.parametrize(("staging", "exposed"), [(["bob"], []), (["carol"], [LIVE])])
+def test_a_value_that_another_profile_s_members_read_is_exposed(team, staging: list[str], exposed: list[Ref]) -> None:
+    team.alice.restrict("staging", *staging)
+    team.alice.set(Ref("com.example.shop/staging", "token"), "made-up-both")
+    team.alice.set(LIVE, "made-up-both")
+    assert [ref for ref in team.alice.team().exposed if ref == LIVE] == exposed
+
+
+def test_the_main_file_gets_no_fingerprint_of_a_restricted_value(team) -> None:
+    team.alice.set(LIVE, "made-up-live-2")
+    team.alice.remove("bob", "production")
+    before = team.alice.commit()[MAIN_FILE].count(b"exposed/")
+    team.alice.set(DEVELOPMENT, "made-up-dev-2")
+    assert team.alice.commit()[MAIN_FILE].count(b"exposed/") == before
+
+
+def test_a_write_that_waited_during_a_restriction_is_rejected(shared, monkeypatch: pytest.MonkeyPatch) -> None:
+    shared.alice.restrict("production")
+    acquire_lock = storage.acquire_lock
+
+    def restrict_first(path: str, deadline: object) -> object:
+        for name, raw in shared.alice.commit().items():
+            (shared.bob.place / name).write_bytes(raw)
+        return acquire_lock(path, deadline)
+
+    monkeypatch.setattr(storage, "acquire_lock", restrict_first)
+    with pytest.raises(ConflictError, match="restricted meanwhile"):
+        shared.bob.set(LIVE, "made-up-live-2")

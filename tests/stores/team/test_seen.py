@@ -166,6 +166,29 @@ def test_an_undo_and_a_copy_stay_listed_for_everybody(team, clone: Clone) -> Non
     assert team.bob.team().exposed == newcomer.team().exposed == [OTHER, TOKEN]
 
 
+def test_the_removal_itself_tells_teammates_what_is_exposed(team) -> None:
+    team.alice.remove("carol")
+    team.bob.check_out(team.alice.commit())
+    team.bob.set(TOKEN, "made-up-2")
+    team.bob.set(TOKEN, "made-up-1")
+    assert team.bob.team().exposed == [TOKEN]
+
+
+def test_a_write_leaves_no_note_under_an_earlier_key(team, clone: Clone) -> None:
+    """1.5.0 cannot list a file that has one."""
+    team.bob.set(OTHER, "made-up-2")
+    team.alice.remove("carol")
+    team.bob.check_out(team.alice.commit())
+    team.alice.add("dave", clone("dave").key)
+    team.alice.remove("dave")
+    team.bob.set(TOKEN, "made-up-3")  # which notes the value that only he has seen
+    team.alice.check_out(team.alice.commit(), team.bob.commit())
+    team.alice.set(TOKEN, "made-up-2")
+    rows = [json.loads(row) for row in team.alice.commit()["factorywager.team"].splitlines()]
+    assert len({row["key"] for row in rows if row.get("name", "").startswith(("exposed/", "token"))}) == 1
+    assert team.alice.team().exposed == [TOKEN]
+
+
 def test_a_value_from_a_branch_with_the_old_key_stays_listed(team, clone: Clone) -> None:
     team.bob.set(OTHER, "made-up-2")
     team.alice.remove("carol")
