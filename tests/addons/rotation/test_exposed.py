@@ -178,12 +178,31 @@ def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> No
     assert team.valid == {team.deployed} == {read_value(team.carol)}
 
 
-def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding) -> None:
+@pytest.mark.parametrize("is_hidden", [False, True])
+def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: bool) -> None:
+    if is_hidden:  # her copy then counts as a value of her own, which wins over the team's
+        shutil.rmtree(next(team.alice.home.rglob("team-copies")))
     team.carol.do(FINISH)
     team.carol.share()
     team.alice.git("pull -q")
     done = team.alice.fw(FINISH)
-    assert (done.status, FINISHED in done.err, "still has the old value" in done.err) == (22, False, True)
+    assert (done.status, FINISHED in done.err, "warning: command (production" in done.err) == (22, False, True)
+
+
+def test_a_plain_rotation_that_is_waiting_is_named(team: Offboarding) -> None:
+    team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
+    team.push(team.alice)
+    done = team.alice.fw(FINISH)
+    assert (done.status, f"`fw rotate API_KEY --resume {PRODUCTION}`" in done.err) == (22, True), done
+
+
+def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) -> None:
+    manifest = team.alice.directory / "factorywager.production.toml"
+    manifest.write_text(f'{manifest.read_text()}[secrets.API_URL]\ncompose = "https://app:${{API_KEY}}@example.com"\n')
+    team.alice.do(f"allow {PRODUCTION}")
+    team.push(team.alice)
+    team.alice.do(FINISH)
+    assert (team.root / "host/API_URL").read_text() == f"https://app:{team.deployed}@example.com"
 
 
 def test_an_older_branch_is_not_called_finished(team: Offboarding) -> None:

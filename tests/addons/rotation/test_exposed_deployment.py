@@ -154,3 +154,27 @@ def test_it_goes_on_after_a_denied_push_and_a_kill(shop: Shop) -> None:
     shop.deploy()
     assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
     shop.check_finished()
+
+
+def test_a_second_url_of_the_database_gets_the_password_too(shop: Shop) -> None:
+    machine = shop.machine
+    machine.check("fw", "set", "DIRECT_URL", *PRODUCTION, "--store", "team", stdin=shop.leaked.encode())
+    assert shop.run(*EXPOSED, "--yes") == 22
+    shop.deploy()
+    assert machine.check("fw", "get", "DIRECT_URL", *PRODUCTION, "--store", "team").strip() == shop.running
+    assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
+    shop.check_finished()
+
+
+@pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
+def test_one_role_is_changed_only_after_a_question(shop: Shop) -> None:
+    command = (*EXPOSED, "DATABASE_URL", *PRODUCTION, "--driver", "postgresql", "--yes", "--no-wait")
+    done = shop.machine.run(*command)
+    assert (done.status, "roles=FIRST" in done.err, shop.logs_in(shop.leaked)) == (22, True, True), done
+    shop.machine.host.after_write = shop.deploy
+    terminal = shop.machine.open_terminal(*command)
+    terminal.expect("downtime")
+    terminal.expect("now?")
+    terminal.type("y\n")
+    assert terminal.end() == 0, terminal.screen
+    shop.check_finished()

@@ -15,10 +15,11 @@ from ....cli.team.team import TeamOperations
 from ....errors import ConflictError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
+from ....project.team_copies import read_entries, wipe_entries
 from ....records.journal import Stage
 from ..rotations import read_text_values
 from .exposed_hosts import OldCopy, RecordedHosts
-from .team_mirror import TeamStores
+from .team_mirror import TeamStores, list_unfinished
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -95,7 +96,8 @@ class ExposedChecklist:
             items |= dict.fromkeys(refs, item)
         items |= self._find_values_in_use(items, old_values)
         problems = list(self._list_problems(status, items))
-        problems += [(None, each.advice) for each in old_copies if each.variable and replaced.isdisjoint(each.refs)]
+        problems += self._list_other_rotations()
+        problems += self._list_other_hosts([each for each in old_copies if replaced.isdisjoint(each.refs)])
         pending = [each for each in old_copies if not replaced.isdisjoint(each.refs)]
         return ExposedState(dict(sorted(items.items())), pending, problems)
 
@@ -189,6 +191,28 @@ class ExposedChecklist:
                 yield profile.name, f"{problem}; one of its members ({members}) must run `{command}`"
             elif profile.problem:
                 yield profile.name, f"the profile {profile.name} was not checked: {profile.problem}"
+
+    def _list_other_rotations(self) -> Iterator[tuple[str | None, str]]:
+        """A plain rotation takes a secret off the list before its old value is revoked."""
+        stores = self._stores
+        for operations in filter(None, (stores.team, stores.own if stores.has_copies else None)):
+            for rotated in self._session.run(list_unfinished(operations)):
+                if not rotated.is_held and rotated.ref in self._entries:
+                    resume = format_entry_command(self._session, "rotate", rotated.ref, "--resume")
+                    yield None, f"the rotation of {self._label(rotated.ref)} is not finished; run `{resume}`"
+
+    def _list_other_hosts(self, copies: Collection[OldCopy]) -> list[tuple[str | None, str]]:
+        """Name the hosts that lack a teammate's rotation, also if the user's own copy hides it."""
+        own = self._stores.own
+        values: dict[Ref, Secret | None] = {}
+        if own is not None and self._stores.has_copies:
+            with suppress(FactoryWagerError):  # a CI job has no store of its own
+                refs = {ref for each in copies if each.variable is None for ref in each.refs}
+                values = self._session.run(read_entries(own.unprompted(), refs))
+        readable = {ref: value for ref, value in values.items() if value is not None}
+        exposed = self._session.run(self._stores.find_exposed(readable)) if readable else set()
+        wipe_entries(values)
+        return [(None, each.advice) for each in copies if each.variable or not exposed.isdisjoint(each.refs)]
 
     def _advise_resolving(self, ref: Ref, writers: Collection[str]) -> str:
         resolve = format_entry_command(self._session, "team resolve", ref, "MEMBER")

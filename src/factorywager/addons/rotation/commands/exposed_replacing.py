@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
 from ....cli.project import current
 from ....cli.secrets.hints import format_entry_command, get_hint_builder
@@ -13,7 +13,6 @@ from ....cli.secrets.naming import resolve_for_changing
 from ....cli.terminal.secret_input import read_secret
 from ....errors import AccessDeniedError, CanceledError, ConflictError
 from ....matching.logins import contains_secret, list_contained_secrets
-from ....model.operation import Verb
 from ....model.ref import escape_text
 from ....project.trust import Trust
 from ....records.journal import Journal, Stage
@@ -28,13 +27,10 @@ from .report import describe_rotation
 from .team_mirror import TeamStores
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Mapping
 
     from ....cli.session import Session
-    from ....flow import Flow
     from ....model import Ref, Secret
-    from ....stores.store import Store, Terms
-    from ....stores.team.store import TeamStore
     from .rotate import Options
 
 _DOWNTIME: Final = "its old value stops working at once, so an app that uses it fails until you deploy the new one"
@@ -194,8 +190,4 @@ class ExposedReplacer:
         secrets = list_contained_secrets(reveal_text(value))
         if any(contains_secret(text, secrets) for text in self.known.values()):
             return True
-
-        def find(store: Store, terms: Terms) -> Flow[Collection[Ref]]:
-            return (yield from cast("TeamStore", store).checkout.find_exposed_values({ref: value}, terms))
-
-        return bool(self._session.run(self._stores.team.administer(Verb.STATUS, find)))
+        return bool(self._session.run(self._stores.find_exposed({ref: value})))

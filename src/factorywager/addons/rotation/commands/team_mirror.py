@@ -18,10 +18,10 @@ from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_en
 from ....project.team_file import list_team_entries
 from ....records.reader import JournalReader
 from ....stores.team.file import STORE, TEAM_FILE_NAME
-from ..record import JOURNAL_KIND
+from ..record import JOURNAL_KIND, RotationRecord
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ....cli.session import Session
     from ....flow import Flow
@@ -61,6 +61,14 @@ class TeamStores:
     def view_team(self) -> Session:
         """Return the command's session, with the team file as its store."""
         return self._session if self.is_team_selected else self._session.switch_store(STORE, self.team)
+
+    def find_exposed(self, values: Mapping[Ref, Secret]) -> Flow[set[Ref]]:
+        """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
+
+        def find(store: Store, terms: Terms) -> Flow[set[Ref]]:
+            return cast("TeamStore", store).checkout.find_exposed_values(values, terms)
+
+        return self.team.administer(Verb.STATUS, find)
 
     def find_project(self, ref: Ref) -> Project | None:
         """Return the app and the profile that an entry belongs to, anywhere in the repository."""
@@ -156,12 +164,8 @@ class TeamMirror:
     def _check_no_other_rotation(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Each store has its own journals, and two rotations of one secret would revoke each other's values."""
         other = pair.own if self._in_team else pair.team
-        journals = []
-        reader = JournalReader.from_operations(copies.own if self._in_team else copies.team, JOURNAL_KIND)
-        with closing(reader), suppress(FactoryWagerError):
-            journals = yield from reader.journals()
-        for rotated in (journal.items[0] for journal in journals if journal.is_unfinished):
-            if rotated.service == other.service and other.name in rotated.names:
+        for rotated in (yield from list_unfinished(copies.own if self._in_team else copies.team)):
+            if other in rotated.refs:
                 raise rotated.make_unfinished_error()
 
     def _refresh_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
@@ -188,6 +192,14 @@ class TeamMirror:
         """Record that both entries are equal, which `Session.finish_changes` cannot see if one is protected."""
         yield from copies.record_copies([pair])
         self._session.get_cached(make_reported_entries).update({(copies.own.name, pair.own), (STORE, pair.team)})
+
+
+def list_unfinished(operations: Operations) -> Flow[list[RotationRecord]]:
+    """Return a store's unfinished rotations; none if the user has no access to it."""
+    journals = []
+    with closing(JournalReader.from_operations(operations, JOURNAL_KIND)) as reader, suppress(FactoryWagerError):
+        journals = yield from reader.journals()
+    return [journal.items[0] for journal in journals if journal.is_unfinished]
 
 
 def is_team_selected(session: Session) -> bool:
