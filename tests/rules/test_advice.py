@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import pytest
 
+from addons.rotation.offboarding import answer
 from factorywager.errors import InteractionNotAllowedError, InteractionRequiredError
 
 from .situations import make_value, write_project
@@ -257,8 +258,8 @@ IN_TEAM = {
         ["fw team remove mate"],
         "fw status",
         "API_TOKEN (local.shop/production)  leaked   a removed",
-        ONLY_PRODUCTION,
-        advice="fw rotate API_TOKEN --leaked --profile production",
+        {"API_TOKEN": ROTATED, "API_TOKEN production": ROTATED},
+        advice="fw rotate --exposed",
     ),
     "leaked in the team file": Case(
         [f"fw rotate API_TOKEN --leaked --store team <<< {NEW}"],
@@ -321,7 +322,10 @@ MORE_IN_TEAM = {
         advice="fw team pull API_TOKEN --prune",
     ),
     "member removed, in an app": Case(
-        ["fw team remove mate"], "fw status", "WEB_SECRET (local.shop.apps.web)   leaked   a removed", IN_APP
+        ["fw team remove mate"],
+        "fw status",
+        "WEB_SECRET (local.shop.apps.web)   leaked   a removed",
+        {"WEB_SECRET apps/web": ROTATED},
     ),
     "member removed, and an own value": Case(
         [set_value("API_TOKEN"), "fw team remove mate"],
@@ -333,7 +337,7 @@ MORE_IN_TEAM = {
         ["fw delete API_TOKEN --profile production", "fw team remove mate"],
         "fw status",
         "API_TOKEN (local.shop/production)  leaked   a removed",
-        ONLY_PRODUCTION,
+        {"API_TOKEN production": ROTATED},
     ),
     "leaked in the team file, by status": Case(
         [f"fw rotate API_TOKEN --leaked --store team <<< {NEW}"], "fw status", "previous version leaked"
@@ -443,6 +447,10 @@ def find_commands(report, start=0):
 
 def paste_command(shell, command, typed):
     """Run an advised command. If it has a question for a terminal, run the form that it advises for scripts."""
+    if command == "fw rotate --exposed":  # a checklist of all three secrets
+        status, screen = answer(shell.user, "rotate --exposed", *[("g = generate", "g")] * 3, ("[y/N]", "y"))
+        assert status == 0, screen
+        return
     folder = shell.user.directory
     done = shell.run_line(command, typed)
     if done.status == InteractionRequiredError.exit_status or done.status == InteractionNotAllowedError.exit_status:
@@ -468,7 +476,7 @@ def follow_advice(shell, case):
     shell.user.env.pop("FACTORYWAGER_SERVICE", None)
     for place, expected in case.values.items():
         delivered = shell.read_delivered(*place.split())
-        assert delivered not in (None, TOKEN, LIVE) if expected == ROTATED else delivered == expected, place
+        assert delivered not in (None, TOKEN, LIVE, WEB) if expected == ROTATED else delivered == expected, place
 
 
 def list_cases(always, sampled):

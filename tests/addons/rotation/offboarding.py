@@ -8,6 +8,7 @@ from pathlib import Path
 
 from harness.colleagues import LIVE, Colleague, found_team
 from harness.terminal import Terminal
+from rules.user import User
 
 EXPOSED = "rotate --exposed"
 PRODUCTION = "--profile production"
@@ -105,7 +106,7 @@ def read_value(user: Colleague, options: str = PRODUCTION) -> str:
     return user.do(f"get API_KEY {options}").strip()
 
 
-def answer(user: Colleague, line: str, *dialogue: tuple[str, str]) -> tuple[int, str]:
+def answer(user: User, line: str, *dialogue: tuple[str, str]) -> tuple[int, str]:
     """Run a command at a terminal, and return its status and the screen."""
     environment = user.env | {"FACTORYWAGER_STORE": "vault", "NO_COLOR": "1"}
     terminal = Terminal(
