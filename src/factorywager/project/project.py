@@ -180,6 +180,22 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
     }
 
 
+def preview_manifest(project: Project, variable: str, keys: Mapping[str, Any]) -> Manifest | None:
+    """The manifest that a project would have with one more declaration; ``None`` if that would be invalid."""
+    from .manifest.effective import compile_files
+    from .manifest.merging import ManifestLayer
+    from .manifest.tree import ManifestTree, parse_manifest
+    from .manifest.writing import format_declaration
+    from .manifest_search import ManifestSearch
+
+    tree = parse_manifest(format_declaration(variable, keys).encode(), variable)
+    assert isinstance(tree, ManifestTree)
+    profiles = project.manifest.profiles
+    layers = list(ManifestSearch(project.directory, os.environ).find_all(profiles).layers)
+    layers.append(ManifestLayer(tree, "project", project.directory))
+    return compile_files(layers, profiles, parse_version(__version__))[0]
+
+
 def list_apps_with_profile(
     start: str, profile: str, environment: Mapping[str, str] = os.environ, version: str = __version__
 ) -> list[Project]:

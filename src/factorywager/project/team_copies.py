@@ -137,7 +137,7 @@ class TeamCopies:
         ]
         older = yield from self.find_older(differing)
         outdated = yield from self._select_outdated(dates, changes, older)
-        unreadable = yield from self._describe_unreadable(
+        unreadable = yield from self.describe_unreadable(
             {pair: errors[pair.team] for pair in differing if pair.team in errors}
         )
         found = []
@@ -154,7 +154,7 @@ class TeamCopies:
                     if pair in older
                     else self._advise(pair, dates[pair], changes[pair], is_protected=is_protected_copy)
                 )
-                detail = f"{pair.name} in your {self.own.name} store {differs} from {self._name_file(pair)}{advice}"
+                detail = f"{pair.name} in your {self.own.name} store {differs} from {self.name_file(pair)}{advice}"
             found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
         return found
 
@@ -332,7 +332,8 @@ class TeamCopies:
             wipe_entries(values)
         return {pair for pair in refs if pair.team in found}
 
-    def _describe_unreadable(self, errors: Mapping[EntryPair, FactoryWagerError]) -> Flow[dict[EntryPair, str]]:
+    def describe_unreadable(self, errors: Mapping[EntryPair, FactoryWagerError]) -> Flow[dict[EntryPair, str]]:
+        """Return the warning for each team's value that has a merge conflict or is damaged."""
         if not errors:
             return {}
         from .team_conflicts import add_advice, describe_unreadable
@@ -344,9 +345,10 @@ class TeamCopies:
         subject = f"{pair.name} in your {self.own.name} store"
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
         advice = older or f"to update your copy, run {pull}"
-        return f"{subject} is outdated, so `fw run` uses the value in {self._name_file(pair)}; {advice}"
+        return f"{subject} is outdated, so `fw run` uses the value in {self.name_file(pair)}; {advice}"
 
-    def _name_file(self, pair: EntryPair) -> str:
+    def name_file(self, pair: EntryPair) -> str:
+        """Return the name of the team file that has a pair's entry."""
         return self._index.name_file(pair.team.service)
 
     @cached_property

@@ -328,12 +328,12 @@ class Syncer:
     def _find_equal_since(
         self, comparison: _Comparison, here: SyncSide, there: SyncSide
     ) -> Flow[dict[str, SyncedState]]:
-        """The common state of entries that `run` takes for unchanged on one side: a rotation may have updated both."""
+        """The common state of entries that `run` takes for unchanged on one side: `set` may have written both."""
         if self._copies is None:
             return {}
         names = [
             name
-            for name in {*comparison.known, *(comparison.here.keys() & comparison.there.keys())}
+            for name in {*comparison.known, *comparison.here}
             if comparison.here.get(name, ABSENT).fingerprint != comparison.there.get(name, ABSENT).fingerprint
             and comparison.known.get(name) != NO_COMMON_STATE
         ]

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...project.manifest.compiled import DEFAULT_PROFILE
+from ...stores.team import storage
+from ...stores.team.profiles import list_team_files
 from . import current
 
 if TYPE_CHECKING:
@@ -29,7 +31,7 @@ def list_profiles(session: Session) -> list[ProfileSummary]:
     if not session.in_project or current.manifest(session) is None:
         return []
     selected = session.settings.profiles or [DEFAULT_PROFILE]
-    restricted: list[str] = []
+    restricted = list_team_files(storage.find("")) if current.team_manifest(session) else {}
     return [ProfileSummary(name, name in selected, name in restricted) for name in current.project(session).profiles]
 
 

@@ -51,13 +51,13 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
         closing(current.create_resolver(session, project)) as resolver,
         closing(session.run(take_inventory(resolver, names, everywhere=is_undeclared))) as inventory,
     ):
-        prune_commands = _format_prune_commands(session, inventory.places)
+        team_advice = _advise_pruning(session, inventory.places)
         for name in names:
             ref = variables[name]
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
-            _warn_of_remaining_value(session, project, name, places, prune_commands)
+            _warn_of_remaining_value(session, project, name, places, team_advice)
             if is_undeclared:
                 continue
             remaining = [place for place in places if place.kind != "env" and place.error is None]
@@ -91,7 +91,7 @@ def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
 
 
 def _warn_of_remaining_value(
-    session: Session, project: Project, name: str, places: Sequence[ValueLocation], prune_commands: Mapping[Ref, str]
+    session: Session, project: Project, name: str, places: Sequence[ValueLocation], team_advice: Mapping[Ref, str]
 ) -> None:
     place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
     if place is None:
@@ -100,21 +100,21 @@ def _warn_of_remaining_value(
         session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
         where, advice = advise_removal(session, place)
-        if place.ref is not None and place.ref in prune_commands and _is_in_team(place):
-            advice = f"run {prune_commands[place.ref]} to delete it"
+        if place.ref is not None and place.ref in team_advice and _is_in_team(place):
+            advice = team_advice[place.ref]
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value at {where}{inherited}; {advice}")
 
 
-def _format_prune_commands(session: Session, places: Sequence[ValueLocation]) -> Mapping[Ref, str]:
-    """For the team's copies of deleted entries, the commands that pass the deletion on to the team file."""
+def _advise_pruning(session: Session, places: Sequence[ValueLocation]) -> Mapping[Ref, str]:
+    """For the team's copies of deleted entries, how to pass the deletion on to the team file."""
     refs = [place.ref for place in places if place.ref is not None and _is_in_team(place) and place.error is None]
-    if session.command == "purge" or not refs:
+    if not refs:
         return {}
     from .team_changes import get_team_copy_updater
 
     other = get_team_copy_updater(session)
-    return {} if other is None or other.in_team else other.format_delete_commands(refs)
+    return {} if other is None or other.in_team else other.advise_deletions(refs)
 
 
 def _is_in_team(place: ValueLocation) -> bool:

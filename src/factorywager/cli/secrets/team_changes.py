@@ -8,23 +8,28 @@ from __future__ import annotations
 
 import copy
 import os
-from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Final
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, cast
 
-from ...errors import FactoryWagerError, UnavailableError
+from ...errors import ConflictError, FactoryWagerError, UnavailableError
 from ...model import Ref, Secret
 from ...model.settings import Settings
 from ...project.known_copies import ChangedSide, mark_written
 from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from ...project.team_file import TeamFileIndex
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME
+from ...stores.team.profiles import OutsiderError
 from ..project import current
 from .naming import find_named_declaration
 from .remaining_values import make_reported_entries
 
 if TYPE_CHECKING:
+    from ...flow import Flow
     from ...operations import Operations
     from ...project.manifest.compiled import Manifest
+    from ...stores.team.store import TeamStore
     from ..session import Session
 
 # These write to the shared service unless the user's own store has their entries in the project's.
@@ -38,20 +43,28 @@ class TeamCopyUpdater:
 
     Attributes:
         in_team: whether the command works on the team file.
-        operations: the other store.
+        operations: the other store, for comparisons.
+        writer: the other store, for a change that the user has asked for.
     """
 
     def __init__(self, session: Session, manifest: Manifest) -> None:
         self._session = session
         self.in_team = session.settings.store == STORE
         settings = Settings.current() if self.in_team else session.settings
-        self._opened = session.open_store(settings.store if self.in_team else STORE)
-        own, team = (self._opened, session.operations) if self.in_team else (session.operations, self._opened)
-        self._copies = copies = TeamCopies(manifest, own, team, settings.named_store)
+        self._own_store = settings.named_store
+        self.writer = session.open_store(settings.store if self.in_team else STORE)
+        self.use_manifest(manifest)
+
+    def use_manifest(self, manifest: Manifest) -> None:
+        """Pair the entries by this manifest, which may have a declaration that the command adds."""
+        selected = self._session.operations
+        own, team = (self.writer, selected) if self.in_team else (selected, self.writer)
+        self.manifest = manifest
+        self.copies = copies = TeamCopies(manifest, own, team, self._own_store)
         self._command_store, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
 
     def close(self) -> None:
-        self._opened.close()
+        self.writer.close()
 
     @property
     def other_store_label(self) -> str:
@@ -60,27 +73,45 @@ class TeamCopyUpdater:
 
     def find_copy(self, ref: Ref) -> Ref | None:
         """The entry of the other store that belongs to one of the command's store, whether or not it exists."""
-        pair = self._copies.find_pair(ref, in_team=self.in_team)
+        pair = self.copies.find_pair(ref, in_team=self.in_team)
         return None if pair is None else self._split(pair)[1]
 
-    def format_delete_commands(self, refs: Iterable[Ref]) -> dict[Ref, str]:
-        """The commands that delete entries of the other store, for those whose copy the command's store has lost."""
+    def find_obstacles(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, str]]:
+        """Why `team push` and `team pull` would not copy these secrets here. That replaces the advice to run them."""
+        team = self.copies.team
+        terms = team.terms()
+        store = cast("TeamStore", (yield from team.serving(terms)))
+        older = yield from self.copies.find_older(pairs)
+        rejected: dict[str, str] = {}
+        for service in {pair.team.service for pair in pairs if pair not in older}:
+            try:
+                yield from store.check_writable(service, {}, terms)
+            except (ConflictError, OutsiderError) as error:
+                rejected[service] = "; ".join(filter(None, (error.message, error.hint)))
+        found = {pair: older.get(pair) or rejected.get(pair.team.service) for pair in pairs}
+        return {pair: obstacle for pair, obstacle in found.items() if obstacle}
+
+    def advise_deletions(self, refs: Iterable[Ref]) -> dict[Ref, str]:
+        """How to delete entries of the other store, for those whose copy the command's store has lost."""
         session = self._session
         in_team = not self.in_team
-        found = (self._copies.find_pair(ref, in_team=in_team) for ref in refs)
+        found = (self.copies.find_pair(ref, in_team=in_team) for ref in refs)
         pairs = [pair for pair in found if pair and not session.run(self._command_store.exists(self._split(pair)[0]))]
-        return {
-            self._split(pair)[1]: self._format_delete_command(pair, changed, in_team=in_team)
-            for pair, changed in session.run(self._copies.find_changes(pairs)).items()
-        }
+        advice = session.run(self.find_obstacles(pairs))
+        for pair, changed in session.run(self.copies.find_changes(pairs)).items():
+            if session.command != "purge":  # `--prune` would keep the previous versions
+                advice.setdefault(
+                    pair, f"run {self._format_delete_command(pair, changed, in_team=in_team)} to delete it"
+                )
+        return {self._split(pair)[1]: text for pair, text in advice.items()}
 
     def _format_delete_command(self, pair: EntryPair, changed: ChangedSide, *, in_team: bool) -> str:
         is_copy = changed in ("neither", "own" if in_team else "team")
-        return self._copies.format_delete_command(pair, in_team=in_team, is_copy=is_copy)
+        return self.copies.format_delete_command(pair, in_team=in_team, is_copy=is_copy)
 
     def warn_if_stale(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
-        if (pair := self._copies.find_pair(ref, in_team=self.in_team)) is not None:
+        if (pair := self.copies.find_pair(ref, in_team=self.in_team)) is not None:
             self._compare({pair: deleted}, in_team=self.in_team)
 
     def warn_of_changes(self, changes: Mapping[tuple[str, Ref], bool]) -> None:
@@ -95,12 +126,12 @@ class TeamCopyUpdater:
                 changed[store == STORE][pair] = is_deleted
         own, team = changed[False], changed[True]
         if not self._session.dry_run:
-            mark_written(self._copies.own.name, (pair.own for pair in own))
+            mark_written(self.copies.own.name, (pair.own for pair in own))
         self._compare(own, in_team=False)
         self._compare({pair: is_deleted for pair, is_deleted in team.items() if pair not in own}, in_team=True)
 
     def _find_pair(self, store: str, ref: Ref) -> EntryPair | None:
-        session, copies = self._session, self._copies
+        session, copies = self._session, self.copies
         if store == STORE:
             return copies.find_pair(ref, in_team=True)
         if store != copies.own.name:
@@ -112,14 +143,15 @@ class TeamCopyUpdater:
 
     def _compare(self, pairs: Mapping[EntryPair, bool], *, in_team: bool) -> None:
         """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
-        session, copies = self._session, self._copies
+        session, copies = self._session, self.copies
         changed_store, store_override = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
         reported = session.get_cached(make_reported_entries)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
+        errors: dict[Ref, FactoryWagerError] = {}
         try:
-            old = session.run(read_entries(store_override, (other for _, other in refs.values())))
+            old = session.run(read_entries(store_override, (other for _, other in refs.values()), errors))
             if not session.dry_run:
                 new = session.run(read_entries(changed_store, (ref for ref, other in refs.values() if other in old)))
             same = {
@@ -144,15 +176,25 @@ class TeamCopyUpdater:
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         unreported = [pair for pair in stale if (store_override.name, refs[pair][1]) not in reported]
         protected = session.run(copies.find_protected([pair for pair in unreported if not pairs[pair]]))
+        obstacles = session.run(self.find_obstacles(unreported)) if unreported else {}
+        team_errors = {pair: errors[pair.team] for pair in unreported if not in_team and pair.team in errors}
+        unreadable = session.run(copies.describe_unreadable(team_errors))
         for pair, changed in session.run(copies.find_changes(unreported)).items():
-            advice = self._advise(pair, changed, in_team=in_team, deleted=pairs[pair], is_protected=pair in protected)
+            if pair in obstacles:
+                advice = f"{self._describe(store_override, pair)} keeps its value of {pair.name}: {obstacles[pair]}"
+            elif pair in unreadable:
+                advice = unreadable[pair]
+            else:
+                advice = self._advise(
+                    pair, changed, in_team=in_team, deleted=pairs[pair], is_protected=pair in protected
+                )
             session.output.warning(advice)
 
     def _advise(
         self, pair: EntryPair, changed: ChangedSide, *, in_team: bool, deleted: bool, is_protected: bool
     ) -> str:
-        copies = self._copies
-        place = self._describe(copies.own if in_team else copies.team)
+        copies = self.copies
+        place = self._describe(copies.own if in_team else copies.team, pair)
         has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
         commit = "" if in_team else " and commit the file"
         if deleted:
@@ -173,9 +215,10 @@ class TeamCopyUpdater:
         which = "the old" if self._session.dry_run else "a different"
         return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
 
-    @staticmethod
-    def _describe(operations: Operations) -> str:
-        return TEAM_FILE_NAME if operations.name == STORE else f"your {operations.name} store"
+    def _describe(self, operations: Operations, pair: EntryPair | None = None) -> str:
+        if operations.name != STORE:
+            return f"your {operations.name} store"
+        return TEAM_FILE_NAME if pair is None else self.copies.name_file(pair)
 
     def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""
@@ -193,6 +236,15 @@ def _open_team_copy_updater(session: Session) -> TeamCopyUpdater | None:
         return None
     own_store = (Settings.current() if session.settings.store == STORE else session.settings).store
     return None if own_store.partition("://")[0] == STORE else TeamCopyUpdater(session, manifest)
+
+
+def find_push_obstacle(session: Session, ref: Ref) -> str | None:
+    """See `TeamCopyUpdater.find_obstacles`; ``None`` also if the team file cannot be read."""
+    with suppress(FactoryWagerError):
+        updater = get_team_copy_updater(session)
+        if updater is not None and (pair := updater.copies.find_pair(ref, in_team=False)) is not None:
+            return session.run(updater.find_obstacles([pair])).get(pair)
+    return None
 
 
 def choose_session(session: Session, name: str) -> Session:
@@ -213,7 +265,8 @@ def choose_session(session: Session, name: str) -> Session:
     kinds = {manifest.sources[each.source.name]["kind"] for each in own or stored if each.source is not None}
     if STORE not in kinds or "store" in kinds:
         return session
-    session.output.note(f"{declaration.variable} is stored in {TEAM_FILE_NAME}. Commit that file after it changes.")
+    file = TeamFileIndex("").name_file(manifest.services[0])
+    session.output.note(f"{declaration.variable} is stored in {file}. Commit that file after it changes.")
     return get_team_session(session)
 
 

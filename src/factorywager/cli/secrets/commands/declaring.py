@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from ....project.dotenv.layout import DotenvFile, DotenvLayout
     from ....project.project import Project
     from ...session import Session
+    from ..team_offer import TeamOffer
 
 
 class PendingDeclaration(NamedTuple):
@@ -30,20 +31,26 @@ class PendingDeclaration(NamedTuple):
 
     Attributes:
         variable: the environment variable's name.
+        ref: its entry.
         project: the project that gets it; ``None`` if the variable is not to be declared.
         keys: the keys of the declaration.
         setting: the line that sets the variable, such as ``.env:3``, if it is a setting and stays one.
         has_line: whether an imported file has a line for the variable.
+        is_shared: whether the user wants the team to get the value too.
     """
 
     variable: str
+    ref: Ref
     project: Project | None
     keys: Mapping[str, Any] = {}
     setting: str | None = None
     has_line: bool = False
+    is_shared: bool = False
 
     @classmethod
-    def plan(cls, session: Session, name: str, ref: Ref, value: Secret | None = None) -> PendingDeclaration | None:
+    def plan(
+        cls, session: Session, name: str, ref: Ref, value: Secret | None = None, offer: TeamOffer | None = None
+    ) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
         At a terminal the user is asked. A script declares a name in upper case, unless it names the service too, and
@@ -51,6 +58,7 @@ class PendingDeclaration(NamedTuple):
 
         Args:
             value: the one that the user has entered; any other is taken for a secret.
+            offer: asks its question instead, if the value can be shared.
         """
         project = find_project(session, ref.service)
         is_plain = session.in_project and not name.startswith("fw://")
@@ -64,17 +72,21 @@ class PendingDeclaration(NamedTuple):
         found = _find_line(session, project, variable)
         has_sample = found is not None and _is_sample(*found, variable)
         if found is not None and not has_sample and _is_setting(project, found[1], variable, value):
-            return cls(variable, None, setting=found[1].format_location(variable))
+            return cls(variable, ref, None, setting=found[1].format_location(variable))
         if not is_plain and found is None:
-            return cls(variable, None) if typed.isupper() and project.manifest.dotenvs else None
-        should_declare = found is not None or looks_like_variable(name)
-        if session.can_prompt_at_terminal and not session.dry_run:
-            question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
-            should_declare = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
-            if not should_declare:
-                return None
-        keys = _draft_keys(project, variable, ref)
-        return cls(variable, project if should_declare else None, keys, has_line=found is not None)
+            return cls(variable, ref, None) if typed.isupper() and project.manifest.dotenvs else None
+        pending = cls(variable, ref, project, _draft_keys(project, variable, ref), has_line=found is not None)
+        return pending._decide(session, offer, is_variable=found is not None or looks_like_variable(name))
+
+    def _decide(self, session: Session, offer: TeamOffer | None, *, is_variable: bool) -> PendingDeclaration | None:
+        """Ask at a terminal; elsewhere, declare what is clearly a variable."""
+        if not session.can_prompt_at_terminal or session.dry_run:
+            return self if is_variable else self._replace(project=None)
+        assert self.project is not None
+        if offer is not None and offer.ask_for_new_variable(self.project, self.variable, self.keys):
+            return self._replace(is_shared=offer.answer == "team")
+        question = f"Add {self.variable} to the manifest for `fw run`? [Y/n]"
+        return self if session.prompts.line(question, "").strip().lower() in ("", "y", "yes") else None
 
     def apply(self, session: Session) -> list[str]:
         """Declare the variable, and return the notes.  The value is stored, so a read-only manifest is no error."""
@@ -97,16 +109,22 @@ class PendingDeclaration(NamedTuple):
             return []
         optional = " as optional" if self.keys.get("required") is False else ""
         note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable}{optional} in {file.display_path}."
+        if self.is_shared:
+            return [f"{note} Commit it too."]
         return [note] if optional else [note, *self._advise_sharing(session)]
 
     def _advise_sharing(self, session: Session) -> list[str]:
         """In a team project, the note that a new variable has a value only on this machine."""
         if session.dry_run or session.store == "team" or current.team_manifest(session) is None:
             return []
-        return [
-            f"Only you have this value, so `fw run` will fail for your teammates. To share it, run "
-            f"`{format_command(session, 'team push', self.variable)}` and commit both files."
-        ]
+        from ..team_changes import find_push_obstacle
+
+        push = format_command(session, "team push", self.variable)
+        obstacle = find_push_obstacle(session, self.ref)
+        advice = f"To share it, run `{push}` and commit both files."
+        if obstacle is not None:
+            advice = f"It cannot be shared from here: {obstacle}."
+        return [f"Only you have this value, so `fw run` will fail for your teammates. {advice}"]
 
 
 def _draft_keys(project: Project, variable: str, ref: Ref) -> dict[str, Any]:

@@ -1,7 +1,8 @@
 """Edit a secret in your editor (`$VISUAL` or `$EDITOR`).
 
 The value is saved when the editor exits, if you changed it. If NAME does not exist, it is created as with `fw set`. If
-you leave the file empty, you are asked whether to delete the secret.
+you leave the file empty, you are asked whether to delete the secret. With a team file, you are asked whether the new
+value is for the team too, as with `fw set`.
 
 The temporary file is in an in-memory directory that only you can read. If none is available, as on Windows, you are
 asked before a private file on disk is used. vim, nano, emacs and VS Code are started with options that stop them from
@@ -34,6 +35,7 @@ from ..remaining_values import warn_of_other_entry
 from .declaring import PendingDeclaration
 
 if TYPE_CHECKING:
+    from ..team_offer import TeamOffer
     from .documents import Edited, Outcome
 
 
@@ -48,13 +50,20 @@ class Options(ConfirmedOptions, InternalOptions):
 def run(session: Session, options: Options) -> Result[Edited]:
     if session.settings.interactive is False:
         raise InteractionNotAllowedError("cannot open an editor, because interactive input is disabled")
-    if session.in_project and team_manifest(session) is not None:
+    own_session = session
+    has_team = team_manifest(session) is not None
+    if has_team and session.in_project:
         from ..team_changes import choose_session
 
         session = choose_session(session, options.name)
     ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
     confirm_root_value(session, options.name, ref)
     session.allow_protected([ref])
+    offer = None
+    if has_team:
+        from ..team_offer import open_team_offer
+
+        offer = open_team_offer(own_session, ref, "text", in_team=session is not own_session)
 
     def confirm(reason: PlatformError) -> None:
         reason.hint = "run `fw set NAME` to enter a new value at a prompt; you can paste several lines"
@@ -69,19 +78,8 @@ def run(session: Session, options: Options) -> Result[Edited]:
         ):
             raise session.operations.missing(ref)  # the hint names the shared one, which a project does not change
         text = b"" if before is None else bytes(before.bytes)
-        while True:
-            text = editor.edit(text)
-            try:
-                outcome = _store(session, options, ref, before, text)
-                break
-            except CanceledError:
-                raise
-            except FactoryWagerError as error:  # the text would be lost
-                if not session.can_prompt_at_terminal:
-                    raise
-                session.output.error(error)
-                if not session.prompts.confirm("Edit again?"):
-                    raise CanceledError("nothing was changed") from None
+        edit = _Edit(session, options, ref, before, offer)
+        outcome = edit.run_editor(editor, text)
     if outcome == "deleted":
         warn_of_other_entry(session, options.name, ref)
     elif outcome == "unchanged" and editor.exited_immediately:
@@ -89,23 +87,75 @@ def run(session: Session, options: Options) -> Result[Edited]:
             f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
             f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
         )
-    past = {"stored": options.past_or_would("stored", "store"), "deleted": options.past_or_would("deleted", "delete")}
-    pending = PendingDeclaration.plan(session, options.name, ref) if outcome == "stored" and before is None else None
-    result: Result[Edited] = Result(
-        lambda: {
-            "service": ref.service,
-            "name": ref.name,
-            "store": session.store,
-            "outcome": "unchanged" if options.dry_run else outcome,
-            "dry_run": options.dry_run,
-        },
-        note=f"{past[outcome].capitalize()} {label_secret(session, ref)} in {describe_store(session.store)}."
-        if outcome in past
-        else f"{label_secret(session, ref)} is unchanged.",
-    )
-    if pending is not None:
-        result.notes = (*result.notes, *pending.apply(session))
-    return result
+    return edit.finish(outcome)
+
+
+class _Edit:
+    """The edit of one entry, from the editor's start to the result."""
+
+    def __init__(
+        self, session: Session, options: Options, ref: Ref, before: Secret | None, offer: TeamOffer | None
+    ) -> None:
+        self._session = session
+        self._options = options
+        self._ref = ref
+        self._before = before
+        self._offer = offer
+        self._may_declare = before is None
+        self._pending: PendingDeclaration | None = None
+
+    def run_editor(self, editor: Editor, text: bytes) -> Outcome:
+        """Edit the text and store it. If that fails at a terminal, the user can edit it again."""
+        while True:
+            text = editor.edit(text)
+            try:
+                if text and Secret(text) != self._before:
+                    self._ask_questions(text)
+                return _store(self._session, self._options, self._ref, self._before, text)
+            except CanceledError:
+                raise
+            except FactoryWagerError as error:  # the text would be lost
+                if not self._session.can_prompt_at_terminal:
+                    raise
+                self._session.output.error(error)
+                if not self._session.prompts.confirm("Edit again?"):
+                    raise CanceledError("nothing was changed") from None
+
+    def finish(self, outcome: Outcome) -> Result[Edited]:
+        """Declare and share a stored value, as the user has answered."""
+        session = self._session
+        options = self._options
+        ref = self._ref
+        label = label_secret(session, ref)
+        verb = options.past_or_would(outcome, "store" if outcome == "stored" else "delete").capitalize()
+        result: Result[Edited] = Result(
+            lambda: {
+                "service": ref.service,
+                "name": ref.name,
+                "store": session.store,
+                "outcome": "unchanged" if options.dry_run else outcome,
+                "dry_run": options.dry_run,
+            },
+            note=f"{label} is unchanged."
+            if outcome == "unchanged"
+            else f"{verb} {label} in {describe_store(session.store)}.",
+        )
+        if self._pending is not None and outcome == "stored":
+            result.notes = (*result.notes, *self._pending.apply(session))
+        if self._offer is not None and outcome == "stored":
+            self._offer.finish(result)
+        return result
+
+    def _ask_questions(self, text: bytes) -> None:
+        value = require_storable(Secret(text))
+        offer = self._offer
+        if self._may_declare:
+            self._pending = PendingDeclaration.plan(self._session, self._options.name, self._ref, offer=offer)
+            self._may_declare = False
+        if offer is not None and offer.ask(value) and offer.answer == "mine" and self._session is not offer.session:
+            self._session = offer.session  # the text came from the team file, but goes to the user's store
+            self._ref = offer.ref
+            self._before = None
 
 
 def _store(session: Session, options: Options, ref: Ref, before: Secret | None, text: bytes) -> Outcome:

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from ....project.manifest.compiled import Declaration
     from ...documents import StoreResult
     from ...session import Session
+    from ..team_offer import TeamOffer
     from .set import Options
 
 _LENGTHS: Final = range(8, 4097)  # characters; systems that take fewer than 8 are better given a value by hand
@@ -39,7 +40,7 @@ _DEFAULT_LENGTH: Final = 32  # characters
 _DEFAULT_RECIPE: Final = {"kind": "password", "length": _DEFAULT_LENGTH}
 
 
-def store_generated(session: Session, options: Options, ref: Ref) -> Result[StoreResult]:
+def store_generated(session: Session, options: Options, ref: Ref, offer: TeamOffer | None) -> Result[StoreResult]:
     """Generate a value and store it; then copy or print it, if that is wanted.
 
     Raises:
@@ -61,7 +62,7 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
     copy = Secret(value.bytes)
     try:
         value, note = _keep_other_lines(session, options, ref, value)
-        result = store_value(session, options, ref, value, options.expires)
+        result = store_value(session, options, ref, value, options.expires, offer)
         if note is not None:
             result.notes = (*result.notes, note)
         if options.uses_clipboard and not options.dry_run:

@@ -13,6 +13,9 @@ to factorywager.toml; at a terminal you are asked first. In `.env`, its empty, s
 the stored value. If `fw run` would still pass another value, a warning says why. Use `--service` to store the secret
 elsewhere, for example in the service shared by all projects (`com.factorywager.cli`).
 
+With a team file, you are asked whether the value is for the team too: `y` also writes it to the team file, and `mine`
+changes only your store. With `--yes`, `--quiet` or `--json`, or without a terminal, only your store changes.
+
 If `--profile` names a profile that does not exist, you are asked whether to create it. With `--yes`, or without a
 terminal, that is an error.
 """
@@ -32,6 +35,7 @@ from ...options import (
     optional,
     parse_new_name,
 )
+from ...project.current import team_manifest
 from ...results import Result
 from ...session import Session
 from ...times import parse_future_time
@@ -43,6 +47,7 @@ if TYPE_CHECKING:
 
     from ....model import Ref
     from ...documents import StoreResult
+    from ..team_offer import TeamOffer
 
 
 class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
@@ -82,10 +87,19 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     confirm_root_value(session, options.name, ref)
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else read_value(session, options.value, ref)
-    pending = PendingDeclaration.plan(session, options.name, ref, value if isinstance(value, Secret) else None)
-    result = _store_or_generate(session, options, ref, value)
+    offer = None
+    if session.can_prompt_at_terminal and team_manifest(session) is not None:
+        from ..team_offer import open_team_offer
+
+        offer = open_team_offer(
+            session, ref, "other lines" if options.generates and options.lines != "all" else "nothing"
+        )
+    pending = PendingDeclaration.plan(session, options.name, ref, value if isinstance(value, Secret) else None, offer)
+    result = _store_or_generate(session, options, ref, value, offer)
     if pending is not None:
         result.notes = (*result.notes, *pending.apply(session))
+    if offer is not None:
+        offer.finish(result)
     return result
 
 
@@ -93,9 +107,11 @@ def _may_generate(options: Options) -> bool:
     return options.generates or options.uses_clipboard or options.show or options.lines is not None
 
 
-def _store_or_generate(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[StoreResult]:
+def _store_or_generate(
+    session: Session, options: Options, ref: Ref, value: str | Secret | None, offer: TeamOffer | None = None
+) -> Result[StoreResult]:
     if _may_generate(options):
         from .generated import store_generated
 
-        return store_generated(session, options, ref)
-    return store_value(session, options, ref, value, options.expires)
+        return store_generated(session, options, ref, offer)
+    return store_value(session, options, ref, value, options.expires, offer)

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from ....model import Ref
     from ...documents import StoreResult
+    from ..team_offer import TeamOffer
 
 
 def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
@@ -26,7 +27,12 @@ def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
 
 
 def store_value(
-    session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
+    session: Session,
+    options: ConfirmedOptions,
+    ref: Ref,
+    given: str | Secret | None,
+    expires: datetime | None = None,
+    offer: TeamOffer | None = None,
 ) -> Result[StoreResult]:
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else read_value(session, given, ref)
@@ -35,7 +41,8 @@ def store_value(
         from ..declaration_rules import warn_of_invalid_value
 
         warn_of_invalid_value(session, ref, value)
-    session.confirm_replacing({ref: value})
+    if offer is None or not offer.ask(value, expires):
+        session.confirm_replacing({ref: value})
     operations = session.operations.declared() if session.in_project or has_manifest else session.operations
     session.run(operations.set(ref, value, StoreOptions(expires=expires)))
     return Result(

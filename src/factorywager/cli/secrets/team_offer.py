@@ -1,0 +1,217 @@
+"""`TeamOffer`: the one question with which `set` and `secret edit` change the team's value along with the user's."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias
+
+from ...errors import CanceledError, ConflictError, FactoryWagerError
+from ...model import Ref, Secret
+from ...model.paths import format_path
+from ...model.plurals import join_first
+from ...model.ref import describe_store
+from ...project.manifest.compiled import DEFAULT_PROFILE
+from ...project.project import preview_manifest
+from ...project.team_checkout import find_readers
+from ...project.team_copies import EntryPair, read_entries, wipe_entries
+from ...stores.store import Options as StoreOptions
+from .first_line import has_several_lines
+from .labels import label_secret
+from .moving import EntryLocation, find_entry_info
+from .naming import list_declarations
+from .team_changes import get_team_copy_updater
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...project.project import Project
+    from ...stores.team.checkout import Readers
+    from ..results import Result
+    from ..session import Session
+    from .team_changes import TeamCopyUpdater
+
+KeptPart: TypeAlias = Literal["nothing", "other lines", "text"]  # what a new value keeps of the user's current one
+
+_MAX_MEMBERS: Final = 8  # named in the question
+_ANSWERS: Final = {"y": "team", "yes": "team", "m": "mine", "mine": "mine"}
+
+
+class _TeamEntry(NamedTuple):
+    """The team's entry, as it is when the user is asked.
+
+    Attributes:
+        value: ``None`` if the team has none yet.
+    """
+
+    pair: EntryPair
+    readers: Readers
+    value: Secret | None
+
+
+class TeamOffer:
+    """Asks at most once whether a new value is for the team too, and then writes it to the team file.
+
+    It asks only where `fw team push` would share the value without `--force`.
+
+    Args:
+        in_team: whether the command itself writes the team's entry, because the user has no copy.
+
+    Attributes:
+        session, ref: the user's own store, and the entry in it.
+        answer: ``team`` or ``mine``; ``None`` if the user was not asked.
+    """
+
+    def __init__(self, session: Session, updater: TeamCopyUpdater, ref: Ref, keeps: KeptPart, *, in_team: bool) -> None:
+        self._in_team = in_team
+        self.session = session
+        self._updater = updater
+        self.ref = ref
+        self._keeps = keeps
+        self._entry: _TeamEntry | None = None
+        self._value: Secret | None = None
+        self._expires: datetime | None = None
+        self.answer: str | None = None
+
+    def ask_for_new_variable(self, project: Project, variable: str, keys: Mapping[str, Any]) -> bool:
+        """Ask about a variable that is about to be declared, and return whether the user was asked.
+
+        Raises:
+            CanceledError: the answer was no.
+        """
+        manifest = preview_manifest(project, variable, keys)
+        if manifest is None:
+            return False
+        self._updater.use_manifest(manifest)
+        return self._ask(None, is_declared=True)
+
+    def ask(self, value: Secret, expires: datetime | None = None) -> bool:
+        """Ask about the value that is about to be stored, and return whether the user has answered, now or before.
+
+        Raises:
+            CanceledError: the answer was no.
+        """
+        if self.answer is None:
+            self._ask(value, is_declared=bool(list_declarations(self.session, self.ref)))
+        if self.answer == "team":
+            self._value = Secret(value.bytes)
+            self._expires = expires
+        return self.answer is not None
+
+    def finish(self, result: Result[Any]) -> None:
+        """Once the value is stored, write the team's if the user wants that, and say so in the result."""
+        if self._entry is None or self._value is None:
+            return
+        session = self.session
+        places = format_path(self._entry.readers.path)
+        try:
+            if not self._in_team:
+                session.run(self._write(self._entry, self._value))
+                places = f"{describe_store(session.store)} and in {places}"
+        except FactoryWagerError as error:
+            error.message = f"the team's value was not changed: {error.message}"
+            result.failure = error
+            return
+        finally:
+            wipe_entries({self.ref: self._value})
+            wipe_entries({self.ref: self._entry.value})
+        result.notes = (f"Stored {label_secret(session, self.ref)} in {places}. Commit the file.", *result.notes[1:])
+
+    def _ask(self, value: Secret | None, *, is_declared: bool) -> bool:
+        session = self.session
+        entry = None
+        with suppress(FactoryWagerError):  # after the change, a warning says why the team keeps its value
+            entry = session.run(self._find_entry())
+        if entry is None or (entry.value is None and not is_declared) or (value is not None and entry.value == value):
+            return False
+        self._entry = entry
+        profile = self._updater.manifest.profiles[-1]
+        if profile != DEFAULT_PROFILE:  # FACTORYWAGER_PROFILE may have selected it
+            session.output.note(f"This value is for the profile {profile}.")
+        people = f"for you and for the team ({join_first(entry.readers.members, _MAX_MEMBERS)})"
+        # Where nothing is replaced, Enter keeps the value, as it does without a team.
+        is_new = entry.value is None
+        question = f"Add {entry.pair.name} {people}? [y/n/Mine]" if is_new else f"Replace it {people}? [y/N/mine]"
+        with suppress(CanceledError):  # end-of-file
+            typed = session.prompts.line(question, "").strip().lower()
+            self.answer = "mine" if is_new and not typed else _ANSWERS.get(typed)
+        if self.answer is None:
+            raise session.operations.error(CanceledError, "nothing was changed", self.ref)
+        return True
+
+    def _find_entry(self) -> Flow[_TeamEntry | None]:
+        """The team's entry, if the user may replace it. Raises if the team file would reject a write."""
+        updater = self._updater
+        copies = updater.copies
+        pair = copies.find_pair(self.ref, in_team=False)
+        if pair is None or not self._is_same_profile(pair) or (yield from copies.find_protected([pair])):
+            return None
+        if (yield from updater.find_obstacles([pair])):
+            return None
+        own = yield from read_entries(copies.own, [pair.own])
+        try:
+            team_value = yield from copies.team.get(pair.team)
+            if not (yield from self._may_replace(pair, own, team_value)):
+                return None
+        finally:
+            wipe_entries(own)
+        return _TeamEntry(pair, (yield from find_readers(copies.team, pair.team.service)), team_value)
+
+    def _is_same_profile(self, pair: EntryPair) -> bool:
+        """Whether both entries are the selected profile's. A source with a `service` has one entry for all profiles."""
+        profile = self._updater.manifest.profiles[-1]
+        return profile == DEFAULT_PROFILE or all(ref.service.endswith(f"/{profile}") for ref in (pair.own, pair.team))
+
+    def _may_replace(self, pair: EntryPair, own: Mapping[Ref, Secret | None], team_value: Secret | None) -> Flow[bool]:
+        """Whether no teammate's change would be lost, and the user has not kept this secret to themselves so far."""
+        if team_value is None:
+            return not own
+        if own.get(pair.own) == team_value:
+            return True
+        loses_lines = self._keeps == "other lines" and has_several_lines(team_value)
+        if not own:
+            return not loses_lines
+        copies = self._updater.copies
+        changed = (yield from copies.find_changes([pair]))[pair]
+        if changed == "team":  # `run` already uses the team's value in place of this copy
+            return self._keeps != "text" and not loses_lines
+        return changed == "own" or bool((yield from copies.find_overrides([pair])))
+
+    def _check_unchanged(self, entry: _TeamEntry) -> Flow[None]:
+        """Raise `ConflictError` if the team's value or its readers are not those that the user was asked about."""
+        pair, readers, value = entry
+        now = yield from read_entries(self._updater.copies.team, [pair.team])
+        is_same = now == ({} if value is None else {pair.team: value})
+        wipe_entries(now)
+        if not is_same or (yield from find_readers(self._updater.copies.team, pair.team.service)) != readers:
+            raise ConflictError(
+                f"{format_path(readers.path)} has changed since the question", hint="run the command again"
+            )
+
+    def _write(self, entry: _TeamEntry, value: Secret) -> Flow[None]:
+        yield from self._check_unchanged(entry)
+        expires = self._expires
+        info = yield from find_entry_info(EntryLocation(self._updater.copies.team, entry.pair.team))
+        if expires is None and info and info.expires and (self._keeps == "text" or info.expires > datetime.now(UTC)):
+            expires = info.expires
+        yield from self._updater.writer.declared().set(entry.pair.team, value, StoreOptions(expires=expires))
+
+
+def open_team_offer(session: Session, ref: Ref, keeps: KeptPart, *, in_team: bool = False) -> TeamOffer | None:
+    """The offer for an entry; ``None`` without a team, or if nobody is there to ask.
+
+    Args:
+        session: uses the user's own store.
+        in_team: whether ``ref`` is the team's entry.
+    """
+    options = session.options
+    is_script = any(getattr(options, each, False) for each in ("yes", "dry_run", "json", "quiet"))
+    if is_script or not session.can_prompt_at_terminal or session.store_override is not None:
+        return None
+    updater = get_team_copy_updater(session)
+    if updater is None or updater.in_team:
+        return None
+    if not in_team:
+        return TeamOffer(session, updater, ref, keeps, in_team=False)
+    pair = updater.copies.find_pair(ref, in_team=True)
+    return None if pair is None else TeamOffer(session, updater, pair.own, keeps, in_team=True)

@@ -1,0 +1,281 @@
+"""At a terminal, `fw set` and `fw secret edit` ask once whether a value is for the team too."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.terminal import Terminal
+
+from .situations import make_value, write_project
+from .user import User, parse_environment
+
+pytestmark = pytest.mark.long
+
+OLD, LIVE, NEW, OTHER = map(make_value, ("old", "live", "new", "other"))
+REPLACE = "Replace it for you and for the team (alice, bob)? [y/N/mine]: "
+ADD = "for you and for the team (alice, bob)? [y/n/Mine]: "
+PLAIN = "Replace? [y/N]: "
+PRODUCTION = "--profile production"
+
+
+@pytest.fixture
+def alice(tmp_path):
+    user = User(tmp_path / "alice")
+    texts = {".gitignore": ".env*\n", ".env": f"API_KEY={OLD}\n", ".env.production": f"API_KEY={LIVE}\n"}
+    write_project(user, user.home / "shop", texts)
+    for line in ("import .env .env.production", "team init alice", "team push API_KEY"):
+        user.do(line)
+    user.do(f"team push API_KEY {PRODUCTION}")
+    return user
+
+
+@pytest.fixture
+def bob(alice):
+    """He has no copies."""
+    user = User(alice.home.parent / "bob")
+    alice.do(["team", "add", "bob", user.do("team key").strip()])
+    commit(alice)
+    user.shell(f"git clone -q {alice.directory} shop")
+    user.directory = user.home / "shop"
+    return user
+
+
+def commit(user):
+    user.shell("git add -A; git commit -qm Change --allow-empty")
+
+
+def send(sender, receiver):
+    commit(sender)
+    receiver.shell(f"git pull -q --no-rebase --no-edit {sender.directory}")
+
+
+def start(user, line, value=NEW):
+    """Start a command at a terminal, and enter a value at its prompt or in its editor."""
+    editor = user.home / "editor"
+    editor.write_text(f'#!/bin/sh\nfor file; do :; done; printf {value} > "$file"\n')
+    editor.chmod(0o755)
+    argv = [str(Path(sys.executable).with_name("fw")), *line.split()]
+    terminal = Terminal(argv, env=user.env | {"EDITOR": str(editor), "NO_COLOR": "1"}, directory=user.directory)
+    if line.startswith("set") and "--generate" not in line:
+        terminal.expect("Value for")
+        terminal.expect(": ")
+        terminal.type(f"{value}\n")
+    return terminal
+
+
+def answer(user, line, question, typed, value=NEW):
+    """Run a command that must succeed after exactly one question, and return the screen as one line."""
+    terminal = start(user, line, value)
+    terminal.expect(question)
+    terminal.type(f"{typed}\n")
+    assert terminal.end() == 0, terminal.screen
+    assert value not in terminal.screen
+    return " ".join(terminal.screen.split())
+
+
+def read_value(user, name="API_KEY", options=""):
+    return parse_environment(user.do(f"run {options} -- env -0")).get(name)
+
+
+def read_team_files(user):
+    return {path.name: path.read_bytes() for path in user.directory.glob("factorywager.*")}
+
+
+def check_in_sync(user):
+    assert json.loads(user.do("check --json"))["differs_from_team"] == []
+    for verb in ("push", "pull"):
+        assert f"Nothing to {verb}." in user.fw(f"team {verb} --dry-run").err
+
+
+@pytest.mark.smoke
+def test_yes_reaches_both_apps_and_later_changes_follow(alice, bob):
+    screen = answer(alice, "set API_KEY", REPLACE, "y")
+    assert screen.endswith("Stored API_KEY in the vault and in factorywager.team. Commit the file.")
+    send(alice, bob)
+    assert read_value(bob) == NEW
+    answer(bob, "set API_KEY", REPLACE, "y", OTHER)
+    check_in_sync(bob)
+    send(bob, alice)
+    assert read_value(alice) == OTHER
+    alice.do("team pull API_KEY")
+    check_in_sync(alice)
+    assert read_value(alice, options=PRODUCTION) == LIVE
+
+
+@pytest.mark.parametrize("line", ["set API_KEY --generate", "secret edit API_KEY"])
+@pytest.mark.parametrize("has_copy", [True, False])
+def test_other_ways_to_change_a_value(alice, bob, line, has_copy):
+    user, mate = (alice, bob) if has_copy else (bob, alice)
+    screen = answer(user, line, REPLACE, "y")
+    assert screen.endswith("in factorywager.team. Commit the file.")
+    send(user, mate)
+    assert read_value(mate) == read_value(user) != OLD
+
+
+@pytest.mark.parametrize("line", ["set API_KEY", "secret edit API_KEY"])
+def test_mine_is_an_override_that_a_push_can_share(bob, line):
+    before = read_team_files(bob)
+    answer(bob, line, REPLACE, "mine")
+    assert read_team_files(bob) == before
+    assert read_value(bob) == NEW
+    answer(bob, line, REPLACE, "mine", OTHER)
+    bob.do("team push API_KEY")
+    assert bob.do("get API_KEY --store team").strip() == OTHER
+
+
+@pytest.mark.parametrize("typed", ["\n", "n\n", "\x03", "\x04"])
+def test_no_changes_nothing(alice, bob, typed):
+    before = read_team_files(alice)
+    for line, question in (("set API_KEY", REPLACE), ("secret edit API_KEY", REPLACE), ("set NEW_KEY", ADD)):
+        if (question, typed) != (ADD, "\n"):
+            terminal = start(alice, line)
+            terminal.expect(question)
+            terminal.type(typed)
+            assert terminal.end() != 0
+    assert read_team_files(alice) == before
+    assert read_value(alice) == OLD
+    assert alice.fw("get NEW_KEY").status != 0
+
+
+@pytest.mark.parametrize("line", ["set NEW_KEY", "secret edit NEW_KEY"])
+def test_a_new_variable_is_declared_and_shared(alice, bob, line):
+    screen = answer(alice, line, f"Add NEW_KEY {ADD}", "y")
+    assert "team push" not in screen
+    send(alice, bob)
+    assert read_value(alice, "NEW_KEY") == read_value(bob, "NEW_KEY") == NEW
+    bob.do("delete NEW_KEY --store team")
+    send(bob, alice)
+    assert "the team deleted it" in alice.fw("team push NEW_KEY").err
+
+
+def test_enter_keeps_a_new_variable_to_oneself(alice, bob):
+    assert "run `fw team push NEW_KEY`" in answer(alice, "set NEW_KEY", ADD, "")
+    assert read_value(alice, "NEW_KEY") == NEW
+    answer(alice, "set NEW_KEY", PLAIN, "y", OTHER)
+    assert alice.fw("get NEW_KEY --store team").status != 0
+
+
+def test_expiry_dates_are_kept(alice, bob):
+    def read_expiry(store):
+        return json.loads(alice.do(f"list api-key --json --store {store}"))[0]["expires"]
+
+    answer(alice, "set API_KEY --expires 90d", REPLACE, "y")
+    expires = read_expiry("vault")
+    assert expires is not None
+    answer(alice, "secret edit API_KEY", REPLACE, "y", OTHER)
+    assert read_expiry("vault") == read_expiry("team") == expires
+    answer(alice, "set API_KEY", REPLACE, "y")
+    assert read_expiry("team") == expires
+
+
+def test_a_profile_changes_only_its_own_value(alice, bob):
+    assert "profile production" in answer(bob, f"set API_KEY {PRODUCTION}", REPLACE, "y")
+    alice.shell("printf '[profiles.qa]\\ninherits = [\"default\"]\\n' >> factorywager.toml")
+    answer(alice, "set API_KEY --profile qa", ADD, "y", OTHER)
+    commit(alice)
+    send(bob, alice)
+    values = [read_value(alice, options=f"--profile {each}") for each in ("default", "production", "qa")]
+    assert values == [OLD, NEW, OTHER]
+
+
+def test_a_source_with_one_service_gets_no_profile_s_value(alice, bob):
+    alice.shell("""sed -i 's/^kind = "team"/&\\nservice = "local.shop"/' factorywager.toml""")
+    before = read_team_files(alice)
+    answer(alice, f"set API_KEY {PRODUCTION}", PLAIN, "y")
+    assert read_team_files(alice) == before
+
+
+@pytest.mark.parametrize("option", ["--yes", "--quiet", "--json"])
+def test_a_script_changes_only_its_own_copy(bob, option):
+    before = read_team_files(bob)
+    assert start(bob, f"set API_KEY {option}").end() == 0
+    assert read_team_files(bob) == before
+    assert read_value(bob) == NEW
+
+
+def test_personal_values_are_not_offered(alice, bob):
+    local = alice.directory / "factorywager.local.toml"
+    local.write_text('[secrets.API_KEY]\nchain = ["store"]\n')
+    assert "team" not in answer(alice, "set API_KEY", PLAIN, "y")
+    local.write_text('[defaults]\nchain = ["store"]\n')
+    answer(alice, "set NEW_KEY", "Add NEW_KEY to the manifest for `fw run`? [Y/n]: ", "y")
+
+
+def test_a_protected_value_is_not_offered(alice, bob):
+    alice.prepare_protection()
+    alice.do("protect API_KEY")
+    before = read_team_files(alice)
+    answer(alice, "set API_KEY", PLAIN, "y")
+    assert read_team_files(alice) == before
+
+
+def test_a_teammate_s_change_is_not_overwritten_unseen(alice, bob):
+    bob.do("set API_KEY --store team", OTHER)
+    send(bob, alice)
+    before = read_team_files(alice)
+    assert start(alice, "secret edit API_KEY").end() == 0  # of her outdated copy
+    bob.do("set API_KEY --store team", LIVE)
+    assert read_team_files(alice) == before
+    send(bob, alice)
+    answer(alice, "set API_KEY", PLAIN, "y", OLD)
+
+
+def test_a_change_during_the_question_is_no_success(alice, bob):
+    terminal = start(alice, "set API_KEY")
+    terminal.expect(REPLACE)
+    bob.do("set API_KEY --store team", OTHER)
+    send(bob, alice)
+    terminal.type("y\n")
+    assert terminal.end() != 0
+    assert "Stored API_KEY in the vault.\n" in terminal.screen
+    assert "error: the team's value was not changed" in terminal.screen
+    assert alice.do("get API_KEY --store team").strip() == OTHER
+
+
+def test_a_merge_conflict_is_not_offered(alice, bob):
+    alice.do("set API_KEY --store team", OTHER)
+    commit(alice)
+    bob.do("set API_KEY --store team", LIVE)
+    send(bob, alice)
+    screen = answer(alice, "set API_KEY", PLAIN, "y")
+    assert "fw team resolve API_KEY" in screen
+    assert "team push" not in screen
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "set API_KEY",
+        "delete API_KEY",
+        "secret restore API_KEY",
+        "secret move API_KEY OLD_KEY",
+        "secret purge API_KEY --yes",
+    ],
+)
+def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
+    alice.shell("git branch old; git branch -M new")
+    alice.do("set API_KEY", LIVE)
+    answer(alice, "set API_KEY", REPLACE, "y", OTHER)
+    commit(alice)
+    alice.shell("git switch -q old")
+    text = answer(alice, line, PLAIN, "y") if line.startswith("set") else alice.fw(line).err
+    assert "this checkout is older than one that you have used; run `git merge new`" in text
+    assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team"))
+
+
+def test_a_restricted_profile_names_its_members_and_file(alice, bob):
+    alice.do("team restrict production")
+    screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/N/mine]: ", "y")
+    assert "and in factorywager.production.team. Commit the file." in screen
+    send(alice, bob)
+    assert "production (restricted)" in bob.fw("status").err
+    for name in ("API_KEY", "NEW_KEY"):
+        done = bob.fw(f"set {name} {PRODUCTION}", OTHER)
+        assert done.status == 0
+        assert "not a member of the profile production" in done.err
+        assert "team push" not in done.err
+    answer(bob, f"set API_KEY {PRODUCTION}", PLAIN, "y")
