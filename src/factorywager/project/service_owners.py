@@ -110,7 +110,8 @@ def read_record(service: str) -> dict[str, Any] | None:
     ``commits`` and ``remotes`` by which a later clone of the owner is recognized.
     """
     path = locate_record(service)
-    return None if path is None else read_record_file(path)
+    # a container's user may not be allowed into the home directory, and has stored nothing there
+    return read_record_file(path) if path is not None and os.path.lexists(path) else None
 
 
 def read_record_file(path: str) -> dict[str, Any] | None:
