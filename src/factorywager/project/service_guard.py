@@ -14,7 +14,6 @@ from ..errors import AccessDeniedError
 from ..model.operation import Verb
 from ..model.ref import DEMO_SERVICE
 from ..model.settings import DEFAULT_SERVICE
-from .folder_services import has_folder_records
 from .manifest.compiled import READ_ONLY_KINDS
 from .service_owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
 
@@ -48,6 +47,8 @@ def find_ownership(folder: str, service: str) -> Ownership:
     checkout = find_checkout(folder)
     if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
         return Ownership("own")
+    from .folder_services import has_folder_records
+
     if record is None and not has_folder_records():
         return Ownership("unowned")
     from .service_claims import decide_ownership
