@@ -213,3 +213,9 @@ def test_the_shell_hook_reloads_when_the_profile_s_file_changes(team, member):
     prompt = 'eval "$PROMPT_COMMAND"; printenv API_KEY'
     script = f'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; {prompt}; git pull -q; {prompt}'
     assert member.shell(script).split() == [LIVE["API_KEY"], "live2Kd4Fg6Hj8Lp"]
+
+
+def test_set_does_not_advise_an_outsider_to_push(team):
+    said = exclude(team).fw(f"set API_KEY {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
+    assert "Stored API_KEY" in said
+    assert "team push" not in said
