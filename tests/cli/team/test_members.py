@@ -92,6 +92,7 @@ def test_a_profile_without_members_removes_nobody(restricted, profile):
 
 def test_without_a_restriction_the_option_is_ignored_aloud(team, tmp_path):
     alice, _, _ = team
+    assert alice.fw("team remove bob --profile prodution").status == 2
     for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
         done = alice.fw(f"team {words} --profile production")
         assert (done.status, "--profile has no effect" in done.err) == (0, True)

@@ -9,6 +9,7 @@ import tomllib
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+from harness.team import SOMEBODY
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -122,6 +123,20 @@ def test_the_requirement_is_raised_and_never_lowered(tmp_path, before, after):
     document = tomllib.loads((alice.directory / "pyproject.toml").read_text())
     assert document["project"] == {"name": "app"}
     assert document["tool"]["factorywager"]["project"]["requires"] == after
+
+
+def test_the_root_manages_a_profile_that_only_an_app_has(tmp_path):
+    alice = create_team(tmp_path, {"web/factorywager.toml": format_manifest("web")})
+    alice.do("team restrict production")
+    (alice.directory / "factorywager.toml").write_text('[project]\nname = "root"\n')
+    alice.do(f"team add bob {SOMEBODY} --profile production")
+    assert alice.read_team()["profiles"][0]["members"] == ["alice", "bob"]
+    alice.directory /= "web"
+    alice.do("set API_KEY --profile production --store team", LIVE)
+    alice.directory = alice.directory.parent
+    for line in ("team remove bob --profile production", "team remove bob"):
+        command = re.search(r"`fw (rotate .*?)`", alice.fw(line).err)[1]
+        assert b"to replace" in alice.fw(command).out
 
 
 def test_every_project_that_uses_the_file_gets_the_requirement(tmp_path):

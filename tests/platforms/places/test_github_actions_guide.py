@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -66,7 +67,7 @@ def laptop(command: CommandLine) -> CommandLine:
     return laptop
 
 
-def _run_job(laptop: CommandLine, *, team: bool) -> dict[str, Done]:
+def _run_job(laptop: CommandLine, *, team: bool, profile: str = "default") -> dict[str, Done]:
     """Run the steps in a fresh clone and home directory, up to the first failure. `fw` is installed already."""
     root = laptop.directory.parent
     home = root / "runner"
@@ -78,6 +79,7 @@ def _run_job(laptop: CommandLine, *, team: bool) -> dict[str, Done]:
     runner = CommandLine(home / "work")
     runner.env = {"PATH": f"{home}:{runner.env['PATH']}", "HOME": str(home), "FACTORYWAGER_READY": "0", **job["env"]}
     runner.env |= {"GITHUB_ACTIONS": "true", "RUNNER_TEMP": str(home), "GITHUB_ENV": str(home / "env")}
+    runner.env["FACTORYWAGER_PROFILE"] = profile
     secrets = {path.name: path.read_text().rstrip("\n") for path in (root / "secrets").iterdir()}
     results = {}
     for step in job["steps"]:
@@ -147,3 +149,20 @@ def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     *_, (name, done) = _run_job(laptop, team=False).items()
     assert (name, done.status != 0) == ("Load secrets", True)
     assert "API_TOKEN" in done.err
+
+
+def test_only_the_deployment_key_reads_production(laptop: CommandLine) -> None:
+    manifest = laptop.directory / "factorywager.toml"
+    manifest.write_text(f'{manifest.read_text()}\n[profiles.production]\ninherits = ["default"]\n')
+    _share_with_ci(laptop, team=True)
+    secret = laptop.directory.parent / "secrets/FW_TEAM_KEY"
+    keys = [secret.read_text()]
+    _run_on_laptop(laptop, _find_block("sh", "fw team restrict"))  # the mock has no environments
+    keys.append(secret.read_text())
+    _run_on_laptop(laptop, f"printf live-value | fw set --store team --profile production API_TOKEN && {_COMMIT}")
+    results = []
+    for key in keys:
+        secret.write_text(key)
+        results.append(_run_job(laptop, team=True, profile="production")["Load secrets"])
+        shutil.rmtree(laptop.directory.parent / "runner")
+    assert [(done.status, done.out) for done in results] == [(4, b""), (0, b"::add-mask::live-value\n")]

@@ -65,7 +65,7 @@ def test_the_page_s_commands(shells: list[Shell]) -> None:
     follow(deleting, alice)
 
     _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production")
-    _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production")
+    _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
     _type(alice, f"fw team add deploy {SOMEBODY}")
     follow(restricting, alice)
     follow(removing, alice, edit=lambda kind, block: None)

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import tomllib
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
+from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
 from ...model import Ref, __version__
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path, identify_path
@@ -77,12 +78,16 @@ def plan_restriction(session: Session, team_path: str, profile: str) -> Restrict
 
 def _list_projects(session: Session, team_path: str) -> list[Project]:
     """This folder's project, and every other one that reads the team file, each in its default profile."""
-    here = current.load_project(session, ())
-    here.require_checked_out()
+    projects: dict[str, Project] = {}
+    members: Sequence[str] = ()
+    with suppress(NotFoundError):  # the root of a monorepo need not have a manifest
+        here = current.load_project(session, ())
+        here.require_checked_out()
+        projects[here.directory] = here
+        members = here.manifest.members
     top = os.path.dirname(identify_path(team_path))
     paths = session.run(list_files_named(top, (MANIFEST_NAME, PYPROJECT), session.start_deadline()))
-    projects = {here.directory: here}
-    for folder in dict.fromkeys([top, *here.manifest.members, *map(os.path.dirname, paths)]):
+    for folder in dict.fromkeys([top, *members, *map(os.path.dirname, paths)]):
         try:
             if folder in projects or not _has_team_file(folder, team_path) or find_manifest_in(folder) is None:
                 continue

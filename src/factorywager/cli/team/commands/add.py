@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING
 from ....errors import ArgumentValueError
 from ....model.ref import validate_name
 from ....stores.team.identity import MAX_RSA_BITS
-from ...options import DryRunOptions, argument, optional
+from ...options import argument, optional
 from ...public_keys import read_public_keys
 from ...results import Result
 from ...secrets.hints import get_hint_builder
 from ...session import Session
 from .. import current
-from ..profile_option import select_profile
+from ..profile_option import MemberOptions, select_profile
 from .list import make_team_result
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .documents import TeamShown
 
 
-class Options(DryRunOptions):
+class Options(MemberOptions):
     name: str = argument("NAME", "name of the new member")
     key: str | None = optional("KEY", "the member's public key, or a file that lists their keys")
 

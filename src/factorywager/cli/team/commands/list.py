@@ -9,9 +9,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ....errors import FactoryWagerError
+from ....model import __version__
 from ....model.plurals import join_with_and
+from ....project.hints import HintBuilder
+from ....project.project import load_project
 from ...options import CommonOptions
 from ...output import STDOUT
 from ...project.current import team_manifest
@@ -104,9 +109,11 @@ def advise_removals(session: Session, team: TeamStatus) -> Iterator[str]:
 
 def format_rotation_command(session: Session) -> str:
     """In a project, `rotate` finds the team file itself, and also updates the user's copies."""
-    if team_manifest(session) is not None:
-        return get_hint_builder(session).format_store_command("rotate", "--exposed")
-    return get_hint_builder(session).format_command("rotate", "--exposed", store=current.name_team_store(session))
+    settings = session.settings.under(store=current.name_team_store(session))
+    with suppress(FactoryWagerError):  # in the default profile: only one app of a monorepo may have the selected one
+        if load_project(None, (), os.environ, __version__).manifest.reads_team:
+            settings = session.settings
+    return HintBuilder(settings).format_store_command("rotate", "--exposed")
 
 
 def label_team_secret(session: Session, ref: Ref) -> str:

@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING
 
 from ....model.plurals import format_count, join_with_and
 from ....stores.team.profiles import MAIN, find_profile
-from ...options import DryRunOptions, argument
+from ...options import argument
 from ...output import STDOUT
 from ...results import Result
 from ...session import Session
 from ...statuses import EXIT_NEEDS_ATTENTION
 from .. import current
-from ..profile_option import select_profile
+from ..profile_option import MemberOptions, select_profile
 from .list import advise_removals, build_team_document, build_team_table, format_rotation_command
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .documents import TeamShown
 
 
-class Options(DryRunOptions):
+class Options(MemberOptions):
     name: str = argument("NAME", "name of the member")
 
 
@@ -48,7 +48,8 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
         notes.append(f"{options.past_or_would('removed', 'remove').capitalize()} {options.name} {places}.{knowledge}")
     notes += [*_describe_unfinished(options, removal), *advise_removals(session, team)]
     if removal.files and not options.dry_run:
-        notes.append(f"Commit, then run `{format_rotation_command(session)}`." if known else "Commit the change.")
+        rotation = f", then run `{format_rotation_command(session)}`" if team.exposed else " the change"
+        notes.append(f"Commit{rotation}.")
     return Result(
         lambda: build_team_document(session, team),
         table=None if os.isatty(STDOUT) else build_team_table(session, team),  # scripts read the rows "to rotate"
