@@ -197,6 +197,13 @@ def test_a_script_changes_only_its_own_copy(bob, option):
     assert read_value(bob) == NEW
 
 
+def test_an_agent_at_a_terminal_is_not_offered(alice, bob):
+    before = read_team_files(alice)
+    alice.env["FACTORYWAGER_BROKER_ENV"] = ""
+    answer(alice, "set API_KEY", PLAIN, "y")
+    assert read_team_files(alice) == before
+
+
 def test_personal_values_are_not_offered(alice, bob):
     local = alice.directory / "factorywager.local.toml"
     local.write_text('[secrets.API_KEY]\nchain = ["store"]\n')

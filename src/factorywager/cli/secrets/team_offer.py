@@ -12,6 +12,7 @@ from ...model import Ref, Secret
 from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...model.ref import describe_store
+from ...model.settings import is_behind_broker
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.project import preview_manifest
 from ...project.team_checkout import find_readers
@@ -207,6 +208,8 @@ def open_team_offer(session: Session, ref: Ref, keeps: KeptPart, *, in_team: boo
     options = session.options
     is_script = any(getattr(options, each, False) for each in ("yes", "dry_run", "json", "quiet"))
     if is_script or not session.can_prompt_at_terminal or session.store_override is not None:
+        return None
+    if is_behind_broker():  # accepting would do what `fw team push` does
         return None
     updater = get_team_copy_updater(session)
     if updater is None or updater.in_team:
