@@ -114,7 +114,7 @@ def test_a_secret_that_only_a_newer_branch_has_is_not_pruned(tmp_path):
     assert alice.do(f"get MAIL_KEY {PRODUCTION}").strip() == OTHER
     alice.do(f"delete MAIL_KEY {PRODUCTION}")  # now the profile only inherits a value here
     assert alice.plan("--prune --yes", SKIPPED)["MAIL_KEY"] == "older"
-    assert "--prune" not in alice.report("status").replace("team push MAIL_KEY --prune", "")
+    assert "--prune" not in alice.report("status")
 
 
 def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, get_args
 
 from .dotenv.values import collect_dependencies
@@ -31,11 +32,13 @@ class LocalValue(NamedTuple):
             shell's. A value that is built from other secrets is the profile's own only if they all are. It is
             ``dotenv`` if the user has edited or commented out an imported line, so the stored value is not in use.
         fingerprint: ``None`` without a value, and for ``dotenv``.
+        places: those of each secret that it is built from, including itself unless it is composed.
     """
 
     outcome: ValueOutcome
     origin: ValueOrigin
     fingerprint: str | None
+    places: Mapping[str, Sequence[ValueLocation]] = MappingProxyType({})
 
 
 class _CiphertextResolver(Resolver):
@@ -78,19 +81,34 @@ def read_local_values(resolver: Resolver, names: Sequence[str], key: Fingerprint
             else:
                 fingerprints[name] = _ENCRYPTED + key.compute_for_value(each.value)
         wipe_outcomes(stored)
-    origins = yield from find_origins(resolver, outcomes)
+    places = yield from _locate_inputs(resolver, outcomes)
+    origins = yield from _classify_inputs(resolver, outcomes, places)
     return {
-        name: LocalValue(each, origins[name], None if origins[name] == "dotenv" else fingerprints.get(name))
+        name: LocalValue(
+            each, origins[name], None if origins[name] == "dotenv" else fingerprints.get(name), places[name]
+        )
         for name, each in outcomes.items()
     }
 
 
 def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
     """Return the origin of each of these resolved variables; see `LocalValue`."""
-    inputs = {name: list_secret_inputs(resolver, name) for name in outcomes}
-    names = {each for group in inputs.values() for each in group}
-    inventory = yield from take_inventory(resolver, names, everywhere=False, callers_first=False)
-    used = {place.variable: place for place in inventory.places if place.is_used}
+    return (yield from _classify_inputs(resolver, outcomes, (yield from _locate_inputs(resolver, outcomes))))
+
+
+def _locate_inputs(resolver: Resolver, names: Collection[str]) -> Flow[dict[str, dict[str, list[ValueLocation]]]]:
+    """Return `LocalValue.places` for each variable."""
+    inputs = {name: list_secret_inputs(resolver, name) for name in names}
+    secrets = {each for group in inputs.values() for each in group}
+    inventory = yield from take_inventory(resolver, secrets, everywhere=False, callers_first=False)
+    return {name: {each: inventory.list_places(each) for each in group} for name, group in inputs.items()}
+
+
+def _classify_inputs(
+    resolver: Resolver, outcomes: Mapping[str, ValueOutcome], inputs: Mapping[str, Mapping[str, list[ValueLocation]]]
+) -> Flow[dict[str, ValueOrigin]]:
+    places = (place for group in inputs.values() for each in group.values() for place in each)
+    used = {place.variable: place for place in places if place.is_used}
     shared: set[tuple[str, str]] = set()
     if weaker := resolver.manifest.profiles[:-1]:
         with closing(resolver.open_profiles(resolver.project.directory, weaker)) as other:

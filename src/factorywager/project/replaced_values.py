@@ -11,15 +11,14 @@ from ..stores.team.advice import REPLACED_VALUE, advise_merge
 from ..stores.team.file import STORE, TEAM_FILE_NAME
 from ..system.branches import find_unmerged_branch
 from ..system.repositories import find_worktree_root
-from .inventory import ValueLocation, take_inventory
-from .local_values import list_secret_inputs
 from .team_checkout import find_replaced_values
-from .team_copies import TeamCopies, read_entries, wipe_entries
+from .team_copies import TeamCopies, read_entries
 
 if TYPE_CHECKING:
     from ..flow import Flow
     from ..model import Ref, Secret
     from ..operations import Operations
+    from .inventory import ValueLocation
     from .local_values import LocalValue
     from .resolver import Resolver
 
@@ -37,11 +36,12 @@ class ReplacedValues:
 
         A value that is not the profile's own is never sent unasked, so it counts only for an ``expected`` variable.
         """
-        inputs = {name: list_secret_inputs(self._resolver, name) for name in values if values[name].origin != "dotenv"}
-        names = {part for parts in inputs.values() for part in parts}
-        inventory = yield from take_inventory(self._resolver, names, everywhere=False, callers_first=False)
-        places = {place.variable: place for place in inventory.places if place.is_used}
-        replaced, absent = yield from self._compare_secrets(names, places)
+        inputs = {name: each.places for name, each in values.items() if each.origin != "dotenv"}
+        located = {part: places for parts in inputs.values() for part, places in parts.items()}
+        places = {part: place for part in located for place in located[part] if place.is_used}
+        team = self._copies.team
+        shared = {place.ref for each in located.values() for place in each if place.ref and _is_in_store(place, team)}
+        replaced, absent = yield from self._compare_secrets(located, places, shared)
         found = {}
         for name, parts in inputs.items():
             is_sent = name in expected or values[name].origin == "profile"
@@ -53,24 +53,21 @@ class ReplacedValues:
         return found
 
     def _compare_secrets(
-        self, names: Collection[str], places: Mapping[str, ValueLocation]
+        self, names: Collection[str], places: Mapping[str, ValueLocation], shared: Collection[Ref]
     ) -> Flow[tuple[dict[str, str], dict[str, str]]]:
         """Return the advice for the secrets that were replaced, and for those that only a newer checkout has."""
-        team = self._copies.team
-        refs = {name: self._list_team_refs(name) for name in names}
-        shared = yield from read_entries(team, (ref for group in refs.values() for ref in group))
         values: dict[str, Secret | None] = {}
+        compared: dict[Ref, Secret | None] = {}
+        owners: dict[Ref, list[str]] = {}
         try:
-            yield from self._read_values(places, shared, values)
-            compared: dict[Ref, Secret | None] = {}
-            owners: dict[Ref, list[str]] = {}
-            for name, group in refs.items():
-                for ref, value in self._match_entries(group, places.get(name), values.get(name), shared).items():
+            yield from self._read_values(places, values)
+            for name in names:
+                refs = self._list_team_refs(name)
+                for ref, value in self._match_entries(refs, places.get(name), values.get(name), shared).items():
                     compared[ref] = value
                     owners.setdefault(ref, []).append(name)
-            found = yield from find_replaced_values(team, compared)
+            found = yield from find_replaced_values(self._copies.team, compared)
         finally:
-            wipe_entries(shared)
             for value in values.values():
                 if value is not None:
                     value.wipe()
@@ -113,32 +110,26 @@ class ReplacedValues:
                     break
         return matched
 
-    def _read_values(
-        self, places: Mapping[str, ValueLocation], shared: Mapping[Ref, Secret | None], values: dict[str, Secret | None]
-    ) -> Flow[None]:
+    def _read_values(self, places: Mapping[str, ValueLocation], values: dict[str, Secret | None]) -> Flow[None]:
         """Add the secrets to ``values``. An entry is read as it is stored, which is how the team has it."""
         copies = self._copies
-        own = {name: place.ref for name, place in places.items() if place.ref and self._is_in_store(place, copies.own)}
-        team = {
-            name: place.ref for name, place in places.items() if place.ref and self._is_in_store(place, copies.team)
+        refs = {name: place.ref for name, place in places.items() if place.ref is not None}
+        own = {name: ref for name, ref in refs.items() if _is_in_store(places[name], copies.own)}
+        shared = {
+            name: ref for name, ref in refs.items() if name not in own and _is_in_store(places[name], copies.team)
         }
         entries = yield from read_entries(copies.own, own.values())
         values |= {name: entries.get(ref) for name, ref in own.items()}
-        values |= {name: shared.get(ref) for name, ref in team.items()}
         # A locked copy that has not changed since it was equal is no newer than the team's value here.
-        locked = {
-            pair: name for name in own if values[name] is None and (pair := copies.find_pair(own[name], in_team=False))
-        }
-        for pair, changed in (yield from copies.find_changes(locked)).items():
+        pairs = {copies.find_pair(ref, in_team=False): name for name, ref in own.items() if values[name] is None}
+        for pair, changed in (yield from copies.find_changes([pair for pair in pairs if pair is not None])).items():
             if changed in ("neither", "team"):
-                values[locked[pair]] = shared.get(pair.team)
+                shared[pairs[pair]] = pair.team
+        entries = yield from read_entries(copies.team, shared.values())
+        values |= {name: entries.get(ref) for name, ref in shared.items()}
         rest = [name for name, place in places.items() if name not in values and place.kind not in ("prompt", "lease")]
         outcomes = yield from self._resolver.resolve_all(rest, unlock=False, files_first=True)
         values |= {name: outcome.value for name, outcome in outcomes.items()}
-
-    @staticmethod
-    def _is_in_store(place: ValueLocation, operations: Operations) -> bool:
-        return place.operations is not None and place.operations.store is operations.store
 
     def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
         """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""
@@ -147,7 +138,7 @@ class ReplacedValues:
         if not self._manifest.reads_team and self._resolver.operations.name != STORE:
             return advise_merge(self._team_branch)
         advice = f"the team has replaced this value of {name}"
-        is_own = place.ref is not None and self._is_in_store(place, self._copies.own)
+        is_own = place.ref is not None and _is_in_store(place, self._copies.own)
         pair = self._copies.find_pair(place.ref, in_team=False) if place.ref and is_own else None
         if pair is None:
             source = "your shell" if place.kind == "env" else place.description
@@ -162,3 +153,7 @@ class ReplacedValues:
         root = self._resolver.project.root
         branch = find_unmerged_branch(find_worktree_root(root) or root, [os.path.join(root, TEAM_FILE_NAME)])
         return None if branch is None else branch.name
+
+
+def _is_in_store(place: ValueLocation, operations: Operations) -> bool:
+    return place.operations is not None and place.operations.store is operations.store

@@ -37,6 +37,18 @@ def find_readers(team: Operations, service: str) -> Flow[Readers]:
     return _ask_checkout(team, lambda checkout, terms: checkout.find_readers(service, terms))
 
 
+def is_outsider(team: Operations, service: str) -> Flow[bool]:
+    """Whether a service is in a restricted profile, of which the user is no member."""
+    from ..stores.team.profiles import OutsiderError
+
+    if (yield from find_readers(team, service)).profile:
+        try:
+            yield from team.list(service)
+        except OutsiderError:
+            return True
+    return False
+
+
 def _ask_checkout(team: Operations, ask: Callable[[TeamCheckout, Terms], Flow[T]]) -> Flow[T]:
     operations = team.internally("compared with the team files seen before")
     return operations.administer(Verb.STATUS, lambda store, terms: ask(cast("TeamStore", store).checkout, terms))

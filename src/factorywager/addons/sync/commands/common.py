@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, Final, cast
 
 from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
@@ -13,6 +13,7 @@ from ....cli.project import current
 from ....cli.results import Table
 from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
 from ....model.ref import escape_text
+from ....project.team_checkout import is_outsider
 from ....project.team_copies import TeamCopies
 from ....project.trust import Trust
 from ..execution import ChangePlan
@@ -197,7 +198,17 @@ def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
         if place.ref and place.operations and place.operations.store is session.operations.store
         if place.resolver.project.directory == project.directory and place.ref.service != remote.here
     }
+    if remote.store == "team":
+        others -= find_closed_services(session, others)
     return [f"To sync the secrets in {', '.join(sorted(others))} too, use --profile."] if others else []
+
+
+def find_closed_services(session: Session, services: Collection[str]) -> set[str]:
+    """Return those of the team's services that are in a restricted profile, of which the user is no member."""
+    if not services:
+        return set()
+    with closing(session.open_store("team")) as team:
+        return {service for service in services if session.run(is_outsider(team, service))}
 
 
 def needs_attention(plan: ChangePlan) -> bool:

@@ -24,7 +24,7 @@ from ....stores.team.profiles import MAIN, find_profile
 from ..one_way import Transfer
 from ..side import ABSENT
 from ..syncer import Syncer
-from .common import confirm_changes
+from .common import confirm_changes, find_closed_services
 from .team_plan import PlannedSecret, TeamPlanner
 
 if TYPE_CHECKING:
@@ -230,7 +230,9 @@ def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
         if place.ref and place.operations
     }
     source, target = (session.store, STORE) if is_push else (STORE, session.store)
-    places = [each for (store, *entry), each in stored.items() if store == source and (target, *entry) not in stored]
+    left = {key: each for key, each in stored.items() if key[0] == source and (target, *key[1:]) not in stored}
+    closed = find_closed_services(session, {service for _, service, _ in left})
+    places = [each for (_, service, _), each in left.items() if service not in closed]
     return sorted(
         {
             f"with --profile {each.manifest.profiles[-1]}"
