@@ -194,3 +194,45 @@ def test_a_push_says_who_can_read_it_and_an_outsider_keeps_out(tmp_path):
         assert "--profile" not in bob.report(line)
     assert bob.do(RUN) == f"{OLD}\n"  # his own copy
     assert bob.shell("git status --porcelain") == ""
+
+
+def test_a_branch_from_before_a_removal_reads_but_advises_no_push(tmp_path):
+    alice, _ = start_team(tmp_path, "alice", "bob")
+    alice.shell("git branch old")
+    alice.do("team remove bob")
+    alice.share()
+    alice.shell("git switch -q old")
+    require_only_merge_advice(alice.report(f"set API_KEY {PRODUCTION} --yes", stdin=NEW))
+    for line, status in ((f"team push API_KEY {PRODUCTION}", SKIPPED), (RUN, 0)):
+        require_only_merge_advice(alice.report(line, status))
+    assert alice.fw(f"team push API_KEY --force {PRODUCTION}").status
+    assert alice.shell("git status --porcelain") == ""
+
+
+def test_a_sync_deletes_nothing_that_only_another_branch_declares(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.shell("""printf '[sync.copy]\nstore = "vault"\nservice = "local.copy"\n' >> factorywager.toml""")
+    alice.shell("git commit -qam remote; git branch old")
+    alice.do("set MAIL_KEY", OTHER)
+    alice.shell("git commit -qam declare")
+    for line in ("allow", "store sync copy --yes", "delete mail-key --service local.copy"):
+        alice.do(line)
+    alice.shell("git switch -q old")
+    alice.do("allow")
+    require_only_merge_advice(alice.report("store sync copy --yes --prune", SKIPPED))
+    alice.do("store sync copy --yes --here mail-key")
+    assert alice.do("get mail-key --service local.copy").strip() == OTHER
+
+
+def test_a_locked_copy_is_compared_when_it_is_unlocked(tmp_path):
+    alice, bob = start_team(tmp_path, "alice", "bob")
+    bob.do("team list")
+    alice.change(NEW)
+    alice.share()
+    bob.pull()
+    bob.deploy()
+    bob.do(f"set API_KEY {PRODUCTION} --yes", OLD)
+    bob.prepare_protection()
+    bob.do(f"protect API_KEY {PRODUCTION}")
+    assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
+    assert bob.read_host() == NEW
