@@ -182,6 +182,35 @@ def test_a_profile_changes_only_its_own_value(alice, bob):
     assert values == [OLD, NEW, OTHER]
 
 
+def test_deleting_a_profile_s_copy_points_to_the_team_s_value(alice):
+    warnings = alice.fw(f"delete API_KEY {PRODUCTION}").err
+    assert f"`fw team push API_KEY --prune {PRODUCTION}`" in warnings
+    assert "`fw delete API_KEY`" not in warnings
+
+
+def test_an_app_of_a_monorepo_shares_its_own_and_the_root_s_values(alice, bob):
+    alice.shell(f"mkdir web; echo python-dotenv > web/requirements.txt; echo WEB_SECRET={OLD} > web/.env")
+    alice.do("import web/.env")
+    alice.directory /= "web"
+    alice.do("team push WEB_SECRET")
+    assert "in ../factorywager.team." in answer(alice, "set WEB_SECRET", REPLACE, "y")
+    answer(alice, "set API_KEY", REPLACE, "y", OTHER)
+    answer(alice, "set MAIL_KEY", ADD, "y", LIVE)
+    check_in_sync(alice)
+    alice.directory = alice.directory.parent
+    send(alice, bob)
+    assert read_value(bob) == OTHER
+    bob.directory /= "web"
+    assert [read_value(bob, name) for name in ("WEB_SECRET", "MAIL_KEY")] == [NEW, LIVE]
+
+
+def test_a_generated_value_does_not_drop_the_team_s_other_lines(alice, bob):
+    bob.do("set API_KEY --store team", f"{OTHER}\nlogin: shop")
+    before = read_team_files(bob)
+    assert start(bob, "set API_KEY --generate").end() == 0
+    assert read_team_files(bob) == before
+
+
 def test_a_source_with_one_service_gets_no_profile_s_value(alice, bob):
     alice.shell("""sed -i 's/^kind = "team"/&\\nservice = "local.shop"/' factorywager.toml""")
     before = read_team_files(alice)

@@ -93,6 +93,7 @@ def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
 def _warn_of_remaining_value(
     session: Session, project: Project, name: str, places: Sequence[ValueLocation], team_advice: Mapping[Ref, str]
 ) -> None:
+    places = sorted(places, key=lambda place: not place.is_used)  # the team's value wins over an inherited one
     place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
     if place is None:
         return
