@@ -45,7 +45,10 @@ def test_example_runs(example: str, tmp_path: Path) -> None:
 
 
 def _concrete(kind: type[errors.FactoryWagerError]) -> list[type[errors.FactoryWagerError]]:
-    return ([kind] if kind.code else []) + [leaf for child in kind.__subclasses__() for leaf in _concrete(child)]
+    """The classes that have a code of their own. An internal subclass keeps its parent's."""
+    return ([kind] if vars(kind).get("code") else []) + [
+        leaf for child in kind.__subclasses__() for leaf in _concrete(child)
+    ]
 
 
 @pytest.mark.parametrize("kind", _concrete(errors.FactoryWagerError), ids=lambda kind: kind.__name__)

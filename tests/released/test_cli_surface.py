@@ -50,8 +50,13 @@ WIDER: dict[str, set[str]] = {
         'completion: json .shell may be "powershell"',  # only when asked for; it was rejected
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
     },
-    "3ef5fb5": set(),
-    "0e615b9": set(),
+    "3ef5fb5": {
+        'rotate: json .checklist[].step may be "deploy"',  # with --exposed, which did not exist
+    },
+    "0e615b9": {
+        'push: json .targets[].secrets[].reason may be "older"',  # where a replaced value was deployed
+        'rotate: json .checklist[].step may be "deploy"',  # with --exposed, which did not exist
+    },
 }
 
 
