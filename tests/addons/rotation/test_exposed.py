@@ -12,6 +12,7 @@ import pytest
 from addons.rotation.offboarding import EXPOSED, PRODUCTION, Offboarding, answer, read_steps, read_value, run_killed
 from harness.colleagues import DEVELOPMENT, LIVE
 from harness.command_line import CommandLine
+from harness.team import begin
 
 pytestmark = [pytest.mark.long, pytest.mark.external]
 
@@ -298,3 +299,11 @@ def test_it_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path
 @pytest.mark.parametrize("options", ["--leaked", "--all", "--undo", "--due", "--overlap 1h", "--driver generated"])
 def test_options_that_do_not_fit_are_rejected(command: CommandLine, options: str) -> None:
     assert command("rotate", "--exposed", *options.split()).status == 2
+
+
+def test_a_team_file_without_a_project_is_covered(command: CommandLine) -> None:
+    begin(command)
+    assert command("team", "remove", "bob").status == 0
+    assert command("rotate", "--exposed").status == 22
+    done = command("rotate", "--exposed", "token", "--driver", "generated", "--yes", "--store", "team")
+    assert (done.status, FINISHED in done.err) == (0, True), done

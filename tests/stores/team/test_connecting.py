@@ -174,11 +174,10 @@ def test_status_names_what_a_former_member_could_read(command: CommandLine, alic
         assert "1 needs attention" in done.err
         assert b"a removed team member had access" in done.out
     (line,) = re.findall(r"`fw ([^`]+)`", done.out.decode())
-    done = alice(*line.split(), stdin=b"made-up-token-new")
+    done = alice(*line.split(), "API_TOKEN", "--driver", "generated", "--dry-run")
     assert done.status == 0, done.err
-    (revoke,) = re.findall(r"`fw (secret revoke [^`]+)`", done.err)
     assert "1 needs attention" in alice("status", "--store", "team").err
-    assert alice(*revoke.split(), "--done").status == 0
+    assert alice(*line.split(), "API_TOKEN", "--driver", "generated", "--yes").status == 0
     assert "no problems found" in alice("status", "--store", "team").err
     assert "no problems found" in alice("status").err
     alice.directory.joinpath("factorywager.team").rename(command.directory / "elsewhere")
