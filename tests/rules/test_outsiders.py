@@ -219,3 +219,18 @@ def test_set_does_not_advise_an_outsider_to_push(team):
     said = exclude(team).fw(f"set API_KEY {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
     assert "Stored API_KEY" in said
     assert "team push" not in said
+
+
+@pytest.mark.parametrize("has_copies", [True, False])
+def test_a_host_that_an_outsider_once_pushed_to_is_omitted(team, tmp_path, has_copies):
+    bob = team.join("bob")
+    if has_copies:
+        bob.do(["team", "pull", *LIVE, *PRODUCTION.split()])
+    only = [f"--only={name}" for name in LIVE]
+    bob.do(["push", "command", *PRODUCTION.split(), *only, "--yes", "--", "tee", tmp_path / "{name}"])
+    team.ada.do(f"set API_KEY --store team {PRODUCTION}", "live2Kd4Fg6Hj8Lp")
+    team.restrict()
+    bob.shell("git pull -q")
+    done = bob.fw("status")
+    assert "no problems found" in done.out.decode() + done.err
+    assert bob.fw("push --yes").status != 0

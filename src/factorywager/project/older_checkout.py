@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Mapping
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError, NotFoundError, UnavailableError
@@ -49,6 +49,16 @@ def find_older_variables(
 
         found |= find_newer_declarations(resolver.project, undeclared)
     return found
+
+
+def is_profile_closed(resolver: Resolver) -> Flow[bool]:
+    """Whether the resolver's profile is restricted to other members of the team."""
+    from .team_checkout import is_outsider
+
+    with ExitStack() as resources, suppress(AccessDeniedError, NotFoundError, UnavailableError):
+        team = _open_team(resolver, resources)
+        return team is not None and (yield from is_outsider(team, resolver.manifest.services[0]))
+    return False
 
 
 def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:
