@@ -244,6 +244,27 @@ def test_an_outsider_is_told_who_must_do_a_profile(team: Offboarding) -> None:
     assert team.valid == {team.deployed} != {LIVE}
 
 
+def test_a_rotation_that_a_restriction_interrupts_can_be_finished(team: Offboarding) -> None:
+    team.carol.fw(f"{EXPOSED} --yes")
+    team.carol.share()
+    team.alice.git("pull -q")
+    team.alice.do("team restrict production")
+    team.alice.share()
+    team.carol.git("pull -q")
+    for done in (team.carol.fw("status"), team.carol.fw(FINISH)):
+        said = " ".join((done.out.decode() + done.err).split())
+        assert "may still be valid; to finish, ask a member of production (alice) to add you" in said
+        assert "error:" not in said
+    team.alice.do(f"team add carol {PRODUCTION}")
+    team.alice.share()
+    team.carol.git("pull -q")
+    team.carol.do(f"allow {PRODUCTION}")
+    team.carol.fw(FINISH)
+    assert LIVE not in team.valid
+    assert FINISHED in team.carol.fw(FINISH).err  # the restriction has exposed her first new value too
+    assert team.valid == {read_value(team.carol)}
+
+
 def test_an_unfinished_removal_is_named(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     team.alice.do("team restrict production bob")

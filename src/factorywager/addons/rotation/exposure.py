@@ -30,5 +30,15 @@ def describe_exposed(team: Operations, status: TeamStatus, hints: HintBuilder) -
         journals = yield from reader.journals()
     for rotated in (journal.items[0] for journal in journals if journal.is_unfinished and journal.items[0].is_held):
         for ref in rotated.refs:
-            found.setdefault(ref, f"its exposed value is replaced, but may not be deployed or revoked yet; {advice}")
+            waiting = f"its exposed value is replaced, but may not be deployed or revoked yet; {advice}"
+            found.setdefault(ref, describe_lost_access(status, ref) or waiting)
     return found
+
+
+def describe_lost_access(status: TeamStatus, ref: Ref) -> str:
+    """Return why the user cannot finish a rotation of theirs if they have since left its profile; else nothing."""
+    for profile in status.profiles:
+        if profile.name == find_profile(ref.service) and not profile.is_member:
+            member = f"a member of {profile.name} ({', '.join(profile.members)})"
+            return f"its old value may still be valid; to finish, ask {member} to add you to that profile"
+    return ""

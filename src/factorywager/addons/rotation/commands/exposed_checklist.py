@@ -17,6 +17,7 @@ from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
 from ....project.team_copies import read_entries, wipe_entries
 from ....records.journal import Stage
+from ..exposure import describe_lost_access
 from ..rotations import read_text_values
 from .exposed_hosts import OldCopy, RecordedHosts
 from .team_mirror import TeamStores, list_unfinished
@@ -93,6 +94,7 @@ class ExposedChecklist:
             if replaced.issuperset(refs):
                 advice = [each.advice for each in old_copies if not set(refs).isdisjoint(each.refs)]
                 item = ExposedItem("deploy", journal, advice[0]) if advice else ExposedItem("revoke", journal)
+            item = item._replace(obstacle=describe_lost_access(status, refs[0]) or item.obstacle)
             items |= dict.fromkeys(refs, item)
         items |= self._find_values_in_use(items, old_values)
         problems = list(self._list_problems(status, items))
