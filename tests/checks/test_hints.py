@@ -50,7 +50,6 @@ EXCEPTIONS = {
         "addons/rotation/claims.py",
         "cli/secrets/not_found_hints.py",
         "running/standalone.py",
-        "stores/team/access.py",
     ),
     "the command must reach an entry that `run` does not use, or works on the vault in any folder": (
         "cli/vault/project_move.py",
