@@ -309,7 +309,7 @@ MORE_IN_TEAM = {
     "deleted here, and changed by the team": Case(
         [MATE_SETS_PRODUCTION],
         "fw delete API_TOKEN --profile production",
-        "factorywager.team still has",
+        "still has a value at",
         recheck="fw list --store team --all",
         after="production",
     ),
