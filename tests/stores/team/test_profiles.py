@@ -338,3 +338,18 @@ def test_a_write_that_waited_during_a_restriction_is_rejected(shared, monkeypatc
     monkeypatch.setattr(storage, "acquire_lock", restrict_first)
     with pytest.raises(ConflictError, match="restricted meanwhile"):
         shared.bob.set(LIVE, "made-up-live-2")
+
+
+def test_a_profile_without_members_starts_again_as_the_reference_says(shared) -> None:
+    shared.alice.restrict("production")
+    _share(shared, shared.alice)
+    shared.carol.get(DEVELOPMENT)
+    shared.bob.remove("alice")
+    rows = shared.bob.commit()[MAIN_FILE].splitlines(keepends=True)
+    shared.bob.check_out({MAIN_FILE: b"".join(row for row in rows if b'"profile/production"' not in row)})
+    shared.bob.trust()
+    assert shared.bob.restrict("production", "carol") == []
+    shared.bob.set(LIVE, "made-up-live-2")
+    shared.carol.check_out(shared.bob.commit())
+    shared.carol.trust()
+    assert shared.carol.get(LIVE) == "made-up-live-2"

@@ -201,6 +201,17 @@ def test_a_value_from_a_branch_with_the_old_key_stays_listed(team, clone: Clone)
     assert newcomer.team().exposed == [OTHER]
 
 
+def test_an_exposed_value_on_an_unmerged_branch_is_reported(team) -> None:
+    team.alice.set(OTHER, "made-up-2")
+    branch = team.alice.commit()
+    team.alice.check_out(team.first)
+    assert team.alice.team().exposed_elsewhere == {}
+    team.alice.remove("carol")
+    assert (team.alice.team().exposed, list(team.alice.team().exposed_elsewhere)) == ([TOKEN], [OTHER])
+    team.alice.check_out(team.alice.commit(), branch)
+    assert (team.alice.team().exposed, team.alice.team().exposed_elsewhere) == ([OTHER, TOKEN], {})
+
+
 def test_a_deletion_under_the_old_key_does_not_break_the_list(team) -> None:
     team.bob.set(OTHER, "made-up-2")
     Secrets(team.bob.store).delete(*OTHER)

@@ -55,6 +55,10 @@ T = TypeVar("T")
 _OUTDATED_MESSAGE: Final = "is an old version from before a member was removed"
 
 
+class ForeignFileError(AuthenticationError):
+    """A team file opens, but somebody outside the team may have made it."""
+
+
 class TeamAccess(ABC):
     """Decrypts, checks and locks one of a team's files.
 
@@ -106,7 +110,7 @@ class TeamAccess(ABC):
         Raises:
             UnavailableError: there is none.
             AccessDeniedError: this user is not a member.
-            AuthenticationError: its key does not follow from the one that this user has seen.
+            ForeignFileError: its key does not follow from the one that this user has seen.
         """
         path = self.path
         opened = yield from self.unlock(terms, path)
@@ -366,9 +370,9 @@ class TeamAccess(ABC):
         return encode_team_file(contents._replace(lines=own_lines))
 
 
-def make_foreign_error(name: str) -> AuthenticationError:
+def make_foreign_error(name: str) -> ForeignFileError:
     """The error for a file whose key does not follow from the one that this user has seen."""
-    return AuthenticationError(
+    return ForeignFileError(
         f"the key of {name} is not derived from the one you used before, so the file may have been replaced",
         hint=f"look at `git log {name}` and check with your teammates; to trust the new file, run `fw team trust`",
         store=STORE,

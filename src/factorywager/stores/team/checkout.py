@@ -9,10 +9,11 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
-from .advice import REPLACED_VALUE, advise_update, advise_updates
+from .advice import REPLACED_VALUE, advise_update
+from .older import find_older_key, find_older_lines, has_line
 from .profiles import MAIN, MARKER, OutsiderError, find_profile
 from .seen import SeenLine, SeenRecord
-from .status import find_older_key, list_exposed_values
+from .status import list_exposed_values
 
 if TYPE_CHECKING:
     from .access import TeamAccess
@@ -62,7 +63,7 @@ class TeamCheckout:
             if advice is not None:
                 found |= dict.fromkeys(group, advice)
             elif is_member:
-                found |= yield from self._find_older_lines(access, group, terms)
+                found |= yield from find_older_lines(access, group, terms)
         return found
 
     def find_replaced_values(self, values: Mapping[Ref, Secret | None], terms: Terms) -> Flow[dict[Ref, str]]:
@@ -86,7 +87,7 @@ class TeamCheckout:
             if moved is not None:  # an outsider cannot know what has happened to the values since
                 older = dict.fromkeys(group, moved)
             else:
-                older = (yield from self._find_older_lines(access, group, terms)) if is_member else {}
+                older = (yield from find_older_lines(access, group, terms)) if is_member else {}
             versions = record.list_versions()
             for ref in filter(versions.__contains__, group):
                 value = values[ref]
@@ -113,14 +114,6 @@ class TeamCheckout:
         if profile == access.profile or profile not in (yield from access.load_record(terms)).keys:
             return None
         return (yield from advise_update(access.path, MARKER + profile, terms))
-
-    def _find_older_lines(self, access: TeamAccess, refs: Sequence[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
-        contents = (yield from access.read(terms)).contents
-        versions = (yield from access.load_record(terms)).list_versions()
-        newest = {ref: versions[ref][-1] for ref in refs if ref in versions}
-        missing = {ref: line.identity for ref, line in newest.items() if not _has_line(contents, line)}
-        advice = yield from advise_updates(access.path, missing.values(), terms)
-        return {ref: advice[identity] for ref, identity in missing.items()}
 
     def _group_by_file(self, refs: Iterable[Ref], terms: Terms) -> Flow[dict[tuple[TeamAccess, str], list[Ref]]]:
         """Group entries by their file and their service's profile."""
@@ -150,10 +143,6 @@ def _read_lines(access: TeamAccess, terms: Terms) -> Flow[TeamFileContents]:
         return (yield from access.read_contents(terms))
 
 
-def _has_line(contents: TeamFileContents, seen: SeenLine) -> bool:
-    return any(line.identity == seen.identity for line in contents.lines.get((seen.service, seen.name), ()))
-
-
 def _fingerprint_secret(record: SeenRecord, value: Secret) -> str:
     with value.bytes as view:
         return record.compute_fingerprint(view)
@@ -173,4 +162,4 @@ def _is_replaced(
         return newest.fingerprint != fingerprint
     if not newest.fingerprint:  # the team has stopped sharing the secret, which leaves its last value in use
         return max((line for line in versions if line.fingerprint), key=lambda line: line.at) not in matching
-    return not any(_has_line(contents, line) for line in matching)
+    return not any(has_line(contents, line) for line in matching)

@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator
 from hashlib import blake2b
 from typing import TYPE_CHECKING, TypeVar
 
-from ...errors import AccessDeniedError, AuthenticationError, ConflictError, UnavailableError
+from ...errors import AccessDeniedError, ConflictError, UnavailableError
 from ...flow import Flow, Work
 from ...model.shell import quote_argument
 from ..store import Terms
 from . import storage
-from .access import TeamAccess
+from .access import ForeignFileError, TeamAccess
 from .file import STORE, LineNames, TeamFileContents, TeamLine
 from .profiles import MAIN, MARKER, VOUCHER, OutsiderError, find_profile, is_entry, locate_profile_file, name_note
 from .unlocked_file import UnlockedTeamFile
@@ -150,7 +150,7 @@ class ProfileAccess(TeamAccess):
         if not record.keys.get(self.profile):
             main = yield from self._main.read(terms)
             if not is_vouched_for(main, self.profile, opened):
-                raise AuthenticationError(
+                raise ForeignFileError(
                     f"no current member vouches for {opened.contents.name}: it was created on a branch where a removed "
                     "member still had the team key, or by somebody outside the team",
                     hint="ask whoever restricted the profile to repeat their `fw team restrict` command and commit, or "

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -13,6 +13,7 @@ from ...model.named_tuple import NamedTuple
 from ..store import Terms
 from .advice import advise_update
 from .file import LineNames, TeamLine
+from .older import find_older_key, find_older_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile, is_entry
 
 if TYPE_CHECKING:
@@ -54,6 +55,8 @@ class TeamStatus(NamedTuple):
         conflicts: entries with more than one value, or one that no member vouches for, and their writers.
         damaged: a description of each unreadable part of the files.
         older: what to do, if a file is from before a removal or a restriction that the user has seen.
+        exposed_elsewhere: what to do for each other entry whose newest value is exposed, but is only in another
+            checkout, such as an unmerged branch.
     """
 
     path: str
@@ -65,6 +68,7 @@ class TeamStatus(NamedTuple):
     damaged: Sequence[str] = ()
     profiles: Sequence[RestrictedProfile] = ()
     older: str | None = None
+    exposed_elsewhere: Mapping[Ref, str] = {}
 
 
 def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
@@ -77,13 +81,16 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
     readable = [main, *(main.open_profile(profile.name) for profile in profiles if profile.is_member)]
     exposed: list[Ref] = []
     conflicts: list[tuple[Ref, Sequence[str]]] = []
+    elsewhere: dict[Ref, str] = {}
     damaged: list[str] = []
     refs: dict[str, list[Ref]] = {}
     for each in readable:
         file = yield from each.read(terms)
         entries = _list_values(file, restricted - {each.profile})
         refs[each.profile] = sorted(entries)
-        exposed += yield from _find_exposed_entries(main, each, entries, terms)
+        fingerprints = yield from list_exposed_values(main, each, terms)
+        exposed += yield from _find_exposed_entries(each, entries, fingerprints, terms)
+        elsewhere |= yield from _find_exposed_elsewhere(each, fingerprints, terms)
         for ref, lines in entries.items():
             if len(lines) > 1 or not all(map(file.uses_current_key, lines)):
                 conflicts.append((ref, sorted({line.by for line in lines})))
@@ -99,6 +106,7 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         damaged=damaged,
         profiles=[profile._replace(entries=refs.get(profile.name, ())) for profile in profiles],
         older=(yield from _advise_if_older(main, readable, restricted, terms)),
+        exposed_elsewhere={ref: elsewhere[ref] for ref in sorted(elsewhere.keys() - {*exposed})},
     )
 
 
@@ -115,16 +123,6 @@ def describe_profile(access: ProfileAccess, terms: Terms) -> Flow[RestrictedProf
         return profile._replace(is_member=False, problem=error)
 
 
-def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None]:
-    """Return the advice if one of these files is from before a member was removed."""
-    for access in dict.fromkeys(files):
-        opened = yield from access.read(terms)
-        record = yield from access.load_record(terms)
-        if record.is_older(access.profile, opened.keys):
-            return (yield from advise_update(access.path, record.keys[access.profile][0], terms))
-    return None
-
-
 def list_exposed_values(main: MainAccess, access: TeamAccess, terms: Terms) -> Flow[set[str]]:
     """Return the fingerprints of the values that are exposed if one of a file's entries has them."""
     opened = yield from access.read(terms)
@@ -139,11 +137,10 @@ def list_exposed_values(main: MainAccess, access: TeamAccess, terms: Terms) -> F
 
 
 def _find_exposed_entries(
-    main: MainAccess, access: TeamAccess, entries: dict[Ref, list[TeamLine]], terms: Terms
+    access: TeamAccess, entries: dict[Ref, list[TeamLine]], fingerprints: Set[str], terms: Terms
 ) -> Flow[list[Ref]]:
     opened = yield from access.read(terms)
     record = yield from access.load_record(terms)
-    fingerprints = yield from list_exposed_values(main, access, terms)
     last_removal = _find_last_removal(opened)  # an older release notes no values when it removes a member
 
     def is_exposed(line: TeamLine) -> bool:
@@ -155,6 +152,16 @@ def _find_exposed_entries(
         return (record.fingerprint_line(opened, line) if seen is None else seen.fingerprint) in fingerprints
 
     return [ref for ref, lines in entries.items() if any(map(is_exposed, lines))]
+
+
+def _find_exposed_elsewhere(access: TeamAccess, fingerprints: Set[str], terms: Terms) -> Flow[dict[Ref, str]]:
+    if not fingerprints:
+        return {}
+    record = yield from access.load_record(terms)
+    newest = [versions[-1] for versions in record.list_versions().values()]
+    exposed = [Ref(line.service, line.name) for line in newest if line.fingerprint in fingerprints]
+    refs = [ref for ref in exposed if record.find_home(ref.service) == access.profile]
+    return (yield from find_older_lines(access, refs, terms))
 
 
 def _find_last_removal(opened: UnlockedTeamFile) -> str:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import (
     ArgumentValueError,
-    AuthenticationError,
     ConflictError,
     CorruptError,
     FactoryWagerError,
@@ -26,6 +25,7 @@ from ...model.partial_values import PartialValues
 from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE
 from ..abilities import Creates, revised
 from ..store import Options, Terms
+from .access import ForeignFileError
 from .file import STORE, TeamFileContents, TeamLine, make_damage_error
 from .main_access import MainAccess
 from .own_keys import OwnKeys
@@ -293,12 +293,12 @@ class TeamStore:
         return (yield from access.read(terms))
 
     def _reject_foreign_file(self, service: str, terms: Terms) -> Flow[None]:
-        """Raise `AuthenticationError` for another team's file, whose names say nothing about this team's entries."""
+        """Raise `ForeignFileError` for another team's file, whose names say nothing about this team's entries."""
         try:
             yield from self._read(service, Terms(terms.deadline, False))
-        except AuthenticationError:
+        except ForeignFileError:
             raise
-        except FactoryWagerError:  # only a member can tell
+        except FactoryWagerError:  # only a member can tell, and only with a key that needs no passphrase
             return
 
     def _read_entry_file(self, ref: Ref, terms: Terms) -> Flow[UnlockedTeamFile | None]:

@@ -61,6 +61,7 @@ def build_team_table(session: Session, team: TeamStatus) -> Table:
     for profile in team.profiles:
         rows += _list_profile_rows(session, profile)
     rows += [("to rotate", label_team_secret(session, ref), "-", describe_exposure(team)) for ref in team.exposed]
+    rows += [("to rotate", label_team_secret(session, ref), "-", why) for ref, why in team.exposed_elsewhere.items()]
     rows += [
         ("conflict", label_team_secret(session, ref), "-", f"changed by {' and '.join(by)}")
         for ref, by in team.conflicts
@@ -100,7 +101,10 @@ def advise_removals(session: Session, team: TeamStatus) -> Iterator[str]:
             elif remaining:
                 action = f"ask {remaining} to pull and run `{command}`"
             else:
-                action = f"no other member can, so add {name} again, and have them give somebody else access first"
+                action = (
+                    f"no other member can, so add {name} again and have them give somebody else access first, or "
+                    "start the profile again as the team reference describes under Recovery"
+                )
             yield (
                 f"The removal is not finished: {name} can still read {profile.name}; {action}. "
                 "Until then, the profile accepts no new values."

@@ -42,9 +42,12 @@ def run(session: Session, options: Options) -> Result[TeamTrusted]:
         return Result(lambda: _build_document(differences, options), note=note)
     must_ask = not (options.yes or options.dry_run)
     # A question makes no sense without the differences, even with --quiet.
-    show = session.prompts.tell if must_ask and session.can_prompt_at_terminal else session.output.note
-    for line in _describe_differences(session, differences):
-        show(escape_text(line))
+    is_part_of_question = must_ask and session.can_prompt_at_terminal
+    for line in map(escape_text, _describe_differences(session, differences)):
+        if is_part_of_question:
+            session.prompts.tell(f"{line}\n")
+        else:
+            session.output.note(line)
     if must_ask:
         _confirm_differences(session, differences)
     session.run(team.trust())

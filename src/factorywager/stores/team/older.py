@@ -1,0 +1,41 @@
+"""Find the keys and lines of which the user has seen newer ones than this checkout has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from ...flow import Flow
+from ...model import Ref
+from ..store import Terms
+from .advice import advise_update, advise_updates
+
+if TYPE_CHECKING:
+    from .access import TeamAccess
+    from .file import TeamFileContents
+    from .seen import SeenLine
+
+
+def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None]:
+    """Return the advice if one of these files is from before a member was removed."""
+    for access in dict.fromkeys(files):
+        opened = yield from access.read(terms)
+        record = yield from access.load_record(terms)
+        if record.is_older(access.profile, opened.keys):
+            return (yield from advise_update(access.path, record.keys[access.profile][0], terms))
+    return None
+
+
+def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
+    """Return the advice for each of a file's entries whose newest seen version the file lacks."""
+    contents = (yield from access.read(terms)).contents
+    versions = (yield from access.load_record(terms)).list_versions()
+    newest = {ref: versions[ref][-1] for ref in refs if ref in versions}
+    missing = {ref: line.identity for ref, line in newest.items() if not has_line(contents, line)}
+    advice = yield from advise_updates(access.path, missing.values(), terms)
+    return {ref: advice[identity] for ref, identity in missing.items()}
+
+
+def has_line(contents: TeamFileContents, seen: SeenLine) -> bool:
+    """Whether a file has this version of an entry."""
+    return any(line.identity == seen.identity for line in contents.lines.get((seen.service, seen.name), ()))
