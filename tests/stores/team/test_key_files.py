@@ -106,9 +106,13 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
     assert command("team", "add", "carol", public).status == 0
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "p"\n[secrets.TOKEN]\n[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team"]\n'
+        '[profiles.staging]\ninherits = ["default"]\n[profiles.production]\n'
     )
-    assert command("allow").status == command("set", "TOKEN", "--store", "team", stdin=b"shared").status == 0
-    for words in (("run", "--", "printenv", "TOKEN"), ("get", "TOKEN", "--store", "team")):
+    assert command("team", "restrict", "production", "carol").status == command("allow").status == 0
+    for profile in ("default", "production"):
+        assert command("set", "TOKEN", "--store", "team", "--profile", profile, stdin=b"shared").status == 0
+    runs = [("run", "--profile", each, "--", "printenv", "TOKEN") for each in ("default", "staging", "production")]
+    for words in (*runs, ("get", "TOKEN", "--store", "team")):
         terminal = at_terminal(command, *words, FACTORYWAGER_TEAM_IDENTITY_FILE=str(key))
         terminal.expect("Passphrase for ")
         terminal.type(f"{PASSPHRASE}\n")

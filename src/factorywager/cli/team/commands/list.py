@@ -140,7 +140,7 @@ def build_team_document(session: Session, team: TeamStatus) -> TeamShown:
             for line in team.members
         ],
         "former": [{"name": line.names[0], "left": line.at} for line in team.former],
-        "exposed": [{"service": ref.service, "name": ref.name} for ref in team.exposed],
+        "exposed": [{"service": ref.service, "name": ref.name} for ref in (*team.exposed, *team.exposed_elsewhere)],
         "conflicts": [{"service": ref.service, "name": ref.name, "by": list(by)} for ref, by in team.conflicts],
         "damaged": list(team.damaged),
         "profiles": [
