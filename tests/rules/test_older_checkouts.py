@@ -77,12 +77,16 @@ def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
 def test_a_value_that_lost_a_conflict_does_not_outdate_the_winner(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     alice.change(NEW)
-    bob.shell("git switch -qc lost")
-    bob.change(OTHER)
-    bob.share()
-    alice.shell("git fetch -q; git merge -q --no-edit origin/lost; git branch conflict")
-    alice.do(f"team resolve API_KEY alice {PRODUCTION}")
     alice.share()
+    bob.change(OTHER)
+    bob.shell("git push -q origin HEAD:lost")
+    bob.pull()
+    bob.shell("git push -q origin HEAD:conflict")
+    bob.do(f"team resolve API_KEY alice {PRODUCTION}")
+    bob.share()
+    alice.pull()
+    alice.shell("git fetch -q")
+    assert alice.do(RUN) == f"{NEW}\n"
 
     alice.shell("git switch -q lost")
     assert alice.do(RUN) == f"{NEW}\n"
@@ -91,10 +95,8 @@ def test_a_value_that_lost_a_conflict_does_not_outdate_the_winner(tmp_path):
     assert not any("vault" in str(each) and "production" in str(each) for each in explained["others"])
     alice.shell("git switch -q conflict")
     require_only_merge_advice(alice.report("status"))
-    bob.pull()
-    bob.do("team list")
     bob.do(f"delete API_KEY {PRODUCTION}")
-    bob.shell("git switch -q --detach main; git merge -q --no-edit origin/main^")
+    bob.shell("git switch -q conflict")
     require_only_merge_advice(bob.report(RUN, 12))
 
 
