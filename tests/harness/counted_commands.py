@@ -8,6 +8,7 @@ from __future__ import annotations
 import cProfile
 import functools
 import inspect
+import math
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
@@ -15,6 +16,7 @@ from unittest.mock import patch
 
 from factorywager.cli.main import main
 from factorywager.cli.session import Session
+from factorywager.stores import remote
 from factorywager.stores.team import access, unlocked_file
 from factorywager.stores.team.store import TeamStore
 from factorywager.stores.vault.entries import VaultEntries
@@ -53,6 +55,7 @@ def _count_store_method(method: Callable[..., Any]) -> Callable[..., Any]:
 
 def install_counters() -> None:
     """Count the work of the vault and the team file from now on."""
+    remote._PARALLEL_THRESHOLD = math.inf  # on a busy machine, requests would move to threads, which are not profiled
     for store in (VaultStore, TeamStore):
         for name, method in list(vars(store).items()):
             is_public = inspect.isfunction(method) and not name.startswith("_")

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ...errors import AuthenticationError, FactoryWagerError
+from ...errors import FactoryWagerError
 from ..manifest.compiled import Declaration
 from .source import SourceAttempt
 
@@ -40,7 +40,7 @@ class ProfileEntries:
         self._project = project
         self._settings = settings
         for declaration, error in failures:
-            is_foreign = isinstance(error, AuthenticationError)
+            is_foreign = _is_foreign(error)
             source = _find_team_source(manifest, declaration)
             if source is None or declaration.foreign_entry is not None:
                 continue
@@ -97,6 +97,12 @@ def replace_with_team_values(
     found |= yield from search.run([_resume_chain(manifest, each, ("env",)) for each in unreadable])
     for name, result in found.items():
         lookups[name].continue_with(result)
+
+
+def _is_foreign(error: FactoryWagerError | None) -> bool:
+    from ...stores.team.access import ForeignFileError
+
+    return isinstance(error, ForeignFileError)
 
 
 def _find_team_source(manifest: Manifest, declaration: Declaration) -> str | None:
