@@ -234,3 +234,5 @@ def test_a_host_that_an_outsider_once_pushed_to_is_omitted(team, tmp_path, has_c
     done = bob.fw("status")
     assert "no problems found" in done.out.decode() + done.err
     assert bob.fw("push --yes").status != 0
+    for name in LIVE:
+        assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err

@@ -73,6 +73,8 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
     from .local_values import are_comparable, read_local_values
     from .older_checkout import find_older_variables, is_profile_closed
 
+    if (yield from is_profile_closed(resolver)):
+        return []  # its members keep that host up to date
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
     declared = resolver.manifest.declarations
@@ -83,9 +85,6 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
         older = yield from find_older_variables(resolver, values, record.secrets)
     finally:
         wipe_outcomes({name: each.outcome for name, each in values.items()})
-    needs_team = bool(older) or any(each.fingerprint is None for each in values.values())
-    if needs_team and (yield from is_profile_closed(resolver)):
-        return []  # only the profile's members can pull or push its values
     found: dict[str, list[str]] = {}
     unknown: dict[str, list[str]] = {}  # by advice
     for name, pushed in record.secrets.items():
