@@ -32,6 +32,18 @@ def find_replaced_values(team: Operations, values: Mapping[Ref, Secret | None]) 
     return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_replaced_values(values, terms)))
 
 
+def find_exposed_values(team: Operations, values: Mapping[Ref, Secret]) -> Flow[set[Ref]]:
+    """See `TeamCheckout.find_exposed_values`."""
+    if not values:
+        return set()
+    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_exposed_values(values, terms)))
+
+
+def find_exposed_entries(team: Operations, refs: Collection[Ref]) -> Flow[set[Ref]]:
+    """See `TeamCheckout.find_exposed_entries`."""
+    return _ask_checkout(team, lambda checkout, terms: checkout.find_exposed_entries(refs, terms))
+
+
 def find_readers(team: Operations, service: str) -> Flow[Readers]:
     """See `TeamCheckout.find_readers`."""
     return _ask_checkout(team, lambda checkout, terms: checkout.find_readers(service, terms))

@@ -106,7 +106,7 @@ def read_value(user: Colleague, options: str = PRODUCTION) -> str:
     return user.do(f"get API_KEY {options}").strip()
 
 
-def answer(user: User, line: str, *dialogue: tuple[str, str]) -> tuple[int, str]:
+def answer(user: User, line: str, *dialogue: tuple[str, str | None]) -> tuple[int, str]:
     """Run a command at a terminal, and return its status and the screen."""
     environment = user.env | {"FACTORYWAGER_STORE": "vault", "NO_COLOR": "1"}
     terminal = Terminal(
@@ -114,7 +114,8 @@ def answer(user: User, line: str, *dialogue: tuple[str, str]) -> tuple[int, str]
     )
     for question, typed in dialogue:
         terminal.expect(question)
-        terminal.type(f"{typed}\n")
+        if typed is not None:
+            terminal.type(f"{typed}\n")
     return terminal.end(), terminal.screen
 
 

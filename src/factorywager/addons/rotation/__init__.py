@@ -23,6 +23,7 @@ A target accepts a value, rejects it, or fails. A failure changes nothing. Start
 `claims`           one machine at a time, where several share a store
 `rotations`        start, resume and undo one store's rotations, one process at a time
 `schedule`         the rotations that a manifest requires
+`stray_values`     the exposed values that are not in this checkout's team files
 `exposure`         what `status` says about `rotate --exposed`, which is in `commands/exposed.py`
 `revocation`       revoke old values through their issuers' APIs
 =================  ===================================================================

@@ -15,9 +15,12 @@ if TYPE_CHECKING:
     from ...operations import Operations
     from ...project.hints import HintBuilder
     from ...stores.team.admin import TeamStatus
+    from .stray_values import StrayValues
 
 
-def describe_exposed(team: Operations, status: TeamStatus, hints: HintBuilder) -> Flow[dict[Ref, str]]:
+def describe_exposed(
+    team: Operations, status: TeamStatus, hints: HintBuilder, strays: StrayValues
+) -> Flow[dict[Ref, str]]:
     """Return a clause for each entry that is still to replace, or whose old value is still valid."""
     advice = status.older or f"run `{hints.format_store_command('rotate', '--exposed')}`"
     restricted = {profile.name for profile in status.profiles}
@@ -28,10 +31,14 @@ def describe_exposed(team: Operations, status: TeamStatus, hints: HintBuilder) -
         found[ref] = f"{who} had access; {advice}"
     with closing(JournalReader.from_operations(team, JOURNAL_KIND)) as reader:
         journals = yield from reader.journals()
-    for rotated in (journal.items[0] for journal in journals if journal.is_unfinished and journal.items[0].is_held):
-        for ref in rotated.refs:
-            waiting = f"its exposed value is replaced, but may not be deployed or revoked yet; {advice}"
-            found.setdefault(ref, describe_lost_access(status, ref) or waiting)
+    rotations = (journal.items[0] for journal in journals if journal.is_unfinished and journal.items[0].is_held)
+    held = {ref for rotated in rotations for ref in rotated.refs}
+    for ref in sorted(held):
+        waiting = f"its exposed value is replaced, but may not be deployed or revoked yet; {advice}"
+        found.setdefault(ref, describe_lost_access(status, ref) or waiting)
+    if status.older is None:
+        report = yield from strays.find(status, held)
+        found |= {ref: text for ref, text in (report.deployed | report.stored).items() if ref not in held}
     return found
 
 

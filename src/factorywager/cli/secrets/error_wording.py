@@ -76,6 +76,9 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
     if session.command == "restore" and identify_token(ref.name) is None and _may_be_backup(ref.name):
         error.hint = f"to restore a backup file, run `fw store restore {quote_argument(ref.name)}`"
         return
+    if session.command == "rotate" and (advice := _advise_rotating_inherited(session, ref)) is not None:
+        error.hint = advice
+        return
     if ref.service not in session.services or error.store != session.store:
         return
     own_refs = None if stored is None else [each for each in stored if each.service in session.services]
@@ -92,6 +95,16 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
         error.hint = f"did you mean {variable}?"
     else:
         improve_not_found_hint(session, error)
+
+
+def _advise_rotating_inherited(session: Session, ref: Ref) -> str | None:
+    """The hint for a variable that the profile inherits, from the user's store or from the team file."""
+    place = find_used_place(session, ref.name)
+    if place is None or place.ref is None or select_writable_service(session, place.ref.service) == place.ref.service:
+        return None
+    driver = getattr(session.options, "driver", None)
+    command = format_entry_command(session, "rotate", place.ref, *(("--driver", driver) if driver else ()))
+    return f"its value is inherited from another profile; to rotate it for all that use it, run `{command}`"
 
 
 def _advise_source(session: Session, ref: Ref) -> str | None:

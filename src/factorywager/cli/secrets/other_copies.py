@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...model.home import records_directory
@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
     from ...model import Ref
     from ..session import Session
+
+# With these, the user chooses a value, or brings an earlier one back.
+_CHOOSING_COMMANDS: Final = ("set", "edit", "copy", "restore", "rotate", "team push")
 
 
 def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
@@ -32,6 +35,14 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
         _report_remotes(session, changes)
+    if getattr(session.options, "exposed", False):  # its checklist names the hosts, and knows when a push is wrong
+        return
+    with suppress(FactoryWagerError):  # a user who is no member cannot tell
+        if session.command in _CHOOSING_COMMANDS and current.team_manifest(session) is not None:
+            from .exposed_changes import warn_of_exposed_values
+
+            if warn_of_exposed_values(session, changes):  # which must not be pushed
+                return
     with suppress(FactoryWagerError):
         _report_hosts(session, changes)
 

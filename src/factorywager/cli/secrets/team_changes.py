@@ -66,10 +66,9 @@ class TeamCopyUpdater:
     def close(self) -> None:
         self.writer.close()
 
-    @property
-    def other_store_label(self) -> str:
-        """The other store, for messages."""
-        return self._describe(self.operations)
+    def name_other_place(self, ref: Ref) -> str:
+        """Where the other store has an entry, for messages."""
+        return self._describe(self.operations) if self.in_team else TeamFileIndex("").name_file(ref.service)
 
     def find_copy(self, ref: Ref) -> Ref | None:
         """The entry of the other store that belongs to one of the command's store, whether or not it exists."""
@@ -266,7 +265,10 @@ def choose_session(session: Session, name: str) -> Session:
     if STORE not in kinds or "store" in kinds:
         return session
     file = TeamFileIndex("").name_file(manifest.services[0])
-    session.output.note(f"{declaration.variable} is stored in {file}. Commit that file after it changes.")
+    if own:
+        session.output.note(f"{declaration.variable} is stored in {file}. Commit that file after it changes.")
+    elif session.command == "edit":
+        session.output.note(f"This profile's own {declaration.variable} goes to {file}. Commit that file afterwards.")
     return get_team_session(session)
 
 

@@ -109,6 +109,19 @@ class TeamCheckout:
                 found.update(ref for ref in group if _fingerprint_secret(record, values[ref]) in exposed)
         return found
 
+    def find_exposed_entries(self, refs: Iterable[Ref], terms: Terms) -> Flow[set[Ref]]:
+        """Return the entries whose last seen value is exposed, also if the team has deleted them since."""
+        found: set[Ref] = set()
+        for (access, _), group in (yield from self._group_by_file(refs, terms)).items():
+            if (yield from _is_member(access, terms)):
+                exposed = yield from list_exposed_values(self._main, access, terms)
+                versions = (yield from access.load_record(terms)).list_versions()
+                for ref in group:
+                    lines = [line for line in versions.get(ref, ()) if line.fingerprint]
+                    if lines and max(lines, key=lambda line: line.at).fingerprint in exposed:
+                        found.add(ref)
+        return found
+
     def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[str | None]:
         """Return the advice if this checkout is from before a profile was restricted."""
         if profile == access.profile or profile not in (yield from access.load_record(terms)).keys:

@@ -243,12 +243,15 @@ class OverviewBuilder:
             return
         from ....cli.team.team import TeamOperations
         from ...rotation.exposure import describe_exposed
+        from ...rotation.stray_values import StrayValues
 
         operations = self.subject.operations if is_here else self.subject.another(STORE)
         try:
             team = yield from TeamOperations(operations).status()
             yield from self._load_conflicts(operations, [ref for ref, _ in team.conflicts])
-            exposed = yield from describe_exposed(operations, team, self._hints)
+            own = None if is_here else self.subject.operations
+            strays = StrayValues(operations, own, [resolver] if resolver else [], self._hints)
+            exposed = yield from describe_exposed(operations, team, self._hints, strays)
             if resolver is not None and not is_here:
                 yield from self._compare_with_team(operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import resolve_for_changing, select_writable_service
+from ....cli.secrets.naming import find_manifest, find_project, resolve_for_changing, select_writable_service
 from ....cli.secrets.team_changes import get_team_copy_updater
-from ....errors import FactoryWagerError, NotFoundError
+from ....errors import ConflictError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
+from ....project.manifest.compiled import DEFAULT_PROFILE
 from .opening import open_team_rotations
 from .report import build_rotations_result
 from .team_mirror import TeamStores, is_team_selected
@@ -23,56 +25,109 @@ if TYPE_CHECKING:
     from .documents import RotationsShown
     from .rotate import Options
 
+    _Found: TypeAlias = list[tuple[Journal[RotationRecord], Rotations]]  # each with the rotations of its store
+
 
 def manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    found = [(journal, rotations) for journal in _select_journals(session, options, rotations)]
+    every = [(journal, rotations) for journal in session.run(rotations.journals())]
     with ExitStack() as cleanup:
         if options.store is None and not is_team_selected(session) and get_team_copy_updater(session) is not None:
             team = cleanup.enter_context(closing(open_team_rotations(session)))
             with suppress(FactoryWagerError):  # a user who is no member has none there
-                found += [(journal, team) for journal in _select_journals(session, options, team)]
-        found.sort(key=lambda each: each[0].identity)
-        if options.status:
-            note = () if found else "No rotations in progress, and none to undo."
-            return build_rotations_result(session, [journal for journal, _ in found], note, listed=True)
+                every += [(journal, team) for journal in session.run(team.journals())]
+        every.sort(key=lambda each: each[0].identity)
         if options.resume:
-            return _resume(session, options, [each for each in found if each[0].is_unfinished])
-        if not found:
-            raise NotFoundError("no rotation to undo", service=session.service, name=options.name)
+            every = [each for each in every if each[0].is_unfinished]
+        found, others = _select_journals(session, options, every)
+        if options.status:
+            notes = _point_to_others(session, others, "--status")
+            if not found and not others:
+                notes = ["No rotations in progress, and none to undo."]
+            return build_rotations_result(session, [journal for journal, _ in found], notes, listed=True)
+        if options.resume:
+            return _resume(session, options, found, others)
+        _check_undo_target(session, options, found, others)
         journal, owner = found[-1]
         view = session if owner is rotations else session.get_cached(TeamStores).view_team()
-        return _undo(view, options, journal, owner)
+        return _undo(view, options, journal, owner, has_others=bool(others))
 
 
-def _select_journals(session: Session, options: Options, rotations: Rotations) -> list[Journal[RotationRecord]]:
+def _select_journals(session: Session, options: Options, every: _Found) -> tuple[_Found, list[Journal[RotationRecord]]]:
+    """Return the selected rotations, and those of the project's other profiles and apps."""
     selected_services = (
         [select_writable_service(session, each) for each in session.services] if options.undo else session.services
     )
     services = {*selected_services, session.shared_service}
-    names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
-    return [
-        journal
-        for journal in session.run(rotations.journals())
-        if journal.items[0].service in services and (names is None or not names.isdisjoint(journal.items[0].names))
-    ]
+    if options.name is not None:
+        names = {options.name, resolve_for_changing(session, options.name).name}
+        every = [each for each in every if not names.isdisjoint(each[0].items[0].names)]
+    found = [each for each in every if each[0].items[0].service in services]
+    rest = [journal for journal, _ in every if journal.items[0].service not in services]
+    return found, [journal for journal in rest if _is_in_project(session, journal.items[0].service)]
+
+
+def _is_in_project(session: Session, service: str) -> bool:
+    """Also true for a profile that only another branch has."""
+    if find_manifest(session) is None:
+        return False
+    return any(find_project(session, each) for each in (service, service.rpartition("/")[0]))
+
+
+def _point_to_others(session: Session, others: list[Journal[RotationRecord]], option: str) -> list[str]:
+    """Return a sentence for the latest rotation of each secret that is not selected."""
+    notes = []
+    for ref, journal in {journal.items[0].ref: journal for journal in others}.items():
+        state = "is not finished" if journal.is_unfinished else "can be undone"
+        command = format_entry_command(session, "rotate", ref, option)
+        notes.append(f"The rotation of {label_secret(session, ref)} {state}; run `{command}`.")
+    return notes
+
+
+def _check_undo_target(
+    session: Session, options: Options, found: _Found, others: list[Journal[RotationRecord]]
+) -> None:
+    """Without a name or a profile, the user means the project's latest rotation, and no earlier one."""
+
+    def advise_undoing(journal: Journal[RotationRecord]) -> str:
+        ref = journal.items[0].ref
+        command = format_entry_command(session, "rotate", ref, "--undo")
+        return f"to undo that of {label_secret(session, ref)}, run `{command}`"
+
+    if not found:
+        hint = advise_undoing(others[-1]) if others else None
+        raise NotFoundError("no rotation to undo", hint=hint, service=session.service, name=options.name)
+    is_selected = options.name is not None or bool(session.settings.profiles)
+    if others and not is_selected and others[-1].identity > found[-1][0].identity:
+        raise ConflictError(
+            "the project's latest rotation is in another profile or app; nothing was changed",
+            hint=f"{advise_undoing(others[-1])}; {advise_undoing(found[-1][0])}",
+        )
 
 
 def _resume(
-    session: Session, options: Options, found: list[tuple[Journal[RotationRecord], Rotations]]
+    session: Session, options: Options, found: _Found, others: list[Journal[RotationRecord]]
 ) -> Result[RotationsShown]:
     from .due import resume_rotations
 
-    if options.dry_run or not found:
-        note = f"Would resume {format_count(len(found), 'rotation')}." if found else "No rotations to resume."
-        return build_rotations_result(session, [journal for journal, _ in found], note)
-    return resume_rotations(session, found, waits=not options.no_wait, force=options.force)
+    notes = _point_to_others(session, others, "--resume")
+    if not found:
+        return build_rotations_result(session, [], notes or "No rotations to resume.")
+    if options.dry_run:
+        notes.insert(0, f"Would resume {format_count(len(found), 'rotation')}.")
+        return build_rotations_result(session, [journal for journal, _ in found], notes)
+    result = resume_rotations(session, found, waits=not options.no_wait, force=options.force)
+    result.notes = (*result.notes, *notes)
+    return result
 
 
 def _undo(
-    session: Session, options: Options, journal: Journal[RotationRecord], rotations: Rotations
+    session: Session, options: Options, journal: Journal[RotationRecord], rotations: Rotations, *, has_others: bool
 ) -> Result[RotationsShown]:
-    name = label_secret(session, journal.items[0].ref)
+    ref = journal.items[0].ref
+    name = label_secret(session, ref)
+    if has_others and (manifest := find_manifest(session)) is not None and ref.service == manifest.service:
+        name += f" in the profile {DEFAULT_PROFILE}"  # the label names any other profile
     if options.dry_run:
         session.run(rotations.check_undo(journal, force=options.force))
         return build_rotations_result(session, [journal], f"Would undo the rotation of {name}.")

@@ -247,6 +247,8 @@ class _ExposedRotation:
     def _advise_continuing(self, left: Mapping[Ref, ExposedItem], *, has_run: bool) -> str:
         if self._session.dry_run:
             return "Nothing was changed."
+        if all(item.obstacle for item in left.values()):
+            return f"Do what the table says, then run `{self._format_command()}` again."
         if not has_run:
             return "Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."
         if self._session.can_prompt_at_terminal:

@@ -15,10 +15,12 @@ from ....cli.team.team import TeamOperations
 from ....errors import ConflictError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
+from ....project.team_checkout import find_exposed_values
 from ....project.team_copies import read_entries, wipe_entries
 from ....records.journal import Stage
 from ..exposure import describe_lost_access
 from ..rotations import read_text_values
+from ..stray_values import StrayValues
 from .exposed_hosts import OldCopy, RecordedHosts
 from .team_mirror import TeamStores, list_unfinished
 
@@ -71,6 +73,8 @@ class ExposedChecklist:
         held = [journal.items[0].ref for journal in self._list_held()]
         self._entries = {Ref(info.service, info.name) for info in session.run(stores.team.list())}
         self.hosts = RecordedHosts(session, stores, sorted({*self._entries, *held}))
+        own = stores.own if stores.has_copies else None
+        self._strays = StrayValues(stores.team, own, self.hosts.resolvers, get_hint_builder(session))
 
     def close(self) -> None:
         self.hosts.close()
@@ -88,6 +92,7 @@ class ExposedChecklist:
         has_outsiders = bool(status.former or status.profiles)
         others = self._entries - items.keys() - old_values.keys() if has_outsiders else set()
         old_copies = self.hosts.find_old_copies(replaced | others, {ref: old_values[ref] for ref in replaced})
+        old_copies = old_copies if has_outsiders or replaced else []
         for journal in held:
             refs = journal.items[0].refs
             item = ExposedItem("replace", journal)
@@ -97,7 +102,11 @@ class ExposedChecklist:
             item = item._replace(obstacle=describe_lost_access(status, refs[0]) or item.obstacle)
             items |= dict.fromkeys(refs, item)
         items |= self._find_values_in_use(items, old_values)
-        problems = list(self._list_problems(status, items))
+        strays = self._session.run(self._strays.find(status, old_values))
+        found = {ref: ExposedItem("deploy", obstacle=advice) for ref, advice in strays.deployed.items()}
+        found |= {ref: ExposedItem("replace", obstacle=advice) for ref, advice in strays.stored.items()}
+        items |= {ref: item for ref, item in found.items() if ref not in old_values}
+        problems = [*self._list_problems(status, items), *strays.unchecked]
         problems += self._list_other_rotations()
         problems += self._list_other_hosts([each for each in old_copies if replaced.isdisjoint(each.refs)])
         pending = [each for each in old_copies if not replaced.isdisjoint(each.refs)]
@@ -212,9 +221,10 @@ class ExposedChecklist:
                 refs = {ref for each in copies if each.variable is None for ref in each.refs}
                 values = self._session.run(read_entries(own.unprompted(), refs))
         readable = {ref: value for ref, value in values.items() if value is not None}
-        exposed = self._session.run(self._stores.find_exposed(readable)) if readable else set()
+        exposed = self._session.run(find_exposed_values(self._stores.team, readable))
         wipe_entries(values)
-        return [(None, each.advice) for each in copies if each.variable or not exposed.isdisjoint(each.refs)]
+        open_copies = (each for each in copies if each.variable or each.is_unchecked or exposed & {*each.refs})
+        return [(None, each.advice) for each in open_copies]
 
     def _advise_resolving(self, ref: Ref, writers: Collection[str]) -> str:
         resolve = format_entry_command(self._session, "team resolve", ref, "MEMBER")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ....cli.project import current
 from ....cli.secrets.hints import get_hint_builder
+from ....cli.secrets.naming import find_project
 from ....errors import CanceledError, FactoryWagerError, NotFoundError, UnavailableError
 from ....project.local_values import list_secret_inputs, read_local_values
 from ....project.outcome import wipe_outcomes
@@ -16,6 +17,7 @@ from ....records import keys
 from ....stores.team.file import STORE
 from ...push.plan import PushRequest
 from ...push.sending import update_target
+from ..stray_values import list_pushed_entries
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -43,18 +45,21 @@ class OldCopy(NamedTuple):
         refs: the team's entries that the value is made of.
         variable: its name on the host, if a push can update it.
         advice: a clause that says so, with the next step.
+        is_unchecked: whether the whole target could not be compared.
     """
 
     target: HostTarget
     refs: Collection[Ref]
     variable: str | None
     advice: str
+    is_unchecked: bool = False
 
 
 class RecordedHosts:
     """The targets of the projects that the team's entries belong to. Only `push` contacts them. Close it after use.
 
     Attributes:
+        resolvers: one for each project and store.
         targets: as `find_old_copies` last read them.
     """
 
@@ -62,7 +67,7 @@ class RecordedHosts:
         self._session = session
         self._stores = stores
         self._cleanup = ExitStack()
-        self._resolvers = list(self._open_resolvers(refs))
+        self.resolvers = list(self._open_resolvers(refs))
         self.targets: list[HostTarget] = []
 
     def close(self) -> None:
@@ -74,7 +79,7 @@ class RecordedHosts:
         Raises:
             CorruptError, UnavailableError: the push records cannot be read.
         """
-        records = {resolver: self._session.run(locate_records(resolver)).read() for resolver in self._resolvers}
+        records = {resolver: self._session.run(locate_records(resolver)).read() for resolver in self.resolvers}
         self.targets = [HostTarget(record, resolver) for resolver in records for record in records[resolver]]
         found = []
         for target in self.targets:
@@ -86,7 +91,7 @@ class RecordedHosts:
             except FactoryWagerError as error:
                 hint = error.hint or f"run `{self._format_push(target, '--check')}`"
                 advice = f"{target.record.label} may have old values ({error.message}); {hint}"
-                found.append(OldCopy(target, refs, None, advice))
+                found.append(OldCopy(target, refs, None, advice, is_unchecked=True))
         return found
 
     def push(self, copies: Sequence[OldCopy], *, yes: bool, force: bool) -> None:
@@ -104,7 +109,8 @@ class RecordedHosts:
 
     def _open_resolvers(self, refs: Collection[Ref]) -> Iterator[Resolver]:
         session, stores = self._session, self._stores
-        found = map(stores.find_project, {ref.service: ref for ref in refs}.values())
+        found = [find_project(session, session.service)]  # also if the team has no entry left
+        found += map(stores.find_project, {ref.service: ref for ref in refs}.values())
         projects = {project.manifest.document["services"][0]: project for project in found if project is not None}
         views = [stores.view_team()]
         if stores.own is not None and self._is_available(stores.own):
@@ -131,7 +137,9 @@ class RecordedHosts:
             raise NotFoundError("the store has no fingerprint key")
         try:
             wanted = set(refs)
-            inputs = {name: _list_entries(resolver, name, pushed) & wanted for name, pushed in record.secrets.items()}
+            inputs = {
+                name: list_pushed_entries(resolver, name, record.secrets[name]) & wanted for name in record.secrets
+            }
             values = session.run(read_local_values(resolver, [name for name in inputs if inputs[name]], key))
             wipe_outcomes({name: each.outcome for name, each in values.items()})
             old = {ref: key.compute_for_value(value) for ref, value in old_values.items()}
@@ -172,21 +180,6 @@ class RecordedHosts:
     def _format_push(self, target: HostTarget, *arguments: str) -> str:
         store = STORE if target.resolver.operations is self._stores.team else None
         return get_hint_builder(self._session).format_command("push", *arguments, store=store)
-
-
-def _list_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
-    """Return the entries that a pushed variable may have been made of."""
-    manifest = resolver.manifest
-    if name not in manifest.declarations:
-        return set()
-    refs = {
-        ref
-        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
-        for item in declaration.chain
-        if manifest.sources[item.source]["kind"] in ("store", STORE)
-        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
-    }
-    return {ref for ref in refs if pushed.origin != "profile" or manifest.select_service(ref.service) == ref.service}
 
 
 def _may_send(local: LocalValue, pushed: PushedSecret) -> bool:

@@ -14,6 +14,7 @@ from ....cli.terminal.secret_input import read_secret
 from ....errors import AccessDeniedError, CanceledError, ConflictError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model.ref import escape_text
+from ....project.team_checkout import find_exposed_values
 from ....project.trust import Trust
 from ....records.journal import Journal, Stage
 from ....stores.team.file import STORE
@@ -178,16 +179,19 @@ class ExposedReplacer:
         if ref is not None:
             question = question.replace(f"for {ref.name}", f"for {escape_text(label_secret(session, ref))}", 1)
         value = read_secret(session, None, question)
-        if ref is not None and self._is_exposed(ref, value):
+        while ref is not None and self._is_exposed(ref, value):
             value.wipe()
-            raise ConflictError(
-                f"{label_secret(session, ref)} was not replaced: that value is exposed too",
-                hint="create a new value at its issuer",
-            )
+            if not session.can_prompt_at_terminal:
+                raise ConflictError(
+                    f"{label_secret(session, ref)} was not replaced: that value is exposed too",
+                    hint="create a new value at its issuer",
+                )
+            session.output.warning("that value is exposed too; create a new one at its issuer, or press Enter to skip")
+            value = read_secret(session, None, question)
         return value
 
     def _is_exposed(self, ref: Ref, value: Secret) -> bool:
         secrets = list_contained_secrets(reveal_text(value))
         if any(contains_secret(text, secrets) for text in self.known.values()):
             return True
-        return bool(self._session.run(self._stores.find_exposed({ref: value})))
+        return bool(self._session.run(find_exposed_values(self._stores.team, {ref: value})))

@@ -57,8 +57,8 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
         if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
             edit = format_entry_command(session, "secret edit", ref, store=other.operations.name)
             session.output.warning(
-                f"{ref} in {other.other_store_label} also contains the old value and will not be updated; update it "
-                f"with `{edit}`"
+                f"{ref} in {other.name_other_place(ref)} also contains the old value and will not be updated; update "
+                f"it with `{edit}`"
             )
 
 

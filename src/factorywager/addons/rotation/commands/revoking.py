@@ -200,7 +200,7 @@ class _TokenRevoker:
         if (other := get_team_copy_updater(session)) is not None:
             with suppress(FactoryWagerError):  # `revoke_hint` and `rotate` have warned that it cannot be read
                 holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
-                found += [f"{ref} in {other.other_store_label}" for ref in holders]
+                found += [f"{ref} in {other.name_other_place(ref)}" for ref in holders]
         return found
 
 

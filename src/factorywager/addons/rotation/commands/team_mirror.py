@@ -17,11 +17,11 @@ from ....model.settings import Settings
 from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ....project.team_file import list_team_entries
 from ....records.reader import JournalReader
-from ....stores.team.file import STORE, TEAM_FILE_NAME
+from ....stores.team.file import STORE
 from ..record import JOURNAL_KIND, RotationRecord
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Sequence
 
     from ....cli.session import Session
     from ....flow import Flow
@@ -61,14 +61,6 @@ class TeamStores:
     def view_team(self) -> Session:
         """Return the command's session, with the team file as its store."""
         return self._session if self.is_team_selected else self._session.switch_store(STORE, self.team)
-
-    def find_exposed(self, values: Mapping[Ref, Secret]) -> Flow[set[Ref]]:
-        """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
-
-        def find(store: Store, terms: Terms) -> Flow[set[Ref]]:
-            return cast("TeamStore", store).checkout.find_exposed_values(values, terms)
-
-        return self.team.administer(Verb.STATUS, find)
 
     def find_project(self, ref: Ref) -> Project | None:
         """Return the app and the profile that an entry belongs to, anywhere in the repository."""
@@ -134,7 +126,7 @@ class TeamMirror:
             self._session.output.note(f"Also updated {pair.name} in your {copies.own.name} store.")
         else:
             self._session.output.note(
-                f"Also updated {pair.name} in {TEAM_FILE_NAME}. Commit the file to share the change."
+                f"Also updated {pair.name} in {copies.name_file(pair)}. Commit the file to share the change."
             )
 
     def _find_pair(self, ref: Ref) -> tuple[TeamCopies, EntryPair] | None:
@@ -178,7 +170,7 @@ class TeamMirror:
         if value is not None and (yield from copies.own.exists(pair.own)):
             yield from copies.own.set(pair.own, value)
             yield from self._record_copy(copies, pair)
-            self._session.output.note(f"Updated your outdated copy of {pair.name} from {TEAM_FILE_NAME} first.")
+            self._session.output.note(f"Updated your outdated copy of {pair.name} from {copies.name_file(pair)} first.")
 
     def _identify_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Unlock a protected entry if only its value can tell whether it is a copy of the team's."""

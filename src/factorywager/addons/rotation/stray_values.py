@@ -1,0 +1,267 @@
+"""`StrayValues`: the exposed values that may be in use although this checkout's team files do not have them.
+
+They are on another branch, in the user's own store, or on a host. `rotate --exposed` cannot replace them, so it and
+`fw status` list each with the command that does.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing, suppress
+from functools import partial
+from itertools import zip_longest
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import CanceledError, FactoryWagerError, UnavailableError
+from ...model import Ref
+from ...model.ref import variable_to_entry_name
+from ...operations.leaks import LeakRecords, read_leak_records
+from ...operations.previous_versions import find_previous_versions
+from ...project.local_values import list_secret_inputs
+from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
+from ...project.team_checkout import find_exposed_entries, find_exposed_values, find_replaced_values
+from ...project.team_copies import TeamCopies, read_entries, wipe_entries
+from ...records import keys
+from ...stores.team.file import STORE
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from ...flow import Flow
+    from ...model import Secret
+    from ...operations import Operations
+    from ...project.hints import HintBuilder
+    from ...project.resolver import Resolver
+    from ...records.pushes import PushedSecret, PushRecord
+    from ...stores.team.admin import TeamStatus
+
+
+class StrayReport(NamedTuple):
+    """What `StrayValues.find` has found. Each text is a clause with the next step.
+
+    Attributes:
+        stored: the entries with an exposed value on another branch, or in the user's store.
+        deployed: those whose exposed value a host has, and would keep.
+        unchecked: the hosts with a value that may be exposed, each with its profile.
+    """
+
+    stored: dict[Ref, str]
+    deployed: dict[Ref, str]
+    unchecked: list[tuple[str, str]]
+
+
+class StrayValues:
+    """Finds them without a prompt, and contacts no host.
+
+    Args:
+        own: the user's store, if there is one beside the team file.
+        resolvers: one for each project and store whose push records count.
+    """
+
+    def __init__(
+        self, team: Operations, own: Operations | None, resolvers: Sequence[Resolver], hints: HintBuilder
+    ) -> None:
+        self._team = team.internally("searched for exposed values")
+        self._own = own and own.internally("searched for exposed values").unprompted()
+        self._resolvers = resolvers
+        self._hints = hints
+
+    def find(self, status: TeamStatus, held: Collection[Ref]) -> Flow[StrayReport]:
+        """Return them.
+
+        Args:
+            held: the entries whose exposed values a rotation has replaced, and not revoked yet.
+        """
+        report = StrayReport({}, {}, [])
+        if not (status.former or status.profiles):
+            return report
+        entries = {*held, *(Ref(info.service, info.name) for info in (yield from self._team.list()))}
+        own_values = yield from self._find_own_values(entries, {*status.exposed, *held})
+        revoked = yield from self._find_revoked(status.exposed_elsewhere.keys() - own_values.keys())
+        report.stored.update(own_values)
+        report.stored.update(
+            (ref, f"another branch has an exposed value, and {advice}")
+            for ref, advice in status.exposed_elsewhere.items()
+            if ref not in revoked
+        )
+        for resolver in self._resolvers:
+            for record in (yield from locate_records(resolver)).read():
+                yield from self._check_host(resolver, record, entries, report)
+        return report
+
+    # --- the user's store -------------------------------------------------------------------------
+
+    def _find_own_values(self, entries: Collection[Ref], listed: Collection[Ref]) -> Flow[dict[Ref, str]]:
+        if self._own is None:
+            return {}
+        try:
+            refs = yield from self._list_own_entries(self._own, entries)
+        except UnavailableError:  # a CI job has no store of its own
+            return {}
+        values = yield from read_entries(self._own, refs.difference(listed))
+        try:
+            readable = {ref: value for ref, value in values.items() if value is not None}
+            exposed = yield from find_exposed_values(self._team, readable)
+        finally:
+            wipe_entries(values)
+        by_service: dict[str, list[Ref]] = {}
+        for ref in sorted(exposed):
+            by_service.setdefault(ref.service, []).append(ref)
+        found: dict[Ref, str] = {}
+        for group in by_service.values():
+            found |= yield from self._advise_on_own_values(self._own, group, entries, listed)
+        return found
+
+    def _list_own_entries(self, own: Operations, entries: Collection[Ref]) -> Flow[set[Ref]]:
+        """Return the project's entries, also those of a profile that only another branch has."""
+        services = {ref.service for ref in entries}
+        services.update(service for each in self._resolvers for service in each.manifest.document["services"])
+        infos = []
+        try:
+            infos += yield from own.list(None)
+        except (CanceledError, UnavailableError):
+            raise
+        except FactoryWagerError:  # not every store lists its services
+            for service in services:
+                infos += yield from own.list(service)
+        refs = (Ref(info.service, info.name) for info in infos)
+        return {ref for ref in refs if ref.service in services or ref.service.rpartition("/")[0] in services}
+
+    def _advise_on_own_values(
+        self, own: Operations, refs: Sequence[Ref], entries: Collection[Ref], listed: Collection[Ref]
+    ) -> Flow[dict[Ref, str]]:
+        """For the entries of one service. An outdated copy is left out, because the team's value is used instead."""
+        command = self._hints.format_entry_command
+        subject = f"your {own.name} store has an exposed value"
+        found = {
+            ref: f"{subject}; replace and revoke it with `{command('rotate', ref, '--leaked')}`, or revoke it "
+            f"yourself and run `{command('delete', ref)}`"
+            for ref in refs
+        }
+        project = next((name.project for name in map(self._hints.find_name, refs) if name is not None), None)
+        if project is None:
+            return found
+        copies = TeamCopies(project.manifest, own, self._team, None)
+        pairs = [pair for ref in refs if (pair := copies.find_pair(ref, in_team=False)) is not None]
+        declarations = project.manifest.declarations
+        declared = [declarations[pair.name] for pair in pairs if pair.name in declarations]
+        for each in (yield from copies.find_differences(declared)):
+            if each.is_outdated:
+                found.pop(each.pair.own, None)
+            elif each.pair.own in found:
+                pull = copies.format_copy_command(each.pair, to_team=False, force=True)
+                found[each.pair.own] = f"{subject}; to use the team's, run {pull}"
+        undeclared = [pair for pair in pairs if pair.name not in declarations and pair.team in entries]
+        covered = {pair.own for pair, side in (yield from copies.find_changes(undeclared)).items() if side == "team"}
+        covered.update(pair.own for pair in pairs if pair.team in listed)  # stored under another spelling
+        return {ref: advice for ref, advice in found.items() if ref not in covered}
+
+    def _find_revoked(self, refs: Collection[Ref]) -> Flow[set[Ref]]:
+        """Return the entries whose value on another branch the user has revoked."""
+        if self._own is None or not refs:
+            return set()
+        versions = []
+        with suppress(UnavailableError):
+            records = yield from read_leak_records(self._own)
+            versions = (yield from find_previous_versions(self._own, refs, records, revoked=True)).values
+        found: set[Ref] = set()
+        for batch in _split_into_batches([(each.ref, each.value) for each in versions if each.is_revoked]):
+            exposed = yield from find_exposed_values(self._team, batch)
+            found |= exposed - (yield from find_replaced_values(self._team, batch)).keys()
+        for each in versions:
+            wipe_entries({each.ref: each.value})
+        return found
+
+    # --- the hosts --------------------------------------------------------------------------------
+
+    def _check_host(
+        self, resolver: Resolver, record: PushRecord, entries: Collection[Ref], report: StrayReport
+    ) -> Flow[None]:
+        """Check the variables that are made of no entry of the team: the checklist itself updates the others."""
+        open_resolver = partial(open_target_resolver, resolver, record)
+
+        def describe_variables(names: Collection[str]) -> Flow[list[str]]:
+            secrets = {name: record.secrets[name] for name in names}
+            return (yield from describe_record(record._replace(secrets=secrets), open_resolver)) if names else []
+
+        try:
+            with closing(open_resolver()) as target:
+                inputs = {name: list_pushed_entries(target, name, pushed) for name, pushed in record.secrets.items()}
+                names = [name for name, refs in inputs.items() if not any(ref in entries for ref in refs)]
+                if not (yield from describe_variables(names)):
+                    return
+                inputs = {name: inputs[name] or _guess_entries(target, name) for name in names}
+                refs = set[Ref]().union(*inputs.values())
+                exposed, harmless = yield from self._judge_known_values(target, refs)
+                once_shared = yield from find_exposed_entries(self._team, refs - {*entries})
+        except CanceledError:
+            raise
+        except FactoryWagerError:  # the checklist and `fw status` report a target that they cannot read
+            return
+        unknown = []
+        for name in names:
+            fingerprint = record.secrets[name].fingerprint
+            if fingerprint in harmless and fingerprint not in exposed:
+                continue
+            ref = exposed.get(fingerprint) or max(inputs[name] & once_shared, default=None)
+            if ref is None:
+                unknown.append(name)
+                continue
+            for advice in (yield from describe_variables([name])):
+                report.deployed[ref] = f"an exposed value is deployed: {advice}"
+        profile = record.target.profiles[-1] if record.target.profiles else ""
+        for advice in (yield from describe_variables(unknown)):
+            report.unchecked.append((profile, f"a deployed value may be exposed: {advice}"))
+
+    def _judge_known_values(self, target: Resolver, refs: Collection[Ref]) -> Flow[tuple[dict[str, Ref], set[str]]]:
+        """Return the push fingerprints of these entries' values and previous versions: the exposed ones, the rest."""
+        exposed: dict[str, Ref] = {}
+        harmless: set[str] = set()
+        values: list[tuple[Ref, Secret | None]] = []
+        if self._own is not None:
+            with suppress(UnavailableError):
+                values += (yield from read_entries(self._own, refs)).items()
+                versions = yield from find_previous_versions(self._own, refs, LeakRecords())
+                values += [(each.ref, each.value) for each in versions.values]
+        key = yield from keys.find(target.operations)
+        try:
+            for batch in _split_into_batches(values):
+                found = yield from find_exposed_values(self._team, batch)
+                fingerprints = {ref: key.compute_for_value(value) for ref, value in batch.items()} if key else {}
+                exposed |= {fingerprint: ref for ref, fingerprint in fingerprints.items() if ref in found}
+                harmless.update(fingerprint for ref, fingerprint in fingerprints.items() if ref not in found)
+        finally:
+            for ref, value in values:
+                wipe_entries({ref: value})
+            if key is not None:
+                key.wipe()
+        return exposed, harmless
+
+
+def list_pushed_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
+    """Return the entries that a pushed variable may have been made of."""
+    manifest = resolver.manifest
+    if name not in manifest.declarations:
+        return set()
+    refs = {
+        ref
+        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
+        for item in declaration.chain
+        if manifest.sources[item.source]["kind"] in ("store", STORE)
+        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
+    }
+    return {ref for ref in refs if pushed.origin != "profile" or manifest.select_service(ref.service) == ref.service}
+
+
+def _guess_entries(resolver: Resolver, name: str) -> set[Ref]:
+    """Return the usual entries of a variable that is no longer declared."""
+    spellings = (name, variable_to_entry_name(name))
+    return {Ref(service, spelling) for service in resolver.manifest.services for spelling in spellings}
+
+
+def _split_into_batches(values: Sequence[tuple[Ref, Secret | None]]) -> list[dict[Ref, Secret]]:
+    """Return the readable values, with at most one of each entry in a batch."""
+    by_entry: dict[Ref, list[tuple[Ref, Secret]]] = {}
+    for ref, value in values:
+        if value is not None:
+            by_entry.setdefault(ref, []).append((ref, value))
+    return [dict(filter(None, batch)) for batch in zip_longest(*by_entry.values())]

@@ -1,0 +1,46 @@
+"""Warn if a command has stored a value that a removed team member, or an outsider of its profile, knows."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...project.team_checkout import find_exposed_values
+from ...project.team_copies import read_entries, wipe_entries
+from .hints import get_hint_builder
+from .labels import label_secret
+from .team_changes import get_team_copy_updater
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...model import Ref
+    from ..session import Session
+
+
+def warn_of_exposed_values(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> bool:
+    """Warn of the written entries that have such a value now, and return whether there are any.
+
+    Args:
+        changes: see `ChangeLog.entries`.
+    """
+    updater = None if session.dry_run else get_team_copy_updater(session)
+    if updater is None:
+        return False
+    copies = updater.copies
+    exposed: set[Ref] = set()
+    for operations in (copies.own, copies.team):
+        written = [ref for (store, ref), is_deleted in changes.items() if store == operations.name and not is_deleted]
+        values = session.run(read_entries(operations, written))
+        try:
+            readable = {ref: value for ref, value in values.items() if value is not None}
+            exposed |= session.run(find_exposed_values(copies.team, readable))
+        finally:
+            wipe_entries(values)
+    if exposed:
+        names = ", ".join(label_secret(session, ref) for ref in sorted(exposed))
+        command = get_hint_builder(session).format_store_command("rotate", "--exposed")
+        session.output.warning(
+            f"a removed team member or an outsider knows this value of {names}; to replace it, also on your hosts, "
+            f"run `{command}`"
+        )
+    return bool(exposed)

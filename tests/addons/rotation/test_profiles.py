@@ -1,0 +1,77 @@
+"""`rotate` in a project with several profiles."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.offboarding import PRODUCTION, Offboarding, read_value
+from harness.colleagues import DEVELOPMENT, LIVE, Colleague, import_project
+
+pytestmark = [pytest.mark.long, pytest.mark.external]
+
+ROTATE = "rotate API_KEY --driver generated"
+UNDO_PRODUCTION = "`fw rotate API_KEY --undo --profile production`"
+
+
+@pytest.fixture
+def alice(tmp_path: Path) -> Colleague:
+    return import_project(tmp_path)
+
+
+def test_undo_does_not_pass_over_a_later_rotation(alice: Colleague) -> None:
+    alice.do(ROTATE)
+    alice.do(f"{ROTATE} {PRODUCTION}")
+    before = (read_value(alice, ""), read_value(alice))
+    done = alice.fw("rotate --undo")
+    assert (done.status, UNDO_PRODUCTION in done.err, "`fw rotate API_KEY --undo`" in done.err) == (12, True, True)
+    assert (read_value(alice, ""), read_value(alice)) == before
+    assert "value of API_KEY (local.shop/production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
+    alice.do("rotate --undo")
+    assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
+
+
+@pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
+def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: str) -> None:
+    alice.do(ROTATE)
+    alice.do(f"{ROTATE} {PRODUCTION}")
+    assert "API_KEY in the profile default." in alice.fw(f"rotate --undo {selection}").err
+    assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
+    done = alice.fw("rotate --undo")
+    assert (done.status, UNDO_PRODUCTION in done.err) == (3, True), done
+
+
+def test_status_and_resume_name_another_profiles_rotation(tmp_path: Path) -> None:
+    team = Offboarding(tmp_path)
+    team.declare_drivers()
+    team.remove_bob()
+    team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 1h")
+    for option in ("--status", "--resume"):
+        done = team.alice.fw(f"rotate {option}")
+        assert (done.status, "No rotations" in done.err) == (0, False), done
+        assert f"is not finished; run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
+    assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
+
+
+def test_it_names_the_file_of_a_restricted_profile(tmp_path: Path) -> None:
+    alice = Offboarding(tmp_path).alice
+    alice.do("team restrict production carol")
+    for line in (ROTATE, "rotate --undo"):
+        assert "Also updated API_KEY in factorywager.production.team." in alice.fw(f"{line} {PRODUCTION}").err
+
+
+@pytest.mark.parametrize("name", ["alice", "carol"])
+def test_an_inherited_secret_is_rotated_where_it_is_stored(tmp_path: Path, name: str) -> None:
+    team = Offboarding(tmp_path)
+    team.alice.do("project add NEW_TOKEN")
+    team.alice.do("set NEW_TOKEN --yes", "new4Gh7Jk2Lp9Sd")
+    team.alice.do("team push NEW_TOKEN")
+    team.alice.do("team restrict production carol")
+    team.alice.share()
+    team.carol.git("pull -q")
+    user = getattr(team, name)
+    done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}")
+    assert (done.status, "is stored in" in done.err, "is inherited" in done.err) == (3, False, True), done
+    assert "`fw rotate NEW_TOKEN --driver generated`" in done.err
+    user.do("rotate NEW_TOKEN --driver generated")

@@ -1,0 +1,186 @@
+"""Exposed values that this checkout's team file does not have: on a branch, in the user's store, or on a host."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.offboarding import EXPOSED, PRODUCTION, Offboarding, answer, read_value
+from harness.colleagues import LIVE, Colleague
+
+pytestmark = [pytest.mark.long, pytest.mark.external]
+
+PAY = "pay8Kd2Wq5Zr7Tn"
+NEW = "next3Bv7Xc1Zq9Wd"
+FINISH = f"{EXPOSED} --yes --no-wait"
+FINISHED = "Nothing is left to rotate."
+KNOWN = "a removed team member or an outsider knows this value of API_KEY"
+
+
+@pytest.fixture
+def team(tmp_path: Path) -> Offboarding:
+    team = Offboarding(tmp_path)
+    team.declare_drivers()
+    team.alice.share()
+    return team
+
+
+def deploy_token(team: Offboarding) -> None:
+    alice = team.alice
+    alice.do("project add PAY_TOKEN --optional")
+    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", PAY)
+    alice.do(f"team push PAY_TOKEN {PRODUCTION}")
+    alice.do(f"allow {PRODUCTION}")
+    team.push(alice)
+    alice.share()
+
+
+def offboard_beside_branch(team: Offboarding) -> None:
+    team.alice.git("checkout -qb pay")
+    deploy_token(team)
+    team.alice.git("checkout -q main")
+    team.remove_bob()
+
+
+def read_advice(user: Colleague) -> str:
+    """Run the checklist, which must not be finished, and return what it says is left."""
+    done = user.fw(f"{FINISH} --json", FACTORYWAGER_DEBUG="1")
+    assert (done.status, FINISHED in done.err) == (22, False), done.err
+    return "\n".join(json.loads(done.out)["problems"])
+
+
+def follow(user: Colleague, advice: str, command: str, stdin: str = "") -> None:
+    user.fw(re.findall(rf"`fw ({command} [^`]*)`", advice)[0], stdin)
+
+
+def check_finished(user: Colleague) -> None:
+    done = user.fw(FINISH)
+    assert (done.status, FINISHED in done.err) == (0, True), done
+    assert b"exposed" not in user.fw("status").out
+
+
+def test_a_value_on_another_branch_is_listed_until_it_is_rotated(team: Offboarding) -> None:
+    alice = team.alice
+    offboard_beside_branch(team)
+    for _ in range(2):
+        assert "`git merge pay`" in read_advice(alice)
+    assert b"another branch has an exposed value" in alice.fw("status").out
+    alice.share()
+    alice.git("merge -q --no-edit pay")
+    alice.do(f"allow {PRODUCTION}")
+    alice.fw(f"team resolve PAY_TOKEN alice {PRODUCTION}")
+    alice.do(f"rotate PAY_TOKEN {PRODUCTION} --exposed --yes --no-wait --driver generated")
+    assert (team.root / "host/PAY_TOKEN").read_text() != PAY
+    check_finished(alice)
+
+
+@pytest.mark.parametrize("command", ["rotate", "delete"])
+def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, command: str) -> None:
+    alice = team.alice
+    offboard_beside_branch(team)
+    alice.git("branch -qD pay", "push -q origin :pay")
+    assert "`fw team trust`" in read_advice(alice)
+    alice.do("team trust --yes")
+    advice = read_advice(alice)
+    assert "your vault store has an exposed value" in advice
+    assert b"your vault store has an exposed value" in alice.fw("status").out
+    follow(alice, advice.replace("fw delete", "fw delete --yes"), command, NEW)
+    advice = read_advice(alice)
+    assert re.search("exposed.* still has PAY_TOKEN", advice)
+    assert (b"an exposed value is deployed" in alice.fw("status").out) == (command == "rotate")  # else none is kept
+    alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+    check_finished(alice)
+
+
+def test_a_branch_whose_value_is_revoked_and_unused_is_done(team: Offboarding) -> None:
+    alice = team.alice
+    offboard_beside_branch(team)
+    alice.do(f"set pay-token {PRODUCTION} --yes", NEW)
+    alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+    assert "`git merge pay`" in read_advice(alice)
+    alice.do(f"secret revoke pay-token {PRODUCTION} --done")
+    check_finished(alice)
+
+
+def test_a_deleted_secret_counts_while_a_host_has_it(team: Offboarding) -> None:
+    alice, carol = team.alice, team.carol
+    deploy_token(team)
+    carol.git("pull -q")
+    carol.do(f"allow {PRODUCTION}")
+    team.push(carol)
+    alice.do(f"delete PAY_TOKEN {PRODUCTION} --store team --yes")
+    alice.do(f"delete PAY_TOKEN {PRODUCTION} --yes")
+    team.remove_bob()
+    assert "an exposed value is deployed" in read_advice(alice)
+    alice.share()
+    carol.git("pull -q")
+    assert re.search("is deployed: .* still has PAY_TOKEN", read_advice(carol))  # she never had a copy
+    assert b"an exposed value is deployed" in carol.fw("status").out
+
+
+def test_a_deployed_secret_that_was_never_shared_does_not_count(team: Offboarding) -> None:
+    alice = team.alice
+    alice.do("project add PAY_TOKEN --optional")
+    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", PAY)
+    team.remove_bob()
+    team.push(alice)
+    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", NEW)
+    check_finished(alice)
+
+
+def test_a_host_that_cannot_be_checked_keeps_it_unfinished(team: Offboarding) -> None:
+    team.remove_bob()
+    team.push(team.alice)
+    team.alice.do(FINISH)
+    (path,) = team.alice.home.rglob("pushes/*/*.json")
+    path.write_text(re.sub(r'"folder": ?"[^"]*"', '"folder": "gone"', path.read_text()))
+    assert "the folder gone does not exist" in read_advice(team.alice)
+
+
+def test_an_outdated_copy_does_not_count_but_an_override_does(team: Offboarding) -> None:
+    alice = team.alice
+    team.remove_bob()
+    team.carol.do(FINISH)
+    team.carol.share()
+    alice.git("pull -q")
+    check_finished(alice)
+    alice.do(f"team pull {PRODUCTION}")
+    assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", LIVE).err
+    follow(alice, read_advice(alice), "team pull")
+    check_finished(alice)
+
+
+def test_it_advises_no_push_of_a_personal_value(team: Offboarding) -> None:
+    team.remove_bob()
+    team.push(team.alice)
+    team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    done = team.alice.fw(FINISH)
+    assert (done.status, team.deployed, b"gets your own value" in done.out) == (22, LIVE, True), done
+    assert "`fw push" not in done.err
+
+
+def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboarding) -> None:
+    alice = team.alice
+    team.remove_bob()
+    team.push(alice)
+    alice.do(FINISH)
+    done = alice.fw(f"rotate --undo {PRODUCTION}")
+    assert (read_value(alice), KNOWN in done.err, "`fw push" in done.err) == (LIVE, True, False), done
+    alice.do(FINISH)
+    status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Replace it", "y"))
+    assert (status, KNOWN in screen, "`fw push" in screen) == (0, True, False), screen
+    done = alice.fw(f"set API_KEY {PRODUCTION} --yes", NEW)
+    assert (KNOWN in done.err, "`fw push" in done.err) == (False, True), done
+
+
+@pytest.mark.parametrize("second", [NEW, ""])
+def test_a_rejected_value_is_asked_for_again(tmp_path: Path, second: str) -> None:
+    team = Offboarding(tmp_path)
+    team.remove_bob()
+    dialogue = [("s = skip", "e"), ("value for", LIVE), ("exposed too", None), ("value for", second)]
+    dialogue += [("Revoke the old value?", "n")] if second else []
+    status, screen = answer(team.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
+    assert (status, read_value(team.alice)) == (22, second or LIVE), screen
