@@ -238,3 +238,12 @@ def test_a_locked_copy_is_compared_when_it_is_unlocked(tmp_path):
     bob.do(f"protect API_KEY {PRODUCTION}")
     assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
     assert bob.read_host() == NEW
+
+
+@pytest.mark.long
+def test_a_warning_about_another_profile_names_it_first(tmp_path):
+    (alice,) = start_team(tmp_path, "alice")
+    alice.deploy()
+    alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    assert "API_KEY (production) in your vault store differs" in alice.report("set API_KEY --yes", stdin=OTHER)
+    assert "API_KEY in your vault store differs" in alice.report("run -- true")

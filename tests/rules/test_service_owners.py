@@ -15,7 +15,10 @@ MINE = "sk-mine8Zx7Cv6Bn5Mm4Qq3"
 THEIRS = "sk-theirs2Kd4Fg6Hj8Lp0"
 MANIFEST = '[project]\nname = "api"\nservice = "local.api"\n[profiles.production]\n[secrets.API_KEY]\n'
 REJECTED = "error: local.api holds the secrets of ~/api, which is another repository\n"
-HINT = "hint: to share them, run `fw allow`\n"
+HINT = (
+    "hint: to share them, run `fw allow`; to keep the repositories apart, add the line "
+    '`defaults.chain = ["env"]` at the top of factorywager.local.toml, or change `service` in factorywager.toml\n'
+)
 READ = "run -- printenv API_KEY"
 
 

@@ -149,7 +149,12 @@ def test_a_new_variable_is_declared_and_shared(alice, bob, line):
     assert read_value(alice, "NEW_KEY") == read_value(bob, "NEW_KEY") == NEW
     bob.do("delete NEW_KEY --store team")
     send(bob, alice)
-    assert "the team deleted it" in alice.fw("team push NEW_KEY").err
+    skipped = alice.fw("team push NEW_KEY").err
+    assert "the team deleted it" in skipped
+    assert "to share it, run `fw team push NEW_KEY --force`" in skipped
+    alice.do("team push NEW_KEY --force")
+    send(alice, bob)
+    assert read_value(bob, "NEW_KEY") == NEW
 
 
 def test_enter_keeps_a_new_variable_to_oneself(alice, bob):

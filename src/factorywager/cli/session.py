@@ -275,6 +275,16 @@ class Session(ABC):
             return self._find_app_guard(service)
         return guard
 
+    def is_foreign(self, service: str, store: str | None = None) -> bool:
+        """Whether a service, with the records under its name, is another repository's; by default, in `store`."""
+        guard = self.find_guard(service)
+        return guard is not None and guard.is_foreign(service) and guard.protects(store or self.store)
+
+    def require_not_foreign(self, service: str) -> None:
+        """Raise `AccessDeniedError` if `is_foreign`, before a command opens records, which pass no guard."""
+        if (guard := self.find_guard(service)) is not None and self.is_foreign(service):
+            guard.require_not_foreign(service)
+
     @abstractmethod
     def _find_app_guard(self, service: str) -> ServiceGuard | None:
         """Like `find_guard`, for the apps of this directory's monorepo."""

@@ -4,25 +4,41 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..errors import CanceledError, FactoryWagerError, NotFoundError
+from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
+from ..model.home import shorten_path
 from ..records import keys
 from ..records.pushes import PushRecord, PushRecords
 from .outcome import ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
     from ..flow import Flow
+    from ..operations import Operations
     from .local_values import LocalValue
     from .resolver import Resolver
 
 
 def locate_records(resolver: Resolver) -> Flow[PushRecords]:
-    """Return the records of a project, which its profiles, its worktrees and the apps of a monorepo share."""
+    """Return the records of a project, which its profiles, its clones and the apps of a monorepo share.
+
+    A target belongs to the repository that pushed to it, whoever owns or shares the service.
+    """
     store = yield from resolver.operations.serving(resolver.operations.terms())
-    return PushRecords.locate(store.name, resolver.manifest.document["services"][0])
+    service = resolver.manifest.document["services"][0]
+    answers: dict[str, bool] = {}  # an answer may need git
+
+    def is_own(record: PushRecord) -> bool:
+        from .service_claims import is_same_repository
+
+        origin = repr((record.root, record.repository))
+        if origin not in answers:
+            answers[origin] = is_same_repository(resolver.project.root, service, record.root, record.repository)
+        return answers[origin]
+
+    return PushRecords.locate(store.name, service, is_own)
 
 
 def open_target_resolver(resolver: Resolver, record: PushRecord) -> Resolver:
@@ -52,10 +68,45 @@ def describe_old_copies(resolver: Resolver) -> Flow[list[str]]:
 
     Nothing is unlocked, and no command source runs.
     """
+    records = yield from locate_records(resolver)
     warnings = []
-    for record in (yield from locate_records(resolver)).read():
+    for record in records.read():
         warnings += yield from describe_record(record, partial(open_target_resolver, resolver, record))
+    for record in records.read_others():
+        with suppress(NotFoundError, ArgumentValueError, AccessDeniedError):  # no such profile here, or not shared
+            warnings += yield from _describe_shared_record(resolver, record)
     return warnings
+
+
+def _describe_shared_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
+    """Name another repository's target if both use one entry of the user's store, and that has changed."""
+    from .local_values import are_comparable, read_local_values
+    from .service_guard import find_ownership
+
+    service = resolver.manifest.document["services"][0]
+    if any(find_ownership(folder, service).relation == "foreign" for folder in (resolver.project.root, record.root)):
+        return []
+    if resolver.operations.name == "team" or (key := (yield from keys.find(resolver.operations))) is None:
+        return []
+    with closing(open_target_resolver(resolver, record)) as target:
+        declared = target.manifest.declarations
+        names = [name for name in record.secrets if name in declared and not _may_run_command(target, name)]
+        values = yield from read_local_values(target, names, key)
+        wipe_outcomes({name: each.outcome for name, each in values.items()})
+    changed = [
+        name
+        for name, local in values.items()
+        if _is_from_store(local, resolver.operations)
+        and local.fingerprint not in (None, record.secrets[name].fingerprint)
+        and are_comparable(str(local.fingerprint), record.secrets[name].fingerprint)
+    ]
+    subject = f"{record.label}, a target of {shorten_path(record.root)},"
+    return [f"{subject} may have an old value of {', '.join(changed)}; run `fw push` in that folder"] if changed else []
+
+
+def _is_from_store(local: LocalValue, operations: Operations) -> bool:
+    used = (place.operations for places in local.places.values() for place in places if place.is_used)
+    return any(each is not None and each.store is operations.store for each in used)
 
 
 def describe_record(record: PushRecord, open_resolver: Callable[[], Resolver]) -> Flow[list[str]]:
@@ -95,7 +146,7 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
         if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
             continue
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
-            text = "still has {}, which you removed; run `fw push --prune` to delete it there"
+            text = f"still has {{}}, which you removed; {_advise_removal(resolver, record, name)}"
         elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
             text = "still has the old value of {}; run `fw push` to update it"
         elif local.fingerprint is None and pushed.origin == "environment":
@@ -107,6 +158,16 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
         *(f"{record.label} {text.format(', '.join(names))}" for text, names in found.items()),
         *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
     ]
+
+
+def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
+    if record.target.host != "command":
+        return "run `fw push --prune` to delete it there"
+    from .hints import format_project_command
+
+    # a command can only write; other hosts keep the secret on record until they are pruned
+    forget = format_project_command(resolver, "push command", "--forget", "--only", name)
+    return f"delete it there, then run `{forget}`"
 
 
 def _may_run_command(resolver: Resolver, name: str) -> bool:

@@ -44,6 +44,8 @@ def decide_ownership(checkout: Checkout, service: str, record: dict[str, Any] | 
             return Ownership("shared", folder)
         if not checkout.birth and not list_first_commits(checkout):
             return Ownership("unowned")  # without commits, it is not a clone
+        for owner in owners:
+            _add_checkout(record, owner, list_first_commits(owner))
         if not _has_common_history(checkout, record, owners):
             return Ownership("foreign", folder)
     _add_checkout(record, checkout)
@@ -58,11 +60,43 @@ def _is_related_on_record(checkout: Checkout, record: dict[str, Any], owners: Se
 
 
 def _has_common_history(checkout: Checkout, record: dict[str, Any], owners: Sequence[Checkout]) -> bool:
-    for owner in owners:
-        _add_checkout(record, owner, list_first_commits(owner))
     if has_any_commit(checkout, record["commits"]):
         return True
     return is_shallow(checkout) and any(has_any_commit(owner, list_first_commits(checkout)) for owner in owners)
+
+
+def identify_repository(folder: str) -> dict[str, Any]:
+    """Return what `is_same_repository` needs to recognize a folder's repository after a move, or in another clone."""
+    checkout = find_checkout(folder)
+    identity: dict[str, Any] = {"checkouts": {}, "commits": [], "remotes": []}
+    return _merge_checkout(identity, checkout, list_first_commits(checkout))
+
+
+def is_same_repository(folder: str, service: str, other_folder: str, identity: dict[str, Any] | None) -> bool:
+    """Whether a record under a service's name was made by the repository of a folder. Sharing does not count.
+
+    Args:
+        other_folder: where the record was made.
+        identity: from `identify_repository` at that time; earlier versions kept none.
+    """
+    checkout = find_checkout(folder)
+    record = read_record(service)
+    owners = {} if record is None else record["checkouts"]
+    if identity is None:
+        other = find_checkout(other_folder)
+        stamp = owners.get(other.path, other.stamp)  # a clone may have taken an owner's place
+        identity = {"checkouts": {other.path: stamp}, "commits": [], "remotes": []}
+    others = _list_present_owners(identity)
+    if checkout in others:
+        return True
+    for other in others:
+        identity = _merge_checkout(identity, other, list_first_commits(other))
+    if _is_related_on_record(checkout, identity, others) or _has_common_history(checkout, identity, others):
+        return True
+    if not (others or identity["commits"] or identity["remotes"]):  # nothing is left to recognize it by
+        return decide_ownership(checkout, service, record).relation in ("own", "unowned")
+    was_owner = any(path in owners and owners[path][0] == stamp[0] for path, stamp in identity["checkouts"].items())
+    return was_owner and decide_ownership(checkout, service, record).relation == "own"
 
 
 def claim_service(folder: str, service: str) -> None:
@@ -119,6 +153,15 @@ def describe_owner(folder: str) -> str:
     return f"{shorten_path(folder)}, which {state} another repository"
 
 
+def advise_sharing(allow_command: str, *, reads_team: bool) -> str:
+    """The hint of `build_foreign_error` in a project: how to share the secrets, and how not to."""
+    chain = '["env", "team"]' if reads_team else '["env"]'
+    return (
+        f"to share them, run `{allow_command}`; to keep the repositories apart, add the line "
+        f"`defaults.chain = {chain}` at the top of factorywager.local.toml, or change `service` in factorywager.toml"
+    )
+
+
 def build_foreign_error(service: str, owner: str, hint: str) -> AccessDeniedError:
     """The error for a service that belongs to another repository."""
     error = AccessDeniedError(f"{strip_profile(service)} holds the secrets of {describe_owner(owner)}", hint=hint)
@@ -156,18 +199,22 @@ def _is_same_checkout(checkout: Checkout, stamp: list[Any]) -> bool:
 
 def _add_checkout(record: dict[str, Any], checkout: Checkout, commits: Iterable[str] = ()) -> None:
     """Record a checkout as the owner's. If the record cannot be written, the next command decides again."""
+    merged = _merge_checkout(record, checkout, commits)
+    if merged != record:
+        record |= merged
+        with suppress(StoreError):
+            _write_record(record)
+
+
+def _merge_checkout(record: dict[str, Any], checkout: Checkout, commits: Iterable[str]) -> dict[str, Any]:
     checkouts = list((record["checkouts"] | {checkout.path: checkout.stamp}).items())
     del checkouts[1:-_MAX_CHECKOUTS]
     born_at = [commit for commit in checkout.birth.split()[:1] if commit.strip("0") and not record["commits"]]
-    changes = {
+    return record | {
         "checkouts": dict(checkouts),
         "commits": sorted({*record["commits"], *commits, *born_at}),
         "remotes": sorted({*record["remotes"], *list_remotes(checkout)}),
     }
-    if record | changes != record:
-        record |= changes
-        with suppress(StoreError):
-            _write_record(record)
 
 
 def _write_record(record: dict[str, Any]) -> None:

@@ -76,7 +76,7 @@ class ServiceGuard:
         verb, service, _, caller = operation
         if service is None or not self.covers(service) or caller.command in _STORE_COMMANDS:
             return (yield from call_next())
-        if (yield from context.get_store()).name in _UNGUARDED_STORES:
+        if not self.protects((yield from context.get_store()).name):
             return (yield from call_next())
         if verb in _LOOKUPS and caller.command in _LOOKUP_COMMANDS and self._is_apart and self.is_foreign(service):
             return _find_nothing(verb)
@@ -88,6 +88,10 @@ class ServiceGuard:
         if verb in _STORING and not caller.rehearsing and self._is_project_service(service):
             self._claim(service)
         return result
+
+    def protects(self, store: str) -> bool:
+        """Whether a store may have the secrets of other projects."""
+        return store not in _UNGUARDED_STORES
 
     def covers(self, service: str) -> bool:
         """Whether the manifest names a service, or the one that it is a profile of."""
@@ -107,9 +111,10 @@ class ServiceGuard:
     def require_not_foreign(self, service: str) -> None:
         """Raise `AccessDeniedError` if `is_foreign`."""
         if self.is_foreign(service):
-            from .service_claims import build_foreign_error
+            from .service_claims import advise_sharing, build_foreign_error
 
-            hint = _APART_HINT if self._is_apart else f"to share them, run `{self._format_allow_command()}`"
+            allow = self._format_allow_command()
+            hint = _APART_HINT if self._is_apart else advise_sharing(allow, reads_team=self.project.manifest.reads_team)
             raise build_foreign_error(service, self._find_ownership(service).owner, hint)
 
     def list_foreign_services(self) -> dict[str, str]:

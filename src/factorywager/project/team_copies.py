@@ -154,7 +154,7 @@ class TeamCopies:
                     if pair in older
                     else self._advise(pair, dates[pair], changes[pair], is_protected=is_protected_copy)
                 )
-                detail = f"{pair.name} in your {self.own.name} store {differs} from {self.name_file(pair)}{advice}"
+                detail = f"{self._describe_own(pair)} {differs} from {self.name_file(pair)}{advice}"
             found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
         return found
 
@@ -339,13 +339,20 @@ class TeamCopies:
         from .team_conflicts import add_advice, describe_unreadable
 
         advised = yield from add_advice(self.team, errors, self._hints)
-        return {pair: describe_unreadable(pair.name, error) for pair, error in advised.items()}
+        return {pair: describe_unreadable(self.label_pair(pair), error) for pair, error in advised.items()}
 
     def _describe_outdated(self, pair: EntryPair, older: str | None, *, is_protected: bool) -> str:
-        subject = f"{pair.name} in your {self.own.name} store"
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
         advice = older or f"to update your copy, run {pull}"
-        return f"{subject} is outdated, so `fw run` uses the value in {self.name_file(pair)}; {advice}"
+        return f"{self._describe_own(pair)} is outdated, so `fw run` uses the value in {self.name_file(pair)}; {advice}"
+
+    def _describe_own(self, pair: EntryPair) -> str:
+        return f"{self.label_pair(pair)} in your {self.own.name} store"
+
+    def label_pair(self, pair: EntryPair) -> str:
+        """Return a pair's name with its profile, as a warning may be about another one than the command's."""
+        profile = pair.own.service.rpartition("/")[2]
+        return f"{pair.name} ({profile})" if self._manifest.is_profile_service(pair.own.service) else pair.name
 
     def name_file(self, pair: EntryPair) -> str:
         """Return the name of the team file that has a pair's entry."""

@@ -1,15 +1,16 @@
 """Records of what `fw push` has sent to which host: one private JSON file for each store and project.
 
-They hold names and keyed fingerprints, and no values. The key is in the store (`keys`).
+They hold names and keyed fingerprints, and no values. The key is in the store (`keys`). A second repository with the
+same service gets a file of its own, because earlier versions push to every target in the first one.
 """
 
 from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from hashlib import blake2b
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from ..errors import CorruptError
 from ..flow import Deadline, Flow
@@ -61,6 +62,7 @@ class PushRecord(NamedTuple):
         label: the target's name in messages.
         root: the checkout that last pushed, for commands that run outside of the project.
         is_complete: whether it gets every secret of the scope, or only those that were named with ``--only``.
+        repository: see `identify_repository`; earlier versions do not write it, and drop it.
     """
 
     target: PushTarget
@@ -69,26 +71,32 @@ class PushRecord(NamedTuple):
     scope: str | None
     is_complete: bool
     secrets: Mapping[str, PushedSecret]
+    repository: dict[str, Any] | None = None
 
 
 class PushRecords:
-    """The records of one project."""
+    """The records of one project.
 
-    def __init__(self, path: str) -> None:
+    Args:
+        is_own: whether a record is this repository's. The others are never returned by `read`, nor changed.
+    """
+
+    def __init__(self, path: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> None:
         self._path = path
+        self._is_own = is_own
 
     @classmethod
-    def locate(cls, store: str, service: str) -> PushRecords:
+    def locate(cls, store: str, service: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> PushRecords:
         """Return those of the project with this service; in a monorepo, that is the root's."""
         name = blake2b(service.encode(), digest_size=12).hexdigest()
-        return cls(os.path.join(records_directory("pushes", store), f"{name}.json"))
+        return cls(os.path.join(records_directory("pushes", store), f"{name}.json"), is_own)
 
     @classmethod
     def list_all(cls, store: str) -> list[PushRecords]:
-        """Return those of every project."""
+        """Return those of every service, each with all its repositories."""
         directory = records_directory("pushes", store)
-        names = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
-        return [cls(os.path.join(directory, name)) for name in names if name.endswith(".json")]
+        stems = {name.removesuffix(".json").partition("-")[0] for name in _list_files(directory)}
+        return [cls(os.path.join(directory, f"{stem}.json")) for stem in sorted(stems)]
 
     def lock(self, deadline: Deadline) -> Flow[FileLock]:
         """Wait for other pushes of the project. Hold the lock from `read` until the last `save`."""
@@ -102,49 +110,92 @@ class PushRecords:
         """Return the records, oldest target first.
 
         Raises:
-            CorruptError, UnavailableError: the file is damaged, or a newer version wrote it.
+            CorruptError, UnavailableError: a file is damaged, or a newer version wrote it.
         """
-        if (raw := read_trusted_file(self._path, _MAX_BYTES)) is None:
-            return []
-        try:
-            document = json.loads(raw)
-            FORMAT.check_version(document["format"])
-            return [
-                PushRecord(
-                    PushTarget(
-                        row["host"], row["folder"], tuple(row["profiles"]), row["environment"], tuple(row["arguments"])
-                    ),
-                    row["label"],
-                    row["root"],
-                    row["scope"],
-                    row["complete"],
-                    {name: PushedSecret(**fields) for name, fields in row["secrets"].items()},
-                )
-                for row in document["targets"]
-            ]
-        except (ValueError, KeyError, TypeError, AttributeError):
-            raise CorruptError(
-                f"the push record {self._path} is damaged", hint="delete it, then run `fw push HOST --force` again"
-            ) from None
+        return [each for path in self._list_paths() for each in _read_file(path) if self._is_own(each)]
+
+    def read_others(self) -> list[PushRecord]:
+        """Like `read`, for the other repositories with this service."""
+        return [each for path in self._list_paths() for each in _read_file(path) if not self._is_own(each)]
 
     def save(self, record: PushRecord) -> None:
         """Add or replace a target's record. One without secrets is dropped."""
-        records = {each.target: each for each in (*self.read(), record)}
-        self._write([each for each in records.values() if each.secrets])
+        files = {path: _read_file(path) for path in self._list_paths()}
+        for path, records in files.items():
+            for index, each in enumerate(records):
+                if each.target == record.target and self._is_own(each):
+                    _write_file(path, [*records[:index], record, *records[index + 1 :]])
+                    return
+        usable = [path for path, records in files.items() if all(map(self._is_own, records))]
+        path = max(usable, key=lambda each: len(files[each]), default=None) or self._name_new_file()
+        _write_file(path, [*files.get(path, ()), record])
 
-    def _write(self, records: Sequence[PushRecord]) -> None:
-        if not records:
-            remove(self._path)
-            return
-        rows = [
-            {
-                **each.target._asdict(),
-                "label": each.label,
-                "root": each.root,
-                "scope": each.scope,
-                "complete": each.is_complete,
-                "secrets": {name: secret._asdict() for name, secret in each.secrets.items()},
-            }
-            for each in records
+    def _list_paths(self) -> list[str]:
+        directory, name = os.path.split(self._path)
+        prefix = f"{name.removesuffix('.json')}-"
+        further = [os.path.join(directory, each) for each in _list_files(directory) if each.startswith(prefix)]
+        return [self._path, *further]
+
+    def _name_new_file(self) -> str:
+        return f"{self._path.removesuffix('.json')}-{os.urandom(4).hex()}.json"
+
+
+def _list_files(directory: str) -> list[str]:
+    names = os.listdir(directory) if os.path.isdir(directory) else []
+    return sorted(name for name in names if name.endswith(".json"))
+
+
+def _read_file(path: str) -> list[PushRecord]:
+    if (raw := read_trusted_file(path, _MAX_BYTES)) is None:
+        return []
+    try:
+        document = json.loads(raw)
+        FORMAT.check_version(document["format"])
+        return [
+            PushRecord(
+                PushTarget(
+                    row["host"], row["folder"], tuple(row["profiles"]), row["environment"], tuple(row["arguments"])
+                ),
+                row["label"],
+                row["root"],
+                row["scope"],
+                row["complete"],
+                {name: PushedSecret(**fields) for name, fields in row["secrets"].items()},
+                _decode_repository(row.get("repository")),
+            )
+            for row in document["targets"]
         ]
-        write_atomically(self._path, json.dumps({"format": FORMAT.number, "targets": rows}, indent=1).encode(), 0o600)
+    except (ValueError, KeyError, TypeError, AttributeError):
+        raise CorruptError(
+            f"the push record {path} is damaged", hint="delete it, then run `fw push HOST --force` again"
+        ) from None
+
+
+def _decode_repository(fields: Any) -> dict[str, Any] | None:
+    if fields is None:
+        return None
+    return {
+        "checkouts": {path: [str(birth), time] for path, (birth, time) in fields["checkouts"].items()},
+        "commits": [str(commit) for commit in fields["commits"]],
+        "remotes": [str(remote) for remote in fields["remotes"]],
+    }
+
+
+def _write_file(path: str, records: Sequence[PushRecord]) -> None:
+    rows = [
+        {
+            **each.target._asdict(),
+            "label": each.label,
+            "root": each.root,
+            "scope": each.scope,
+            "complete": each.is_complete,
+            "secrets": {name: secret._asdict() for name, secret in each.secrets.items()},
+            **({} if each.repository is None else {"repository": each.repository}),
+        }
+        for each in records
+        if each.secrets
+    ]
+    if rows:
+        write_atomically(path, json.dumps({"format": FORMAT.number, "targets": rows}, indent=1).encode(), 0o600)
+    else:
+        remove(path)

@@ -12,6 +12,7 @@ from ...project.local_values import LocalValue, are_comparable, read_local_value
 from ...project.older_checkout import find_older_variables
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ...project.pushed_copies import open_target_resolver
+from ...project.service_claims import identify_repository
 from ...records.pushes import PushedSecret, PushRecord, PushRecords
 from .client import HostClient
 from .hosts import HOSTS, Listing
@@ -53,7 +54,8 @@ class Push:
 
     def read_values(self, current: Resolver, key: Fingerprints) -> None:
         """Read the target's secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
-        self.record = self.record._replace(root=current.project.root)
+        root = current.project.root
+        self.record = self.record._replace(root=root, repository=identify_repository(root))
         self._resolver = resolver = open_target_resolver(current, self.record)
         self._values = self._session.run(read_local_values(resolver, self._select_names(resolver), key))
         outcomes = {name: each.outcome for name, each in self._values.items()}

@@ -72,6 +72,7 @@ class Rotations:
         now: seconds since 1970.
         ask: see `Means.ask`.
         mirror: has copies of the entries.
+        is_foreign: whether a service is another repository's, whose rotations `journals` then omits.
     """
 
     def __init__(
@@ -83,6 +84,7 @@ class Rotations:
         *,
         ask: Callable[[str], Secret] | None = None,
         mirror: Mirror | None = None,
+        is_foreign: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self._operations = operations
         self._make = make
@@ -90,6 +92,7 @@ class Rotations:
         self._now = now
         self._ask = ask
         self._mirror = mirror
+        self._is_foreign = is_foreign
         self._records: JournalReader[RotationRecord] | None = None
         self._writer: JournalWriter[RotationRecord] | None = None
 
@@ -97,7 +100,8 @@ class Rotations:
 
     def journals(self) -> Flow[list[Journal[RotationRecord]]]:
         """The rotations that are under way, and those that can be undone, the earliest first."""
-        return (yield from (yield from self._open_reader()).journals())
+        found = yield from (yield from self._open_reader()).journals()
+        return [journal for journal in found if not self._is_foreign(journal.items[0].service)]
 
     def check_writable(self, task: RotationTask) -> Flow[bool]:
         """Raise the errors that `rotate` would raise, as far as that can be known; returns whether the target accepts

@@ -49,7 +49,7 @@ from ..selection import limit_to_service
 from .choice import MigrateChoice, apply_selection, choose_values
 from .declare import mark_undeclarable, plan_manifest, write_initial_manifest
 from .destination import MigrationDestination, find_destination
-from .ownership import check_service
+from .ownership import check_journals, check_service
 from .readers import offer_credential_helpers, warn_of_readers
 from .report import MigrateReport, format_name_list
 from .runs import (
@@ -396,6 +396,8 @@ def _select_migrations(
     )
     if options.verb is MigrateAction.FORGET:
         selector = selector._replace(project_runs=frozenset())
+    if options.run is None:
+        check_journals(session, selector.select(journals)[-1:])
     if folder is None or selector.select(journals) or not session.can_prompt_at_terminal or options.json:
         return selector
     others = selector._replace(folder=None).select(journals)

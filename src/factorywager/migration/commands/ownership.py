@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
@@ -15,6 +16,8 @@ from ...project.service_owners import can_be_owned, strip_profile
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.migrated.file_records import FileRecord
+    from ...records.journal import Journal
     from ..importing.targets import ImportTarget
 
 
@@ -37,7 +40,15 @@ def check_service(session: Session, folder: str, service: str, *, may_share: boo
         hint = f"to share them, add `--service {strip_profile(service)}`; to keep them apart, specify another service"
         raise build_foreign_error(service, ownership.owner, hint)
     else:
-        raise build_foreign_error(service, ownership.owner, "to share them, run `fw allow`")
+        hint = "to share them, run `fw allow`; to keep them apart, change `service` in factorywager.toml"
+        raise build_foreign_error(service, ownership.owner, hint)
+
+
+def check_journals(session: Session, journals: Iterable[Journal[FileRecord]]) -> None:
+    """Reject migrations whose folder now holds another repository, which must not get or remove the owner's secrets."""
+    places = {(os.path.dirname(file.path), file.service) for each in journals for file in each.items if file.path}
+    for folder, service in sorted(places):
+        check_service(session, folder, service, may_share=False)
 
 
 def claim_services(targets: Iterable[ImportTarget]) -> None:

@@ -22,6 +22,7 @@ from ..runs import MigrationSelector, belongs_to_folder, list_known_paths
 from ..undo_entries import DryRunState
 from ..undo_files import LoaderFinder, filter_by_service, find_remote_only_entries, read_files
 from ..write_back import FileWithPlaceholders, find_outdated_lines
+from .ownership import check_journals
 from .runs import ask_for_migration
 from .undo_all import undo_all
 from .undo_report import UndoReport
@@ -54,6 +55,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
             journals = selector.select(journals)
             own_journals = select_project_journals(journals, checkout, start)
             chosen = _choose_journals(options, journals, own_journals, start)
+            check_journals(session, chosen)
             scope = UndoScope(migrations, checkout, selector, own_journals, chosen)
             if options.all:
                 result = undo_all(session, options, scope, dry_run_state, values)

@@ -208,7 +208,8 @@ class ExposedChecklist:
         stores = self._stores
         for operations in filter(None, (stores.team, stores.own if stores.has_copies else None)):
             for rotated in self._session.run(list_unfinished(operations)):
-                if not rotated.is_held and rotated.ref in self._entries:
+                is_foreign = self._session.is_foreign(rotated.service, operations.name)
+                if not (rotated.is_held or is_foreign) and rotated.ref in self._entries:
                     resume = format_entry_command(self._session, "rotate", rotated.ref, "--resume")
                     yield None, f"the rotation of {self._label(rotated.ref)} is not finished; run `{resume}`"
 

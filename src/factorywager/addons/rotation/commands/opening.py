@@ -30,10 +30,9 @@ def open_rotations(session: Session) -> Rotations:
     ask = partial(read_secret, session, None)
     if is_team_selected(session):
         return open_team_rotations(session, ask)
-    if get_team_copy_updater(session) is None:
-        return Rotations(session.operations, make, os.environ, int(time.time()), ask=ask)
-    mirror = TeamMirror(session, in_team=False)
-    return Rotations(session.operations, make, os.environ, int(time.time()), ask=ask, mirror=mirror)
+    mirror = None if get_team_copy_updater(session) is None else TeamMirror(session, in_team=False)
+    now = int(time.time())
+    return Rotations(session.operations, make, os.environ, now, ask=ask, mirror=mirror, is_foreign=session.is_foreign)
 
 
 def open_team_rotations(session: Session, ask: Callable[[str], Secret] | None = None) -> Rotations:

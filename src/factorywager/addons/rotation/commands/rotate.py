@@ -196,6 +196,7 @@ def _dispatch(session: Session, options: Options, rotations: Rotations) -> Resul
     if options.all:
         from .incident import IncidentRotation
 
+        session.require_not_foreign(session.service)  # the checklist would take the owner's secrets for deleted
         perform = partial(_perform_leaked, session, rotations)
         return IncidentRotation(session, options, rotations, partial(_build_task, session, options), perform).run()
     if options.due or options.plan:

@@ -69,7 +69,7 @@ class TeamStores:
 
     def find_copies(self, ref: Ref) -> TeamCopies | None:
         """Return what compares the two stores for an entry's project."""
-        if self.own is None or not self.has_copies:
+        if self.own is None or not self.has_copies or self._session.is_foreign(ref.service, self.own.name):
             return None
         if ref.service not in self._copies:
             project = self.find_project(ref)

@@ -80,6 +80,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
         ArgumentValueError: the remote would sync a service with itself.
     """
     remote = select_remote(list_remotes(session), name)
+    session.require_not_foreign(remote.here)
     Trust().require(current.project(session), "its secrets cannot be synced with a remote")
     session.purpose = f"sync {remote.name}"
     other = session.open_store(remote.store)

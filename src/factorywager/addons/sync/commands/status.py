@@ -28,6 +28,7 @@ class Options(ProjectOptions):
 def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
     found: list[SyncStatus] = []
     for remote in list_remotes(session).values():
+        session.require_not_foreign(remote.here)
         syncs = Syncer(session.operations, session.operations, remote, 0)
         try:
             runs, in_sync = session.run(syncs.runs()), session.run(syncs.count_in_sync())

@@ -62,6 +62,7 @@ class TeamPlanner:
         self._session, self._transfer = session, transfer
         project = current.project(session)
         self._manifest = manifest = project.manifest
+        session.require_not_foreign(manifest.services[0])
         team = resources.enter_context(closing(session.open_store(STORE)))
         self._copies = copies = TeamCopies(manifest, session.operations, team, session.settings.named_store)
         names, now = list_project_names(manifest), int(time.time())
@@ -183,7 +184,7 @@ class TeamPlanner:
             if has_team:
                 delete = f"to delete it for the team, run `{push('--prune')}`"
                 return f"you deleted it; {delete}; to restore it, run `{pull()}`"
-            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`"
+            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`; to share it, run {keep_yours}"
         return {
             "missing": f"it is not in {'your store' if is_push else TEAM_FILE_NAME}",
             "behind": f"the team has a newer value; run `{pull()}`"

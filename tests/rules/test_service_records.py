@@ -1,0 +1,226 @@
+"""Two repositories that name one service: the records under its name stay with the one that made them."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from rules.test_service_owners import MANIFEST, MINE, PUBLISH, RELATIVES, THEIRS, clone_stranger, commit, create, enter
+from rules.user import User
+
+pytestmark = pytest.mark.external
+
+NEW = "sk-new9Tz3Bq7Xc1Mw5Rv"
+SYNCED = MANIFEST + '[sync.shared]\nstore = "team"\n'
+NOT_PUSHED = "this project has not been pushed from this computer"
+
+
+@pytest.fixture
+def ada(tmp_path):
+    return User(tmp_path / "ada")
+
+
+def deploy(user, host):
+    (user.home / host).mkdir()
+    user.do(["push", "command", "--profile", "default", "--yes", "--", "tee", user.home / host / "{name}"])
+
+
+def read_host(user, host):
+    return (user.home / host / "API_KEY").read_text()
+
+
+def create_owner(user):
+    create(user, "api")
+    user.do("set API_KEY", MINE)
+    deploy(user, "host")
+
+
+def create_team(user, folder, value, manifest=MANIFEST):
+    create(user, folder, manifest)
+    user.do("team init ada")
+    user.do("set API_KEY --store team", value)
+
+
+def keep_apart(user):
+    """Follow the hint of the error."""
+    line = re.search("add the line `(.*?)`", user.fw("get API_KEY").err)[1]
+    (user.directory / "factorywager.local.toml").write_text(f"{line}\n")
+
+
+def read_records(user, kind):
+    return {path: path.read_bytes() for path in user.home.glob(f".local/share/*/{kind}/vault/*") if path.is_file()}
+
+
+def assert_no_targets(user):
+    for line in ("push --yes", "push --check", "push --prune --force --yes", "push command --forget"):
+        done = user.fw(line)
+        assert (done.status, NOT_PUSHED in done.err) == (3, True), (line, done.err)
+
+
+def test_a_stranger_cannot_forget_the_owners_target(ada):
+    create_owner(ada)
+    clone_stranger(ada)
+    assert NOT_PUSHED in ada.fw("push command --forget").err
+    enter(ada, "api")
+    ada.do("push --check")
+
+
+@pytest.mark.long
+def test_a_repository_that_is_kept_apart_has_its_own_targets(ada):
+    create_owner(ada)
+    (first,) = (path for path in read_records(ada, "pushes") if path.suffix == ".json")
+    before = first.read_bytes()
+    create_team(ada, "demo", THEIRS)
+    keep_apart(ada)
+    assert "tee" not in ada.fw("status").err
+    assert_no_targets(ada)
+    deploy(ada, "theirs")
+    warnings = ada.fw("set API_KEY --store team --yes", NEW).err
+    assert "/host/" not in warnings + ada.fw("status").err
+    ada.do("push --yes")
+    assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE, NEW)
+    assert first.read_bytes() == before  # which is all that 1.5.0 reads
+    enter(ada, "api")
+    assert "/theirs/" not in ada.fw("set API_KEY --yes", MINE + "2").err
+    ada.do("push --yes")
+    ada.do("push command --forget")
+    assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE + "2", NEW)
+    enter(ada, "demo")
+    ada.do("push --check")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("then", ["true", "mv ../api ../moved", "rm -rf ../api"])
+def test_a_service_without_an_owner_shares_no_targets(ada, then):
+    create_team(ada, "api", MINE)
+    deploy(ada, "host")
+    create_team(ada, "demo", THEIRS)
+    ada.shell(then)
+    assert "tee" not in ada.fw("status").err
+    assert_no_targets(ada)
+    assert read_host(ada, "host") == MINE
+
+
+@pytest.mark.long
+def test_shared_secrets_share_no_targets_but_name_them(ada):
+    create_owner(ada)
+    clone_stranger(ada)
+    ada.do("allow")
+    assert "tee" not in ada.fw("status").err
+    warning = "a target of ~/api, may have an old value of API_KEY; run `fw push` in that folder"
+    assert warning in ada.fw("set API_KEY --yes", NEW).err
+    assert_no_targets(ada)
+    assert read_host(ada, "host") == MINE
+    enter(ada, "api")
+    ada.do("push --yes")
+    assert read_host(ada, "host") == NEW
+
+
+def drop_repositories(user):
+    """Rewrite the records as 1.5.0 does."""
+    for path, raw in read_records(user, "pushes").items():
+        if path.suffix == ".json":
+            document = json.loads(raw)
+            for row in document["targets"]:
+                del row["repository"]
+            path.write_text(json.dumps(document))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_old", [False, True])
+@pytest.mark.parametrize("case", [case for case in RELATIVES if case not in ("no commits", "no git")])
+def test_relatives_keep_their_targets_and_strangers_get_none(ada, case, is_old):
+    create_owner(ada)
+    if is_old:
+        drop_repositories(ada)
+    ada.shell(RELATIVES[case])
+    clone_stranger(ada)
+    assert NOT_PUSHED in ada.fw("push command --forget").err
+    enter(ada, "other")
+    ada.do("set API_KEY --yes", NEW)
+    ada.do("push --yes")
+    assert read_host(ada, "host") == NEW
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_clone_in_the_owners_place_gets_no_targets(ada, is_old):
+    create_owner(ada)
+    if is_old:
+        drop_repositories(ada)
+    ada.shell("mv ../api ../moved")
+    clone_stranger(ada, folder="api")
+    assert_no_targets(ada)
+    enter(ada, "moved")
+    ada.do("push --check")
+
+
+@pytest.mark.long
+def test_a_team_projects_new_clone_keeps_its_targets(ada):
+    create_team(ada, "api", MINE)
+    commit(ada)
+    deploy(ada, "host")
+    ada.shell(f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git other")
+    enter(ada, "other")
+    ada.do("push --check")
+
+
+@pytest.mark.long
+def test_a_moved_folder_without_git_keeps_its_targets(ada):
+    (enter(ada, "api") / "factorywager.toml").write_text(MANIFEST)
+    ada.do("set API_KEY", MINE)
+    deploy(ada, "host")
+    ada.shell("mv ../api ../moved")
+    enter(ada, "moved")
+    ada.do("push --check")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_apart", [False, True])
+def test_the_owners_rotations_and_syncs_are_left_alone(ada, is_apart):
+    create(ada, "api", SYNCED)
+    ada.do("set API_KEY", MINE)
+    for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
+        ada.do(line)
+    rotated = ada.do("get API_KEY")
+    before = read_records(ada, "syncs"), read_records(ada, "rotations")
+    create_team(ada, "demo", THEIRS, SYNCED)
+    if is_apart:
+        keep_apart(ada)
+        ada.do("allow")
+    assert "No rotations in progress, and none to undo" in ada.fw("rotate --status").err
+    assert "no rotation to undo" in ada.fw("rotate --undo").err
+    for line in ("store sync --undo", "store sync --undo --dry-run", "store sync --status", "rotate --leaked --all"):
+        done = ada.fw(line)
+        assert (done.status, "holds the secrets of ~/api" in done.err) == (4, True), (line, done.err)
+    assert (read_records(ada, "syncs"), read_records(ada, "rotations")) == before
+    enter(ada, "api")
+    assert ada.do("get API_KEY") == rotated
+    ada.do("rotate --undo")
+    assert ada.do("get API_KEY").strip() == MINE
+
+
+@pytest.mark.long
+def test_a_clone_in_the_owners_place_cannot_undo_its_import(ada):
+    (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
+    commit(ada)
+    ada.do("import --yes")
+    commit(ada)
+    ada.shell("mv ../api ../moved")
+    clone_stranger(ada, folder="api")
+    for line in ("import --undo", "import --undo --all", "secret migrate --undo", "secret migrate --forget"):
+        assert ada.fw(f"{line} --force").status == 4, line
+    assert not (ada.directory / ".env").exists()
+    enter(ada, "moved")
+    assert ada.do("get API_KEY").strip() == MINE
+
+
+@pytest.mark.long
+def test_a_command_host_is_advised_to_forget_a_removed_secret(ada):
+    create_owner(ada)
+    advice = re.search("delete it there, then run `(.*?)`", ada.fw("delete API_KEY --undeclare --yes").err)[1]
+    assert advice in ada.fw("status").err
+    ada.shell(advice)
+    assert "tee" not in ada.fw("status").err
