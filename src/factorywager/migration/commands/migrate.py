@@ -20,6 +20,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -397,7 +398,8 @@ def _select_migrations(
     if options.verb is MigrateAction.FORGET:
         selector = selector._replace(project_runs=frozenset())
     if options.run is None:
-        check_journals(session, selector.select(journals)[-1:])
+        with suppress(NotFoundError):  # the action reports it
+            check_journals(session, selector.select(journals)[-1:])
     if folder is None or selector.select(journals) or not session.can_prompt_at_terminal or options.json:
         return selector
     others = selector._replace(folder=None).select(journals)
