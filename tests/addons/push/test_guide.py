@@ -45,6 +45,8 @@ def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answ
 def test_the_documented_record_can_be_read(pushed):
     (example,) = re.findall(r"^```json\n(.*?)^```", (DOCS / "reference/push.md").read_text(), re.M | re.S)
     real, documented = (json.loads(text)["targets"][0] for text in (pushed.record.read_text(), example))
-    assert documented | {"root": "", "secrets": ""} == real | {"root": "", "secrets": ""}
+    varying = dict.fromkeys(("root", "repository", "secrets"))
+    assert documented | varying == real | varying
+    assert documented["repository"].keys() == real["repository"].keys()
     pushed.record.write_text(example)
     assert pushed.plan("--check", 20)["MAIL_PASSWORD"] == "changed"
