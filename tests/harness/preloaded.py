@@ -52,14 +52,17 @@ class Preloaded:
     Args:
         inside: what the interpreter's own command line begins with: a program that starts it in another place.
         env: the interpreter's environment, if it is not this process's.
+        modules: what to import besides the modules that most commands need.
     """
 
-    def __init__(self, inside: Sequence[str] = (), env: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, inside: Sequence[str] = (), env: Mapping[str, str] | None = None, modules: Sequence[str] = ()
+    ) -> None:
         self._started_with = _at_start(os.environ if env is None else env)
         self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             self._server = subprocess.Popen(
-                [*inside, sys.executable, __file__, str(theirs.fileno())],
+                [*inside, sys.executable, __file__, str(theirs.fileno()), *modules],
                 env=env,
                 pass_fds=[theirs.fileno()],
                 start_new_session=True,
@@ -175,7 +178,7 @@ _PIDFD_OPEN = 434  # on every architecture; conda-forge builds Python without `o
 
 
 def _serve(requests: socket.socket) -> None:
-    for module in _IMPORTED:
+    for module in (*_IMPORTED, *sys.argv[2:]):
         importlib.import_module(module)
     keys.VaultHeader = cheap_header
     gc.freeze()

@@ -1,0 +1,59 @@
+"""Random weeks of a team with branches and a host, in which the manual's promises must hold.
+
+`walk/promises.py` lists them. `walk/__main__.py` takes chosen walks, and counts the situations that they reach.
+"""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from harness.plugin.repeats import rarely
+
+from .walk import walk
+
+pytestmark = pytest.mark.long
+
+# What the short walk must reach. If a change of the steps loses one of these, choose another seed.
+SEED = 3
+DANGERS = (
+    "conflict",
+    "deploy on an older branch",
+    "foreign file",
+    "removal by an outsider",
+    "run production as an outsider",
+    "undo of an exposed value",
+    "write on a branch with older members",
+    "write unaware of new members or a removal",
+)
+
+
+def check_walk(folder, variant, seed, plan=walk.draw_steps):
+    release = walk.extract_release(folder) if variant == "release" else None
+    week = walk.take_walk(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
+    if week.findings:
+        option = " --tour" if plan is walk.list_tour else ""
+        repeat = f"To repeat it: PYTHONPATH=tests python -m rules.walk {variant} {seed}{option}"
+        pytest.fail(f"{walk.format_transcript(week)}\n\n{walk.format_findings(week)}\n{repeat}", pytrace=False)
+    return week
+
+
+@pytest.mark.smoke
+def test_a_week_with_the_dangerous_steps(tmp_path):
+    week = check_walk(tmp_path, "vault", SEED, walk.list_tour)
+    assert [each for each in DANGERS if not week.reached[each]] == []
+
+
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("release", 7)])
+def test_a_longer_week(variant, seed, tmp_path):
+    check_walk(tmp_path, variant, seed)
+
+
+@pytest.mark.release
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("variant", walk.VARIANTS)
+def test_many_new_weeks(variant, tmp_path_factory):
+    for _ in range(rarely(30)):
+        check_walk(tmp_path_factory.mktemp("week"), variant, random.randrange(1_000_000))

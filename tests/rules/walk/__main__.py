@@ -1,0 +1,54 @@
+"""Take chosen walks, and count the situations that they reach: ``PYTHONPATH=tests python -m rules.walk vault 1 12``.
+
+To test another checkout's source, add its ``src`` to ``PYTHONPATH``.
+"""
+
+from __future__ import annotations
+
+import argparse
+import collections
+import functools
+import sys
+import tempfile
+from pathlib import Path
+
+from . import walk
+
+
+def take_walks(options, folder):
+    plan = functools.partial(walk.draw_steps, count=options.steps, without=options.without)
+    if options.tour:
+        plan = walk.list_tour
+    release = walk.extract_release(folder) if options.variant == "release" else None
+    for seed in range(options.first, (options.last or options.first) + 1):
+        root = folder / str(seed)
+        root.mkdir()
+        week = walk.take_walk(root, seed, plan, has_keyrings=options.variant == "keyring", release=release)
+        if options.transcripts:
+            path = options.transcripts / f"{options.variant}-{seed}.txt"
+            path.write_text(walk.format_transcript(week, is_whole=True))
+        print(f"seed {seed}: {walk.format_findings(week) or 'all promises hold'}", flush=True)
+        yield week
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("variant", choices=walk.VARIANTS)
+    parser.add_argument("first", type=int, help="the first seed")
+    parser.add_argument("last", type=int, nargs="?", help="the last seed")
+    parser.add_argument("--steps", type=int, default=walk.STEPS)
+    parser.add_argument("--tour", action="store_true", help="take the short form's steps, instead of drawing them")
+    parser.add_argument("--without", nargs="+", default=(), metavar="STEP", help="never take these steps")
+    parser.add_argument("--transcripts", type=Path, metavar="FOLDER", help="write each walk's commands there")
+    with tempfile.TemporaryDirectory() as folder:
+        weeks = list(take_walks(parser.parse_args(), Path(folder)))
+    for situation, count in sorted(sum((week.reached for week in weeks), collections.Counter()).items()):
+        print(f"{count:5} {situation}")
+    broken = collections.Counter(promise for week in weeks for promise in {each.promise for each in week.findings})
+    for promise, count in broken.most_common():
+        print(f"broken in {count} of {len(weeks)} walks: {promise}")
+    return bool(broken)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,88 @@
+"""Follow the commands that `fw` quotes in its output, as a trusting user does."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+
+from .files import find_entry
+from .promises import ADVICE
+
+_COMMAND = re.compile(r"`((?:fw|git) [^`]+)`")
+# Commands that only show something, and advice about other things than the team's secrets.
+_IGNORED = re.compile(
+    r"fw (run|help|status|audit|store (rekey|backup)|team (list|key)|list)\b|fw .*--(help|check|forget)|git (push|log)"
+)
+_FOR_OTHERS = re.compile(r"\bask\b|must (run|finish)", re.IGNORECASE)
+_MAX_DEPTH = 4
+_MAX_ROUNDS = 25
+
+
+def list_advice(week, person, outcome):
+    """The commands of the first line that has any; several are alternatives, or the same for several secrets."""
+    for row in outcome.text.splitlines():
+        commands = [shlex.split(each) for each in _COMMAND.findall(row) if not _IGNORED.match(each)]
+        commands = [words for words in commands if words[1:] != outcome.words and _is_possible(week, person, words)]
+        if commands and not _FOR_OTHERS.search(row):
+            return commands
+    return []
+
+
+def _is_possible(week, person, words):
+    if words[1:3] in (["team", "add"], ["team", "remove"]):
+        return words[2:4] == ["remove", week.unfinished] and week.history.has_latest_roster(person.view)
+    return "NAME" not in words
+
+
+def follow_advice(week, person, outcome, depth=0):
+    """Run a command that the output advises. If that fails, it must say what to do next."""
+    commands = list_advice(week, person, outcome)
+    if not commands or person.is_on_release:
+        return False
+    words = week.random.choice(commands) if "to keep" in outcome.text else commands[0]
+    week.reached[f"advice: {' '.join(word for word in words[:3] if re.fullmatch('[a-z-]+', word))}"] += 1
+    if words[0] == "git":
+        _follow_git(week, person, words[1:])
+        return True
+    result = week.fw(person, *_fill_in(week, person, words[1:]), answer="y")
+    if result.done.status == 0 or (depth < _MAX_DEPTH and follow_advice(week, person, result, depth + 1)):
+        return True
+    if not _FOR_OTHERS.search(result.text):
+        week.report(ADVICE, f"`{shlex.join(words)}` fails, and no advice helps")
+    return True
+
+
+def _follow_git(week, person, words):
+    if words[0] in ("merge", "pull"):
+        before = person.view
+        week.merge(person, *words)
+        if person.view == before:
+            week.report(ADVICE, f"`git {shlex.join(words)}` brings nothing new")
+    else:
+        week.report(ADVICE, f"`git {shlex.join(words)}` is not a merge, so it can lose a branch's values")
+
+
+def _fill_in(week, person, words):
+    """Choose whose value to keep."""
+    if "MEMBER" not in words:
+        return words
+    conflicts = json.loads(week.require(person, "team", "list", "--json").done.out)["conflicts"]
+    entries = {find_entry(each["service"], each["name"]): each["by"] for each in conflicts}
+    writers = [by for entry, by in entries.items() if entry.words == [word for word in words[2:] if word != "MEMBER"]]
+    member = week.random.choice(writers[0]) if writers else person.name
+    return [member if word == "MEMBER" else word for word in words]
+
+
+def clear_status(week, person):
+    """Do what `fw status` says, until it says nothing more. Returns whether it advised anything."""
+    reports = []
+    for _ in range(_MAX_ROUNDS):
+        outcome = week.fw(person, "status")
+        reports.append(outcome.text)
+        if reports.count(outcome.text) > 2:
+            break
+        if not follow_advice(week, person, outcome):
+            return len(reports) > 1
+    week.report(ADVICE, f"`fw status` keeps advising {person.name}")
+    return True

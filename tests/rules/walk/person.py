@@ -1,0 +1,134 @@
+"""`Person`: a user with a clone, who runs `fw` with or without a terminal, and git."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import select
+import subprocess
+import threading
+import tomllib
+
+from harness.command_line import Done
+
+from ..user import User, start_machine
+from .files import PROFILES, find_entry
+from .history import read_view
+
+# Imported once, before the commands are forked: this only saves time.
+_MODULES = (
+    "pyrage",
+    "factorywager.addons.diagnostics.commands.status",
+    "factorywager.addons.push.commands.push",
+    "factorywager.addons.rotation.commands.rotate",
+    "factorywager.addons.sync.commands.push",
+    "factorywager.cli.team.commands.list",
+    "factorywager.project.team_copies",
+    "factorywager.running.commands.run",
+    "factorywager.stores.team.store",
+)
+_HUNK = re.compile(r"<{7}.*\n((?s:.*?))\|{7}.*\n((?s:.*?))={7}\n((?s:.*?))>{7}.*\n")
+_GIT_SETTINGS = "[merge]\nconflictStyle = diff3\n[pull]\nrebase = false\n[gc]\nauto = 0\n[maintenance]\nauto = false\n"
+
+
+class Person(User):
+    """Somebody with their own home, store and clone.
+
+    Args:
+        release: the source folder of an earlier release, which they use until `upgrade`.
+
+    Attributes:
+        seen: the view of all checkouts in which they have used `fw`.
+        fetched: the view of the remote's main branch, as of their last fetch.
+        stored: the project's values in their own store, by entry.
+        branches: the branches that they have not merged yet.
+    """
+
+    def __init__(self, home, bus=None, release=None):
+        super().__init__(home, bus)
+        self.name = home.name
+        self.clone = self.directory = home / "shop"
+        self.clone.mkdir()
+        self.public_key = ""
+        self.seen = frozenset()
+        self.fetched = frozenset()
+        self.stored = {}
+        self.branches = []
+        self.changes_members_on_branch = False
+        self.has_abandoned = False
+        self.has_deployed = False
+        self.env |= {"TERM": "dumb", "COLUMNS": "1000", "GIT_MERGE_AUTOEDIT": "no"}
+        with (home / ".gitconfig").open("a") as settings:
+            settings.write(_GIT_SETTINGS)
+        self.is_on_release = release is not None
+        self._machine, _ = start_machine(_MODULES) if release is None else start_machine(("pyrage",), release)
+
+    def upgrade(self):
+        self.is_on_release = False
+        self._machine, _ = start_machine(_MODULES)
+
+    @property
+    def view(self):
+        return read_view(self.directory)
+
+    @property
+    def is_current(self):
+        """Whether this checkout has everything that they have seen or fetched."""
+        return self.seen | self.fetched <= self.view
+
+    def list_variables(self):
+        return sorted(tomllib.loads((self.directory / "factorywager.toml").read_text())["secrets"])
+
+    def read_store(self):
+        rows = json.loads(self.run_module("rules.walk.inside", "print_store", *PROFILES))
+        return {find_entry(service, name): value for service, name, value in rows}
+
+    def run_git(self, words):
+        done = subprocess.run(
+            ["git", *words], cwd=self.directory, env=self.env, capture_output=True, check=False, timeout=120
+        )
+        if words[0] in ("fetch", "pull"):
+            notes = self.run_git(["ls-tree", "--name-only", "origin/main:notes"]).out
+            self.fetched = frozenset(map(int, notes.split()))
+        return Done(done.returncode, done.stdout, done.stderr.decode())
+
+    def fix_manifest(self):
+        """Settle git's conflicts in the manifest: keep the lines that either side added, without the deleted ones."""
+
+        def merge(hunk):
+            ours, base, theirs = (part.splitlines(keepends=True) for part in hunk.groups())
+            kept = [line for line in ours if line in theirs or line not in base]
+            return "".join(kept + [line for line in theirs if line not in ours and line not in base])
+
+        manifest = self.directory / "factorywager.toml"
+        manifest.write_text(_HUNK.sub(merge, manifest.read_text()))
+
+    def use_terminal(self, words, answer):
+        """Run `fw` at a terminal; the screen is returned as standard error.
+
+        Args:
+            answer: gets the screen's last line, and returns what to type, or ``None`` if that is no question.
+        """
+        keyboard, device = os.openpty()
+        ended, ending = os.pipe()
+        results = []
+
+        def run():
+            try:
+                results.append(self._run("rules.walk.inside", ["use_terminal", os.ttyname(device), *words], "", {}))
+            finally:
+                os.close(ending)
+
+        thread = threading.Thread(target=run)
+        thread.start()
+        screen = ""
+        while keyboard in select.select([keyboard, ended], [], [])[0]:
+            screen += os.read(keyboard, 65536).decode().replace("\r", "")
+            typed = answer(screen.rpartition("\n")[2])
+            if typed is not None:
+                os.write(keyboard, typed.encode())
+        thread.join()
+        for descriptor in (keyboard, device, ended):
+            os.close(descriptor)
+        return Done(results[0].status, b"", screen + results[0].err)

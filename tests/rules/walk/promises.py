@@ -1,0 +1,269 @@
+"""`Promises`: the manual's promises, checked after each command.
+
+`fw` cannot know of a change that its user has not seen. So each promise holds for the checkouts in which that person
+has used `fw`, and for the main branch as they last fetched it. Whoever has not fetched a removal still writes under the
+old key; for that value, the weaker promise holds that it is listed to rotate once it is merged. The same goes for what
+somebody writes on an old branch with an earlier release.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import NamedTuple
+
+from harness.command_line import Done
+
+from ..user import parse_environment
+from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry
+
+LATER_VALUE = "a removed member or an outsider never reads a later value"
+DEVELOPMENT_VALUE = "production never gets a development value in place of its own"
+EVERYTHING_WORKS = "everything else works for a member"
+HOST = "the host never goes back"
+UP_TO_DATE = '"up to date" is true'
+TO_ROTATE = '"nothing to rotate" is true'
+NO_LOSS = "no value is lost, and no replaced value comes back"
+CONFLICT = "every member is told of a conflict"
+ADVICE = "advice that is followed works, and ends"
+MESSAGES = "there is no traceback, and no secret in a message"
+
+
+class Outcome(NamedTuple):
+    """A command and what it changed. Each of the last three maps what changed to its new value, or to ``None``.
+
+    Attributes:
+        seen: what the person had seen when the command started, including this checkout.
+        entered: the values that the person typed or piped in.
+    """
+
+    words: list[str]
+    done: Done
+    seen: frozenset[int]
+    entered: list[str]
+    stored: dict
+    shared: dict
+    deployed: dict
+
+    @property
+    def text(self):
+        return self.done.out.decode() + self.done.err
+
+    @property
+    def profile(self):
+        return PRODUCTION if PRODUCTION in self.words else DEVELOPMENT
+
+    def has_any(self, *words):
+        return any(word in self.words for word in words)
+
+
+class Promises:
+    def __init__(self, history, keys, host, report):
+        self._history = history
+        self._keys = keys
+        self._host = host
+        self._report = report
+        self._written = {}  # by value: each profile that it was written to, with what its writer had seen
+        self._profiles = {}  # by value: the profiles in which anybody has stored it
+        self._lines = set()
+        self.deployers = {}  # by variable: who sent it last
+
+    # --- who can read what ---
+
+    def note_lines(self, lines, seen):
+        for line in lines:
+            value, _ = self._keys.decrypt(line)
+            self._written.setdefault(value, []).append((line.entry.profile, seen))
+
+    def check_readers(self, lines):
+        """Try everybody's keys on these lines, and on all earlier ones."""
+        self._lines.update(lines)
+        for line in self._lines:
+            value, readers = self._keys.decrypt(line)
+            entitled = [self._history.list_entitled(*write) for write in self._written.get(value, ())]
+            for name in sorted(readers.difference(*entitled)) if value else ():
+                self._report(LATER_VALUE, f"{name} can read {value}, of {line.entry}")
+
+    def list_exposed(self, person):
+        """The entries that this person can read, and whose value is known to somebody who should not have it."""
+        history = self._history
+        view = person.view
+        readers = {}
+        for number in view:
+            for line in history.changes[number].lines:
+                value, names = self._keys.decrypt(line)
+                readers.setdefault(value, set()).update(names)
+        readers.pop(None, None)
+        exposed = []
+        for entry in self._list_readable(person):
+            knowing = {name for value in history.list_values(entry, view) for name in readers.get(value, ())}
+            if knowing - history.list_entitled(entry.profile, view):
+                exposed.append(entry)
+        return exposed
+
+    def _list_readable(self, person):
+        roster = self._history.find_roster(person.view)
+        entries = self._history.list_entries(person.view)
+        return [entry for entry in entries if person.name in roster.list_readers(entry.profile)]
+
+    # --- each command ---
+
+    def check_command(self, person, outcome):
+        """Call this before ``person.stored`` is updated."""
+        for entry, value in (*outcome.stored.items(), *outcome.shared.items()):
+            self._profiles.setdefault(value, set()).add(entry.profile)
+        self.deployers |= dict.fromkeys(outcome.deployed, person.name)
+        if person.is_on_release:
+            return
+        self._check_messages(outcome)
+        self._check_changes(person, outcome)
+        self._check_deployment(person, outcome)
+        match outcome.words:
+            case ["run", *_]:
+                self._check_app(person, outcome)
+            case ["status"]:
+                self._check_status(person, outcome)
+            case ["team", "list", "--json"]:
+                self._check_list(person, outcome)
+            case ["team", "push" | "pull", *_]:
+                self._check_copied(person, outcome)
+            case ["rotate", "--exposed", *_] if "Nothing is left to rotate" in outcome.text:
+                for entry in self.list_exposed(person):
+                    self._report(TO_ROTATE, f"{entry} is still exposed")
+
+    def _check_messages(self, outcome):
+        if outcome.done.status not in range(23) or "Traceback" in outcome.text:
+            self._report(MESSAGES, f"the command crashed, with status {outcome.done.status}")
+        messages = outcome.done.err if outcome.words[0] == "run" else outcome.text
+        for value in filter(None, (*self._profiles, *outcome.entered)):
+            if value in messages:
+                self._report(MESSAGES, f"{value} is in the output")
+
+    def _check_changes(self, person, outcome):
+        history = self._history
+        is_meant = outcome.has_any("--force", "--undo", "resolve", "copy")
+        for entry, value in (*outcome.stored.items(), *outcome.shared.items()):
+            if value is None and not outcome.has_any("delete", "--prune", "resolve", "--undo"):
+                self._report(NO_LOSS, f"{entry} was deleted")
+            if value is not None and not is_meant and history.is_replaced(entry, value, outcome.seen):
+                is_moved = outcome.has_any("restrict") and value in history.list_values(entry, person.view)
+                if not is_moved:
+                    self._report(NO_LOSS, f"{entry} went back to {value}")
+        for entry in outcome.stored:
+            old = person.stored.get(entry)
+            is_named = entry.name in outcome.words and outcome.has_any("set", "delete", "rotate")
+            if old is not None and old not in self._written and not is_meant and not is_named:
+                self._report(NO_LOSS, f"{person.name} had the only copy of {old}, of {entry}")
+        kept = {*outcome.stored.values(), *outcome.shared.values()}
+        for value in outcome.entered if outcome.done.status == 0 else ():
+            if value not in kept:
+                self._report(NO_LOSS, f"{value} was entered, and is not stored")
+
+    def _check_copied(self, person, outcome):
+        entry = Entry(outcome.profile, outcome.words[2]) if outcome.words[2:] else None
+        if outcome.done.status or entry is None or not entry.name.isupper():
+            return
+        own = (person.stored | outcome.stored).get(entry)
+        shared = self._history.list_values(entry, person.view) or {None}
+        if self._history.is_settled(entry, person.view) and shared != {own}:
+            self._report(UP_TO_DATE, f"{person.name} has {own} for {entry}, and the team has {shared.pop()}")
+
+    # --- the host ---
+
+    def _check_deployment(self, person, outcome):
+        for name, value in outcome.deployed.items():
+            entry = Entry(PRODUCTION, name)
+            if self._history.is_replaced(entry, value, outcome.seen | person.fetched):
+                self._report(HOST, f"it got {value} for {name}, which {person.name} has seen replaced")
+            if PRODUCTION not in self._profiles[value]:
+                self._report(DEVELOPMENT_VALUE, f"the host got {value} for {name}")
+        if outcome.words == ["push", "--check"] and outcome.done.status == 0:
+            self._check_host(person)
+        if outcome.words[0] in ("push", "status"):
+            self._check_pruning(person, outcome)
+
+    def _check_host(self, person):
+        """A host that cannot list its secrets hides a teammate's push, so only this person's own pushes count."""
+        for name in person.list_variables():
+            entry = Entry(PRODUCTION, name)
+            values = self._history.list_values(entry, person.view) | {person.stored.get(entry)}
+            if self.deployers.get(name, person.name) != person.name or values == {None}:
+                continue
+            path = self._host / name
+            deployed = path.read_text() if path.exists() else None
+            known = person.seen | person.fetched
+            newest = self._history.list_values(entry, known)
+            if deployed not in values | newest or self._history.is_replaced(entry, deployed, known):
+                self._report(UP_TO_DATE, f"the host has {deployed} for {name}")
+
+    def _check_pruning(self, person, outcome):
+        history = self._history
+        deleted = {entry.name for change in history.changes for entry, value in change.values.items() if value is None}
+        for row in outcome.text.splitlines():
+            names = {entry.name for entry in history.list_entries(outcome.seen) if entry.name in row}
+            if ("--prune" in row or "removed here" in row) and names and not names & deleted:
+                self._report(ADVICE, f"{person.name} is told to prune {min(names)}, which nobody has deleted")
+
+    # --- what a member is told ---
+
+    def _check_app(self, person, outcome):
+        history = self._history
+        view = person.view
+        if outcome.done.status:
+            if self._can_start(person, outcome.profile):
+                self._report(EVERYTHING_WORKS, f"{person.name}'s app does not start")
+            return
+        variables = parse_environment(outcome.done.out.decode())
+        for name in person.list_variables():
+            entry = Entry(outcome.profile, name)
+            shared = history.list_values(entry, view) - {None}
+            value = variables.get(name)
+            if not shared or value in shared:
+                continue
+            if entry.profile == PRODUCTION and PRODUCTION not in self._profiles.get(value, ()):
+                self._report(DEVELOPMENT_VALUE, f"{person.name}'s app got {value} for {name}")
+            elif value != person.stored.get(entry):
+                self._report(NO_LOSS, f"{person.name}'s app got {value} for {name}, and the team has {min(shared)}")
+            elif person.is_current and entry in self._list_readable(person) and name not in outcome.done.err:
+                self._report(UP_TO_DATE, f"{person.name}'s {entry} differs from the team's, without a warning")
+
+    def _can_start(self, person, profile):
+        history = self._history
+        view = person.view
+        if person.name not in history.find_roster(view).list_readers(profile):
+            return False
+        names = person.list_variables()
+        entries = [Entry(each, name) for each in (DEVELOPMENT, profile) for name in names]
+        has_values = all(history.list_values(Entry(DEVELOPMENT, name), view) - {None} for name in names)
+        return has_values and all(history.is_settled(entry, view) for entry in entries)
+
+    def _check_status(self, person, outcome):
+        if outcome.done.status and self._can_start(person, DEVELOPMENT):
+            self._report(EVERYTHING_WORKS, f"{person.name} gets no status")
+        if "no problems found" in outcome.text and person.is_current:
+            for entry in self.list_exposed(person):
+                self._report(TO_ROTATE, f"no problems are found, but {entry} is exposed")
+        for entry in self._list_conflicts(person):
+            if not any(entry.name in row and "conflict" in row for row in outcome.text.splitlines()):
+                self._report(CONFLICT, f"{person.name} is not told of {entry}")
+
+    def _check_list(self, person, outcome):
+        roster = self._history.find_roster(person.view)
+        if outcome.done.status:
+            if person.name in roster.team:
+                self._report(EVERYTHING_WORKS, f"{person.name} cannot list the team")
+            return
+        shown = json.loads(outcome.done.out)
+        exposed = [find_entry(**each) for each in shown["exposed"]]
+        conflicts = [find_entry(each["service"], each["name"]) for each in shown["conflicts"]]
+        for entry in self.list_exposed(person):
+            if entry not in exposed:
+                self._report(TO_ROTATE, f"{entry} is exposed, and is not listed")
+        for entry in self._list_conflicts(person):
+            if entry not in conflicts:
+                self._report(CONFLICT, f"{entry} is not listed")
+        if {member["name"] for member in shown["members"]} != roster.team:
+            self._report(UP_TO_DATE, f"the members are {', '.join(sorted(roster.team))}")
+
+    def _list_conflicts(self, person):
+        entries = self._list_readable(person)
+        return [entry for entry in entries if len(self._history.list_values(entry, person.view) - {None}) > 1]
