@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -16,6 +16,7 @@ from .outcome import ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
     from ..flow import Flow
+    from ..model import Ref
     from ..operations import Operations
     from .local_values import LocalValue
     from .resolver import Resolver
@@ -63,15 +64,18 @@ def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -
     return (pushed_origin, local.origin) == ("profile", "inherited") and local.fingerprint not in (None, fingerprint)
 
 
-def describe_old_copies(resolver: Resolver) -> Flow[list[str]]:
+def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = ()) -> Flow[list[str]]:
     """Return a warning for each of the project's targets that has an old or deleted value, or cannot be checked.
 
     Nothing is unlocked, and no command source runs.
+
+    Args:
+        exposed: the entries for which the caller has other advice than a push, such as `fw rotate --exposed`.
     """
     records = yield from locate_records(resolver)
     warnings = []
     for record in records.read():
-        warnings += yield from describe_record(record, partial(open_target_resolver, resolver, record))
+        warnings += yield from describe_record(record, partial(open_target_resolver, resolver, record), exposed)
     for record in records.read_others():
         with suppress(NotFoundError, ArgumentValueError, AccessDeniedError):  # no such profile here, or not shared
             warnings += yield from _describe_shared_record(resolver, record)
@@ -109,18 +113,20 @@ def _is_from_store(local: LocalValue, operations: Operations) -> bool:
     return any(each is not None and each.store is operations.store for each in used)
 
 
-def describe_record(record: PushRecord, open_resolver: Callable[[], Resolver]) -> Flow[list[str]]:
+def describe_record(
+    record: PushRecord, open_resolver: Callable[[], Resolver], exposed: Collection[Ref] = ()
+) -> Flow[list[str]]:
     """Like `describe_old_copies`, for one target."""
     try:
         with closing(open_resolver()) as resolver:
-            return (yield from _compare_record(resolver, record))
+            return (yield from _compare_record(resolver, record, exposed))
     except CanceledError:
         raise
     except FactoryWagerError as error:
         return [f"{record.label} may have old values ({error.message}); run `fw push --check`"]
 
 
-def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
+def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[Ref]) -> Flow[list[str]]:
     from .local_values import are_comparable, read_local_values
     from .older_checkout import find_older_variables, is_profile_closed
 
@@ -147,6 +153,8 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
             continue
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
             text = f"still has {{}}, which you removed; {_advise_removal(resolver, record, name)}"
+        elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
+            continue
         elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
             text = "still has the old value of {}; run `fw push` to update it"
         elif local.fingerprint is None and pushed.origin == "environment":

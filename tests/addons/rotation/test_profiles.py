@@ -50,7 +50,7 @@ def test_status_and_resume_name_another_profiles_rotation(tmp_path: Path) -> Non
     for option in ("--status", "--resume"):
         done = team.alice.fw(f"rotate {option}")
         assert (done.status, "No rotations" in done.err) == (0, False), done
-        assert f"is not finished; run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
+        assert f"it, run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
     assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
 
 
@@ -59,6 +59,9 @@ def test_it_names_the_file_of_a_restricted_profile(tmp_path: Path) -> None:
     alice.do("team restrict production carol")
     for line in (ROTATE, "rotate --undo"):
         assert "Also updated API_KEY in factorywager.production.team." in alice.fw(f"{line} {PRODUCTION}").err
+    alice.do("delete API_KEY --yes")
+    alice.do(f"delete API_KEY {PRODUCTION} --yes")
+    assert "`git log -- factorywager.production.team`" in alice.fw(f"secret history API_KEY {PRODUCTION}").err
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])

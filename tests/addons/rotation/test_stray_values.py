@@ -47,7 +47,7 @@ def offboard_beside_branch(team: Offboarding) -> None:
 
 def read_advice(user: Colleague) -> str:
     """Run the checklist, which must not be finished, and return what it says is left."""
-    done = user.fw(f"{FINISH} --json", FACTORYWAGER_DEBUG="1")
+    done = user.fw(f"{FINISH} --json")
     assert (done.status, FINISHED in done.err) == (22, False), done.err
     return "\n".join(json.loads(done.out)["problems"])
 
@@ -87,6 +87,7 @@ def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, comman
     advice = read_advice(alice)
     assert "your vault store has an exposed value" in advice
     assert b"your vault store has an exposed value" in alice.fw("status").out
+    assert f"`fw delete pay-token {PRODUCTION}`".encode() in alice.fw(f"{EXPOSED} --store team").out
     follow(alice, advice.replace("fw delete", "fw delete --yes"), command, NEW)
     advice = read_advice(alice)
     assert re.search("exposed.* still has PAY_TOKEN", advice)
@@ -140,6 +141,14 @@ def test_a_host_that_cannot_be_checked_keeps_it_unfinished(team: Offboarding) ->
     assert "the folder gone does not exist" in read_advice(team.alice)
 
 
+def test_status_lists_exposed_values_beside_a_damaged_push_record(team: Offboarding) -> None:
+    team.remove_bob()
+    team.push(team.alice)
+    (path,) = team.alice.home.rglob("pushes/*/*.json")
+    path.write_text("{")
+    assert b"`fw rotate --exposed`" in team.alice.fw("status").out
+
+
 def test_an_outdated_copy_does_not_count_but_an_override_does(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
@@ -159,7 +168,7 @@ def test_it_advises_no_push_of_a_personal_value(team: Offboarding) -> None:
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     done = team.alice.fw(FINISH)
     assert (done.status, team.deployed, b"gets your own value" in done.out) == (22, LIVE, True), done
-    assert "`fw push" not in done.err
+    assert "`fw push" not in done.err + team.alice.fw("status").err
 
 
 def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboarding) -> None:
@@ -169,6 +178,7 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
     alice.do(FINISH)
     done = alice.fw(f"rotate --undo {PRODUCTION}")
     assert (read_value(alice), KNOWN in done.err, "`fw push" in done.err) == (LIVE, True, False), done
+    assert "`fw push" not in alice.fw("status").err
     alice.do(FINISH)
     status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Replace it", "y"))
     assert (status, KNOWN in screen, "`fw push" in screen) == (0, True, False), screen

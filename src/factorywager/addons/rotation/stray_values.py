@@ -11,7 +11,7 @@ from functools import partial
 from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import CanceledError, FactoryWagerError, UnavailableError
+from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from ...model import Ref
 from ...model.ref import variable_to_entry_name
 from ...operations.leaks import LeakRecords, read_leak_records
@@ -55,15 +55,22 @@ class StrayValues:
     Args:
         own: the user's store, if there is one beside the team file.
         resolvers: one for each project and store whose push records count.
+        own_store: the name of the user's store for ``--store``, if it is not the running command's.
     """
 
     def __init__(
-        self, team: Operations, own: Operations | None, resolvers: Sequence[Resolver], hints: HintBuilder
+        self,
+        team: Operations,
+        own: Operations | None,
+        resolvers: Sequence[Resolver],
+        hints: HintBuilder,
+        own_store: str | None = None,
     ) -> None:
         self._team = team.internally("searched for exposed values")
         self._own = own and own.internally("searched for exposed values").unprompted()
         self._resolvers = resolvers
         self._hints = hints
+        self._own_store = own_store
 
     def find(self, status: TeamStatus, held: Collection[Ref]) -> Flow[StrayReport]:
         """Return them.
@@ -84,7 +91,10 @@ class StrayValues:
             if ref not in revoked
         )
         for resolver in self._resolvers:
-            for record in (yield from locate_records(resolver)).read():
+            records: list[PushRecord] = []
+            with suppress(CorruptError, UnavailableError):  # the checklist and `fw status` report that themselves
+                records = (yield from locate_records(resolver)).read()
+            for record in records:
                 yield from self._check_host(resolver, record, entries, report)
         return report
 
@@ -130,14 +140,15 @@ class StrayValues:
         self, own: Operations, refs: Sequence[Ref], entries: Collection[Ref], listed: Collection[Ref]
     ) -> Flow[dict[Ref, str]]:
         """For the entries of one service. An outdated copy is left out, because the team's value is used instead."""
-        command = self._hints.format_entry_command
+        command = partial(self._hints.format_entry_command, store=self._own_store)
         subject = f"your {own.name} store has an exposed value"
         found = {
             ref: f"{subject}; replace and revoke it with `{command('rotate', ref, '--leaked')}`, or revoke it "
             f"yourself and run `{command('delete', ref)}`"
             for ref in refs
         }
-        project = next((name.project for name in map(self._hints.find_name, refs) if name is not None), None)
+        names = (self._hints.find_name(ref, self._own_store) for ref in refs)
+        project = next((name.project for name in names if name is not None), None)
         if project is None:
             return found
         copies = TeamCopies(project.manifest, own, self._team, None)

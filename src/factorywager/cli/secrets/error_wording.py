@@ -116,7 +116,10 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
         return f"`fw run` takes its value from {place.description}"
     store = place.operations.name
     if store == "team" and session.command in ("history", "diff", "restore"):
-        return "its value is in the team file, whose versions are in git; run `git log -- factorywager.team`"
+        from ...project.team_file import TeamFileIndex
+
+        file = TeamFileIndex("").name_file(place.ref.service)
+        return f"its value is in the team file, whose versions are in git; run `git log -- {file}`"
     if session.command in ("delete", "purge", "history"):
         command = format_entry_command(session, get_display_name(session.command), place.ref, store=store)
         return f"its value is in the {store} store; run `{command}`"

@@ -79,6 +79,7 @@ class OverviewBuilder:
         self._manifests: Mapping[Manifest, Sequence[str]] = {}  # see `Inventory.distinct`
         self._hints = subject.hints or HintBuilder(Settings.current())
         self._differing_in_team: set[Ref] = set()
+        self._exposed: set[Ref] = set()
 
     def build(self) -> Flow[Overview]:
         """Run all steps, and build the overview.
@@ -261,6 +262,7 @@ class OverviewBuilder:
             if not is_here:
                 operations.close()
         self._add(replaced=[*self.overview.replaced, *exposed.items()])
+        self._exposed = set(exposed)
 
     def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:
         """Warn of merge conflicts, also to a member who has no copy of these secrets."""
@@ -306,7 +308,7 @@ class OverviewBuilder:
         from ....project.pushed_copies import describe_old_copies
 
         try:
-            found = yield from describe_old_copies(resolver)
+            found = yield from describe_old_copies(resolver, self._exposed)
         except (CorruptError, UnavailableError) as error:  # the records
             self.record_failure("the pushed secrets", error)
         else:

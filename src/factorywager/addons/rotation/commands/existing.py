@@ -78,9 +78,10 @@ def _point_to_others(session: Session, others: list[Journal[RotationRecord]], op
     """Return a sentence for the latest rotation of each secret that is not selected."""
     notes = []
     for ref, journal in {journal.items[0].ref: journal for journal in others}.items():
-        state = "is not finished" if journal.is_unfinished else "can be undone"
+        state = "is not finished" if journal.is_unfinished else "is done"
         command = format_entry_command(session, "rotate", ref, option)
-        notes.append(f"The rotation of {label_secret(session, ref)} {state}; run `{command}`.")
+        verb = "see" if option == "--status" else "resume"
+        notes.append(f"The rotation of {label_secret(session, ref)} {state}; to {verb} it, run `{command}`.")
     return notes
 
 

@@ -15,6 +15,7 @@ from ....cli.team.team import TeamOperations
 from ....errors import ConflictError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
+from ....model.settings import Settings
 from ....project.team_checkout import find_exposed_values
 from ....project.team_copies import read_entries, wipe_entries
 from ....records.journal import Stage
@@ -74,7 +75,8 @@ class ExposedChecklist:
         self._entries = {Ref(info.service, info.name) for info in session.run(stores.team.list())}
         self.hosts = RecordedHosts(session, stores, sorted({*self._entries, *held}))
         own = stores.own if stores.has_copies else None
-        self._strays = StrayValues(stores.team, own, self.hosts.resolvers, get_hint_builder(session))
+        own_store = Settings.current().store if stores.is_team_selected else None
+        self._strays = StrayValues(stores.team, own, self.hosts.resolvers, get_hint_builder(session), own_store)
 
     def close(self) -> None:
         self.hosts.close()

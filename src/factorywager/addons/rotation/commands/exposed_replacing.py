@@ -186,7 +186,7 @@ class ExposedReplacer:
                     f"{label_secret(session, ref)} was not replaced: that value is exposed too",
                     hint="create a new value at its issuer",
                 )
-            session.output.warning("that value is exposed too; create a new one at its issuer, or press Enter to skip")
+            session.output.warning("that value is exposed too; create a new one at its issuer, or press Enter to stop")
             value = read_secret(session, None, question)
         return value
 
