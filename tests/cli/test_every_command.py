@@ -21,6 +21,7 @@ from harness.servers import lender
 Heard = list[tuple[str, str | None, tuple[str, ...]]]
 
 OWN = standard_names.SERVICE
+CHECKOUT_COMPARED = ("status", None)  # the team file, with those that the user has seen
 DATABASE = tuple(standard_names.DATABASE_ENTRIES)
 
 
@@ -67,14 +68,14 @@ def _rotated(heard: Heard) -> bool:
 
 def _compared(heard: Heard) -> bool:
     """Each side says what it has, and its values are read, with the mark of this store; neither is written to."""
-    heard = [each for each in heard if each[:2] != ("get", reserved.SYNCS_SERVICE)]
+    heard = [each for each in heard if each[:2] not in (("get", reserved.SYNCS_SERVICE), CHECKOUT_COMPARED)]
     return {verb for verb, _, _ in heard} == {"list", "get_many"} and {service for _, service, _ in heard} == {"p"}
 
 
 def _brought(heard: Heard) -> bool:
     """Besides, the new entry is read here and written there, and the key of the sealed records is stored, and marks."""
     heard = [each for each in heard if each[1] not in (reserved.VAULT_KEYS_SERVICE, reserved.SYNCS_SERVICE)]
-    return [each for each in heard if each[0] not in ("list", "get_many")] == [
+    return [each for each in heard if each[0] not in ("list", "get_many") and each[:2] != CHECKOUT_COMPARED] == [
         ("get", "p", ("token",)),
         ("set_many", "p", ("token",)),
     ]

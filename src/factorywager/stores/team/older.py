@@ -28,10 +28,14 @@ def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None
 
 def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
     """Return the advice for each of a file's entries whose newest seen version the file lacks."""
-    contents = (yield from access.read(terms)).contents
+    opened = yield from access.read(terms)
+    contents = opened.contents
     versions = (yield from access.load_record(terms)).list_versions()
     newest = {ref: versions[ref][-1] for ref in refs if ref in versions}
     missing = {ref: line.identity for ref, line in newest.items() if not has_line(contents, line)}
+    absent = missing.keys() - contents.lines.keys()
+    if absent and opened.list_damage():  # they may be on the damaged lines, which reading them reports
+        missing = {ref: identity for ref, identity in missing.items() if ref not in absent}
     advice = yield from advise_updates(access.path, missing.values(), terms)
     return {ref: advice[identity] for ref, identity in missing.items()}
 
