@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 
-from .files import find_entry
+from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry, spell_as_variable
 from .promises import ADVICE
 
 _COMMAND = re.compile(r"`((?:fw|git) [^`]+)`")
@@ -69,8 +69,8 @@ def _fill_in(week, person, words):
         return words
     conflicts = json.loads(week.require(person, "team", "list", "--json").done.out)["conflicts"]
     entries = {find_entry(each["service"], each["name"]): each["by"] for each in conflicts}
-    writers = [by for entry, by in entries.items() if entry.words == [word for word in words[2:] if word != "MEMBER"]]
-    member = week.random.choice(writers[0]) if writers else person.name
+    profile = PRODUCTION if any(word.endswith(PRODUCTION) for word in words) else DEVELOPMENT
+    member = week.random.choice(entries.get(Entry(profile, spell_as_variable(words[2])), [person.name]))
     return [member if word == "MEMBER" else word for word in words]
 
 

@@ -46,7 +46,12 @@ def select_profile(profile):
 
 
 def find_entry(service, name):
-    return Entry(PROFILES[service], name.upper().replace("-", "_"))
+    return Entry(PROFILES[service], spell_as_variable(name))
+
+
+def spell_as_variable(text):
+    """A secret that is not declared is shown under its stored name."""
+    return text.upper().replace("-", "_")
 
 
 def read_team_files(folder):

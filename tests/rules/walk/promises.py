@@ -14,7 +14,7 @@ from typing import NamedTuple
 from harness.command_line import Done
 
 from ..user import parse_environment
-from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry
+from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry, spell_as_variable
 
 LATER_VALUE = "a removed member or an outsider never reads a later value"
 DEVELOPMENT_VALUE = "production never gets a development value in place of its own"
@@ -243,7 +243,8 @@ class Promises:
             for entry in self.list_exposed(person):
                 self._report(TO_ROTATE, f"no problems are found, but {entry} is exposed")
         for entry in self._list_conflicts(person):
-            if not any(entry.name in row and "conflict" in row for row in outcome.text.splitlines()):
+            rows = spell_as_variable(outcome.text).splitlines()
+            if not any(entry.name in row and "CONFLICT" in row for row in rows):
                 self._report(CONFLICT, f"{person.name} is not told of {entry}")
 
     def _check_list(self, person, outcome):
