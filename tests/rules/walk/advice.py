@@ -12,7 +12,7 @@ from .promises import ADVICE
 _COMMAND = re.compile(r"`((?:fw|git) [^`]+)`")
 # Commands that only show something, and advice about other things than the team's secrets.
 _IGNORED = re.compile(
-    r"fw (run|help|status|audit|store (rekey|backup)|team (list|key)|list)\b|fw .*--(help|check|forget)|git (push|log)"
+    r"fw (run|help|status|audit|store (rekey|backup)|team (list|key)|list)\b|fw .*--(help|check)|git (push|log)"
 )
 _FOR_OTHERS = re.compile(r"\bask\b|must (run|finish)", re.IGNORECASE)
 _MAX_DEPTH = 4
@@ -23,7 +23,7 @@ def list_advice(week, person, outcome):
     """The commands of the first line that has any; several are alternatives, or the same for several secrets."""
     for row in outcome.text.splitlines():
         commands = [shlex.split(each) for each in _COMMAND.findall(row) if not _IGNORED.match(each)]
-        commands = [words for words in commands if words[1:] != outcome.words and _is_possible(week, person, words)]
+        commands = [words for words in commands if _is_possible(week, person, words)]
         if commands and not _FOR_OTHERS.search(row):
             return commands
     return []
@@ -45,12 +45,21 @@ def follow_advice(week, person, outcome, depth=0):
     if words[0] == "git":
         _follow_git(week, person, words[1:])
         return True
+    if "--forget" in words and "--only" in words:
+        _delete_on_host(week, person, words[words.index("--only") + 1])
     result = week.fw(person, *_fill_in(week, person, words[1:]), answer="y")
     if result.done.status == 0 or (depth < _MAX_DEPTH and follow_advice(week, person, result, depth + 1)):
         return True
     if not _FOR_OTHERS.search(result.text):
         week.report(ADVICE, f"`{shlex.join(words)}` fails, and no advice helps")
     return True
+
+
+def _delete_on_host(week, person, name):
+    """`fw` cannot delete on this host, and asks its user to."""
+    (week.host / name).unlink(missing_ok=True)
+    week.promises.deployers[name] = person.name
+    week.transcript.append(f"rm -f {week.host / name}")
 
 
 def _follow_git(week, person, words):
