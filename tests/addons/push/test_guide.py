@@ -48,5 +48,6 @@ def test_the_documented_record_can_be_read(pushed):
     varying = dict.fromkeys(("root", "repository", "secrets"))
     assert documented | varying == real | varying
     assert documented["repository"].keys() == real["repository"].keys()
-    pushed.record.write_text(example)
+    own = documented | {"repository": real["repository"]}
+    pushed.record.write_text(json.dumps(json.loads(example) | {"targets": [own]}))
     assert pushed.plan("--check", 20)["MAIL_PASSWORD"] == "changed"
