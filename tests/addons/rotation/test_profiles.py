@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.rotation.offboarding import PRODUCTION, Offboarding, read_value
+from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague, import_project
 
 pytestmark = [pytest.mark.long, pytest.mark.external]
@@ -24,12 +24,21 @@ def test_undo_does_not_pass_over_a_later_rotation(alice: Colleague) -> None:
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     before = (read_value(alice, ""), read_value(alice))
-    done = alice.fw("rotate --undo")
-    assert (done.status, UNDO_PRODUCTION in done.err, "`fw rotate API_KEY --undo`" in done.err) == (12, True, True)
+    status, screen = answer(alice, "rotate --undo")
+    text = " ".join(screen.split())
+    assert (status, UNDO_PRODUCTION in text, "`fw rotate API_KEY --undo`" in text) == (12, True, True)
     assert (read_value(alice, ""), read_value(alice)) == before
     assert "value of API_KEY (local.shop/production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
     alice.do("rotate --undo")
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
+
+
+def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) -> None:
+    alice.do(ROTATE)
+    alice.do(f"{ROTATE} {PRODUCTION}")
+    done = alice.fw("rotate --undo")
+    assert (done.status, UNDO_PRODUCTION in done.err, "in the profile default." in done.err) == (0, True, True)
+    assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
 
 
 @pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
