@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ..model.paths import identify_path, make_relative_path
-from .branches import Branch, list_unmerged_branches, run_git
+from .branches import Branch, find_blobs, list_unmerged_branches, run_git
 from .git import parse_blobs
 
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
@@ -18,14 +18,9 @@ def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch
 
     Each comes with one branch that has it: a main branch, or else the latest one. They are in that order too.
     """
-    branches = list_unmerged_branches(top)
-    files = [(branch, path) for branch in branches for path in paths]
-    names = _join_lines(branch.format_blob_name(path) for branch, path in files)
-    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) if files else None
     owners: dict[str, Branch] = {}
-    for (branch, _), answer in zip(files, (answers or b"").split(b"\n"), strict=False):
-        if answer.startswith(b"blob "):
-            owners.setdefault(answer.removeprefix(b"blob ").decode(), branch)
+    for branch, _, blob in find_blobs(top, list_unmerged_branches(top), paths):
+        owners.setdefault(blob, branch)
     return {contents: owners[blob] for blob, contents in _read_blobs(top, owners).items()}
 
 
@@ -49,10 +44,6 @@ def list_other_worktrees(top: str) -> list[str]:
 
 def _read_blobs(top: str, names: Iterable[str]) -> dict[str, bytes]:
     """Return the contents of those objects that exist, by their IDs."""
-    request = _join_lines(names)
+    request = os.fsencode("".join(f"{name}\n" for name in names))
     output = run_git(top, "cat-file", "--batch", stdin=request) if request else None
     return parse_blobs(output or b"")
-
-
-def _join_lines(lines: Iterable[str]) -> bytes:
-    return os.fsencode("".join(f"{line}\n" for line in lines))

@@ -67,20 +67,28 @@ def find_branch(
         accepts: whether a file counts, by its path and contents.
         start: the directory in which the user works; see `read_trusted_file`.
     """
-    if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), start):
+    if may_be_planted(os.path.join(top, ".git"), start):
         return None
     commits = run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
     committed_refs = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
     trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in committed_refs]
     refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *committed_refs])
-    files = [(Branch(top, ref), path) for ref in refs for path in paths]
-    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
-    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
     read_blob = cache(lambda name: run_git(top, "cat-file", "blob", name) or b"")
-    for (branch, path), answer in zip(files, answers.split(b"\n"), strict=False):
-        if answer.startswith(b"blob ") and accepts(path, read_blob(answer[5:].decode())):
+    for branch, path, blob in find_blobs(top, [Branch(top, ref) for ref in refs], paths):
+        if accepts(path, read_blob(blob)):
             return None if branch.ref == "HEAD" else branch
     return None
+
+
+def find_blobs(top: str, branches: Sequence[Branch], paths: Sequence[str]) -> list[tuple[Branch, str, str]]:
+    """Return each branch and path that is a file, in this order, with the ID of its blob."""
+    files = [(branch, path) for branch in branches for path in paths if "\n" not in path]
+    if not files:
+        return []
+    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
+    output = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
+    answers = zip(files, os.fsdecode(output).split("\n"), strict=False)
+    return [(*file, answer.removeprefix("blob ")) for file, answer in answers if answer.startswith("blob ")]
 
 
 def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
@@ -88,19 +96,9 @@ def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
 
     It may be a stranger's, so it is only good for a message: use `find_branch` to read a file.
     """
-    if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), os.curdir):
+    if may_be_planted(os.path.join(top, ".git"), os.curdir):
         return None
-    listing = ("for-each-ref", "--format=%(refname)", "refs/heads", "refs/remotes")
-    output = run_git(top, *listing, "--no-merged=HEAD")
-    if output is None:  # this branch has no commit yet
-        output = run_git(top, *listing) or b""
-    refs = [ref for ref in os.fsdecode(output).split("\n")[:-1] if not ref.endswith("/HEAD")]
-    refs.sort(key=lambda ref: ref.rpartition("/")[2] not in _TRUNKS)
-    files = [(Branch(top, ref), path) for ref in refs for path in paths]
-    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
-    answers = run_git(top, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b""
-    found = (branch for (branch, _), answer in zip(files, answers.split(b"\n"), strict=False) if answer == b"blob")
-    return next(found, None)
+    return next((branch for branch, _, _ in find_blobs(top, list_unmerged_branches(top), paths)), None)
 
 
 def list_unmerged_branches(top: str) -> list[Branch]:
@@ -108,8 +106,11 @@ def list_unmerged_branches(top: str) -> list[Branch]:
 
     The main branches come first, then the user's, then the other remote ones; the latest of each first.
     """
-    arguments = ("--no-merged=HEAD", "--sort=-committerdate", "--format=%(refname)", "refs/heads", "refs/remotes")
-    refs = os.fsdecode(run_git(top, "for-each-ref", *arguments) or b"").split()
+    listing = ("for-each-ref", "--sort=-committerdate", "--format=%(refname)", "refs/heads", "refs/remotes")
+    output = run_git(top, *listing, "--no-merged=HEAD")
+    if output is None:  # this branch has no commit yet
+        output = run_git(top, *listing) or b""
+    refs = os.fsdecode(output).split("\n")[:-1]
     trunks = [f"{place}/{name}" for place in (_REMOTE, "refs/heads") for name in _TRUNKS]
     ordered = [*(ref for ref in trunks if ref in refs), *sorted(refs, key=lambda ref: ref.startswith("refs/remotes/"))]
     return [Branch(top, ref) for ref in dict.fromkeys(ordered) if not ref.endswith("/HEAD")]
@@ -117,7 +118,7 @@ def list_unmerged_branches(top: str) -> list[Branch]:
 
 def iterate_unmerged_versions(top: str, path: str) -> Iterator[tuple[Branch, bytes]]:
     """Yield each version of a file on the branches of `list_unmerged_branches`."""
-    return _iterate_versions(top, path, [branch.ref for branch in list_unmerged_branches(top)])
+    return _iterate_versions(top, path, list_unmerged_branches(top))
 
 
 def read_fetched_versions(top: str, path: str) -> list[bytes]:
@@ -125,20 +126,17 @@ def read_fetched_versions(top: str, path: str) -> list[bytes]:
     repository = find_repository(top) or top
     if not any(os.path.exists(os.path.join(repository, name)) for name in (_REMOTE, "packed-refs", "reftable")):
         return []
-    return [raw for _, raw in _iterate_versions(top, path, [f"{_REMOTE}/{name}" for name in _TRUNKS])]
+    trunks = [Branch(top, f"{_REMOTE}/{name}") for name in _TRUNKS]
+    return [raw for _, raw in _iterate_versions(top, path, trunks)]
 
 
-def _iterate_versions(top: str, path: str, refs: Sequence[str]) -> Iterator[tuple[Branch, bytes]]:
+def _iterate_versions(top: str, path: str, branches: Sequence[Branch]) -> Iterator[tuple[Branch, bytes]]:
     """Yield each version of a file once, with the first of these branches that has it."""
-    if not refs or "\n" in path or may_be_planted(os.path.join(top, ".git"), os.curdir):
+    if may_be_planted(os.path.join(top, ".git"), os.curdir):
         return
-    branches = [Branch(top, ref) for ref in refs]
-    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch in branches))
-    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
     blobs: dict[str, Branch] = {}
-    for branch, answer in zip(branches, answers.split(b"\n"), strict=False):
-        if answer.startswith(b"blob "):
-            blobs.setdefault(answer[5:].decode(), branch)
+    for branch, _, blob in find_blobs(top, branches, [path]):
+        blobs.setdefault(blob, branch)
     for blob, branch in islice(blobs.items(), _MAX_VERSIONS):
         yield branch, run_git(top, "cat-file", "blob", blob) or b""
 
