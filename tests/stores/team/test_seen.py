@@ -297,6 +297,25 @@ def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
 
 
 @pytest.mark.external
+def test_the_advice_names_a_branch_from_before_the_restriction(team) -> None:
+    live = Ref(f"{TOKEN.service}/production", "token")
+    team.alice.set(live, "made-up-2")
+    team.bob.check_out(team.alice.commit())
+    team.bob.set(live, "made-up-3")
+    _git(team.alice, "init", "-qb", "main")
+    _commit_all(team.alice)
+    _git(team.alice, "switch", "-qc", "restricted")
+    team.alice.restrict("production")
+    _commit_all(team.alice)
+    _git(team.alice, "switch", "-q", "main")
+    team.alice.check_out(team.bob.commit())
+    _commit_all(team.alice)
+    team.alice.get(live)
+    _git(team.alice, "switch", "-q", "restricted")
+    assert team.alice.find_older(live) == {live: f"{OLDER_CHECKOUT}; run `git merge main`"}
+
+
+@pytest.mark.external
 def test_a_new_worktree_does_not_bring_in_another_team(team, clone: Clone, tmp_path: Path) -> None:
     stranger = clone("stranger")
     stranger.init("stranger")

@@ -91,6 +91,11 @@ class TeamAccess(ABC):
         """Reject a file that does not belong here, and pass any other to `_record_file`."""
 
     @property
+    def entry_paths(self) -> list[str]:
+        """The files in which another branch may have a version of this file's entries."""
+        return [self.path]
+
+    @property
     def exists(self) -> bool:
         """Whether there is a file."""
         return os.path.lexists(self.path)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from ...flow import Flow, Work
@@ -25,27 +25,27 @@ def advise_merge(branch: str | None) -> str:
     )
 
 
-def advise_updates(path: str, marks: Collection[str], terms: Terms) -> Flow[dict[str, str]]:
+def advise_updates(paths: Sequence[str], marks: Collection[str], terms: Terms) -> Flow[dict[str, str]]:
     """Return the advice for each mark: the ID of a key or line, or the name of a note, which a newer file has."""
     branches: dict[str, str] = {}
     if marks:
-        branches = yield Work(lambda: _find_branches(path, {*marks}), terms.deadline)
+        branches = yield Work(lambda: _find_branches(paths, {*marks}), terms.deadline)
     return {mark: advise_merge(branches.get(mark)) for mark in marks}
 
 
 def advise_update(path: str, mark: str, terms: Terms) -> Flow[str]:
     """Like `advise_updates`, for one mark."""
-    return (yield from advise_updates(path, [mark], terms))[mark]
+    return (yield from advise_updates([path], [mark], terms))[mark]
 
 
-def _find_branches(path: str, marks: set[str]) -> dict[str, str]:
-    top = find_worktree_root(os.path.dirname(path))
+def _find_branches(paths: Sequence[str], marks: set[str]) -> dict[str, str]:
+    top = find_worktree_root(os.path.dirname(paths[0]))
     if top is None:
         return {}
     from ...system.branches import iterate_unmerged_versions
 
     found: dict[str, str] = {}
-    for branch, raw in iterate_unmerged_versions(top, path):
+    for branch, raw in (version for path in paths for version in iterate_unmerged_versions(top, path)):
         strings = raw.decode(errors="replace").split('"')
         found |= dict.fromkeys(marks.intersection(strings) - found.keys(), branch.name)
         if len(found) == len(marks):

@@ -36,7 +36,7 @@ def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> F
     absent = missing.keys() - contents.lines.keys()
     if absent and opened.list_damage():  # they may be on the damaged lines, which reading them reports
         missing = {ref: identity for ref, identity in missing.items() if ref not in absent}
-    advice = yield from advise_updates(access.path, missing.values(), terms)
+    advice = yield from advise_updates(access.entry_paths, missing.values(), terms)
     return {ref: advice[identity] for ref, identity in missing.items()}
 
 

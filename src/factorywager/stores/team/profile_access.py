@@ -39,6 +39,10 @@ class ProfileAccess(TeamAccess):
     def path(self) -> str:
         return locate_profile_file(self._main.path, self.profile)
 
+    @property
+    def entry_paths(self) -> list[str]:
+        return [self.path, self._main.path]
+
     def open_records(self, terms: Terms) -> Flow[SeenFiles]:
         return self._main.open_records(terms)
 
