@@ -45,6 +45,7 @@ def test_a_week_with_the_dangerous_steps(tmp_path):
     assert [each for each in DANGERS if not week.reached[each]] == []
 
 
+@pytest.mark.release
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("release", 7)])
 def test_a_longer_week(variant, seed, tmp_path):
