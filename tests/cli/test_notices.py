@@ -19,7 +19,7 @@ from harness.command_line import CommandLine
 from harness.sources import trees
 
 NOT_THE_LIBRARY = (
-    *(f"addons/{name}/" for name in ("backup", "bench", "demo", "forwarding", "sandbox/installs", "ui")),
+    *(f"addons/{name}/" for name in ("backup", "bench", "demo", "forwarding", "push", "sandbox/installs", "ui")),
     *("addons/diagnostics/checkup/", "addons/diagnostics/overview/", "cli/", "testing/"),
     "migration/importing/",  # only commands reach it
 )
@@ -35,7 +35,7 @@ FOR_COMMAND_LINES = (
 )
 # rules that only commands share
 FOR_COMMAND_LINES += ("system/terminal/prompts.py", "migration/write_back.py")
-FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py")
+FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py", "stores/team/other_branches.py")
 FOR_COMMAND_LINES += ("addons/scan/document.py", "addons/scan/sealing.py")
 # what only `run` and `env-file` reach
 FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.py", "running/resources.py")

@@ -105,7 +105,7 @@ def test_projects(shell: Shell, shop: Path) -> None:
     before, heading, after = page.partition("## Onboard a teammate")
     declarations: list[str] = []
     follow(before, shell, edit=lambda _, text: declarations.append(text), statuses={"fw check": 3})
-    follow(heading + after, shell)
+    follow(heading + after, shell, edit=_skip_block)  # tests/rules/test_service_owners.py keeps repositories apart
     _append_to_manifest(shop, "".join(declarations))
     assert re.fullmatch(r"[0-9a-f]{64}\n", shell.type("fw run --quiet -- printenv SESSION_KEY")[0])
 

@@ -331,12 +331,13 @@ def test_a_sync_without_skipped_secrets_has_no_column_for_them(alice: Member) ->
 
 def test_the_members_stay_a_table_at_a_terminal(alice: Member, bob: Member) -> None:
     key = bob("team key").out.decode().strip()
-    for line in ("list", "remove bob", f"add robert-the-second {key}"):
+    for line in ("remove bob", "list", f"add robert-the-second {key}"):
         argv = [sys.executable, "-m", "factorywager", "team", *line.split()]
         terminal = Terminal(argv, env={**alice.command.env, "NO_COLOR": "1"}, directory=alice.clone, size=(80, 24))
         assert terminal.end() == 0
-        assert re.search(r"member +alice +[\d-]* +age1\w+\.\.\.\w+", terminal.screen)
         assert max(map(len, terminal.screen.splitlines())) <= 80
         if line == "remove bob":
-            assert re.search(r"to rotate +API_TOKEN", terminal.screen)
-            assert "`fw rotate NAME --leaked`" in " ".join(terminal.screen.split())
+            assert "They know 2 secrets. Commit, then run `fw rotate --exposed`." in " ".join(terminal.screen.split())
+        else:
+            assert bool(re.search(r"to rotate +API_TOKEN", terminal.screen)) == (line == "list")  # Bob's key returns
+            assert re.search(r"member +alice +[\d-]* +age1\w+\.\.\.\w+", terminal.screen)

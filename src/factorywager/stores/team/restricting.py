@@ -66,10 +66,11 @@ def _check_same_members(access: ProfileAccess, members: Sequence[TeamLine], term
     yield from access.reject_leavers(terms)
     current = yield from access.list_members(terms)
     if list(current) != [line.names[0] for line in members]:
-        option = f"--profile {access.profile}"
+        name = access.profile
         raise ConflictError(
             f"the profile {access.profile} is already restricted, to {', '.join(current)}",
-            hint=f"to change its members, run `fw team add NAME {option}` or `fw team remove NAME {option}`",
+            hint=f"to change its members, run `fw team add NAME --profile {name}` or "
+            f"`fw team remove NAME --profile {name}`",
             store=STORE,
         )
 

@@ -425,10 +425,10 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
         what = "the whole team can read this value of a restricted profile, which was written by"
     else:
         what = "a removed member still has the key that encrypts this value, which was written by"
-    entry = f"--service {quote_argument(ref.service)} {quote_argument(ref.name)}"
+    service, name = map(quote_argument, ref)
     raise ConflictError(
         f"{what} {by}",
-        hint=f"run `fw team resolve {entry} MEMBER` to keep one member's value, or set a new value",
+        hint=f"run `fw team resolve --service {service} {name} MEMBER` to keep one member's value, or set a new value",
         store=STORE,
         service=ref.service,
         name=ref.name,
