@@ -94,7 +94,10 @@ def test_scripts_install_nothing_without_hashes() -> None:
     ("folder", "lock"),
     [
         ("tests/harness/peers", "bun.lock"),
-        ("tests/harness/peers/hosts", "bun.lock"),
+        ("tests/harness/peers/hosts/vercel-minimum", "bun.lock"),
+        ("tests/harness/peers/hosts/vercel-newest", "bun.lock"),
+        ("tests/harness/peers/hosts/wrangler-minimum", "bun.lock"),
+        ("tests/harness/peers/hosts/wrangler-newest", "bun.lock"),
         ("tests/harness/peers/loaders", "bun.lock"),
         ("tests/addons/integrations/versions", "bun.lock"),
         ("benchmarks", "package-lock.json"),

@@ -10,6 +10,7 @@ from .place import MOUNT
 _SEND = '#!/bin/sh\nmkdir -p host && cat > "host/$1"\n'
 _GH = r"""#!/bin/sh
 mkdir -p github && cd github
+[ "$1" = --version ] && echo "gh version 2.102.0"
 case $2 in
 set) cat > "$3" ;;
 delete) rm "$3" ;;

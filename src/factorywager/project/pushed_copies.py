@@ -10,8 +10,11 @@ from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
 from ..model.home import shorten_path
+from ..model.paths import format_path, identify_path
+from ..model.shell import chain_commands, join_arguments, quote_argument
 from ..records import keys
-from ..records.pushes import PushRecord, PushRecords
+from ..records.pushes import UNKNOWN, PushRecord, PushRecords, PushTarget
+from .manifest.compiled import DEFAULT_PROFILE
 from .outcome import ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
@@ -48,9 +51,32 @@ def open_target_resolver(resolver: Resolver, record: PushRecord) -> Resolver:
     if not os.path.isdir(directory):
         raise NotFoundError(
             f"the folder {record.target.folder} does not exist",
-            hint=f"if it is gone for good, run `fw push {record.target.host} --forget`",
+            hint=f"if it is gone for good, run `{format_forget_command(resolver, record)}`",
         )
     return resolver.open_profiles(directory, record.target.profiles)
+
+
+def format_profile(target: PushTarget) -> str:
+    """Return a target's profile as ``--profile`` takes it."""
+    return ",".join(name for name in target.profiles if name != DEFAULT_PROFILE) or DEFAULT_PROFILE
+
+
+def format_forget_command(resolver: Resolver, record: PushRecord, *arguments: str) -> str:
+    """Format the command that forgets one target, from any folder and profile of the project."""
+    from .hints import HintBuilder
+
+    target = record.target
+    environment = ("--environment", target.environment) if target.environment else ()
+    options = ("--forget", *arguments, "--profile", format_profile(target), *environment)
+    command = HintBuilder(resolver.settings).format_store_command(f"push {target.host}", *options)
+    if target.arguments:
+        command += f" -- {join_arguments(target.arguments)}"
+    directory = os.path.normpath(os.path.join(resolver.project.root, target.folder))
+    if not os.path.isdir(directory):
+        directory = resolver.project.root
+    if identify_path(directory) == identify_path(os.curdir):
+        return command
+    return chain_commands(command, directory=quote_argument(format_path(directory)))
 
 
 def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -> bool:
@@ -155,6 +181,8 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
             text = f"still has {{}}, which you removed; {_advise_removal(resolver, record, name)}"
         elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
             continue
+        elif pushed.fingerprint == UNKNOWN:
+            text = "may have another value of {}, since a push was not confirmed; run `fw push` to be sure"
         elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
             text = "still has the old value of {}; run `fw push` to update it"
         elif local.fingerprint is None and pushed.origin == "environment":
@@ -171,10 +199,8 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
 def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
     if record.target.host != "command":
         return "run `fw push --prune` to delete it there"
-    from .hints import format_project_command
-
     # a command can only write; other hosts keep the secret on record until they are pruned
-    forget = format_project_command(resolver, "push command", "--forget", "--only", name)
+    forget = format_forget_command(resolver, record, "--only", name)
     return f"delete it there, then run `{forget}`"
 
 

@@ -22,11 +22,12 @@ from ..system.files.reading import read_trusted_file
 from ..system.files.writing import write_atomically
 
 FORMAT: Final = StoredFormat("the push record", 1)
+UNKNOWN: Final = ""  # a fingerprint that matches no value
 _MAX_BYTES: Final = 1 << 24
 
 
 class PushTarget(NamedTuple):
-    """A destination, and the profile whose values it gets.
+    """How the user named a place on a host, and the profile whose values it gets.
 
     Attributes:
         folder: where the host's CLI runs, relative to the project's root, so that all worktrees share the target.
@@ -42,10 +43,27 @@ class PushTarget(NamedTuple):
     arguments: tuple[str, ...]
 
 
+class Destination(NamedTuple):
+    """The place that a target leads to: a repository, project, Worker or app, and its environment.
+
+    Attributes:
+        name: for messages, starting with the host: ``Cloudflare Worker shop``.
+        address: what identifies it. A part that cannot always be known, such as an account, may be missing.
+    """
+
+    name: str
+    address: Mapping[str, str]
+
+    def is_same(self, other: Destination | None) -> bool:
+        """Whether two destinations of one host agree in each part that both know."""
+        return other is not None and all(other.address.get(key, part) == part for key, part in self.address.items())
+
+
 class PushedSecret(NamedTuple):
     """A secret as it was last sent.
 
     Attributes:
+        fingerprint: `UNKNOWN` if a write was not confirmed, so that the host may have either value.
         stamp: the host's modification time or digest afterwards; ``None`` if it reports neither.
         origin: see `LocalValue.origin`.
     """
@@ -53,6 +71,11 @@ class PushedSecret(NamedTuple):
     fingerprint: str
     stamp: str | None
     origin: str
+
+    @property
+    def is_attempt(self) -> bool:
+        """Whether the host was not seen after a write began, so that any stamp may be that write's."""
+        return self.fingerprint == UNKNOWN and self.stamp is None
 
 
 class PushRecord(NamedTuple):
@@ -63,6 +86,7 @@ class PushRecord(NamedTuple):
         root: the checkout that last pushed, for commands that run outside of the project.
         is_complete: whether it gets every secret of the scope, or only those that were named with ``--only``.
         repository: see `identify_repository`; earlier versions do not write it, and drop it.
+        destination: likewise. It is also ``None`` for a new target, until the host has been asked.
     """
 
     target: PushTarget
@@ -72,6 +96,7 @@ class PushRecord(NamedTuple):
     is_complete: bool
     secrets: Mapping[str, PushedSecret]
     repository: dict[str, Any] | None = None
+    destination: Destination | None = None
 
 
 class PushRecords:
@@ -162,6 +187,7 @@ def _read_file(path: str) -> list[PushRecord]:
                 row["complete"],
                 {name: PushedSecret(**fields) for name, fields in row["secrets"].items()},
                 _decode_repository(row.get("repository")),
+                _decode_destination(row.get("destination")),
             )
             for row in document["targets"]
         ]
@@ -181,6 +207,12 @@ def _decode_repository(fields: Any) -> dict[str, Any] | None:
     }
 
 
+def _decode_destination(fields: Any) -> Destination | None:
+    if fields is None:
+        return None
+    return Destination(str(fields["name"]), {key: str(part) for key, part in fields["address"].items()})
+
+
 def _write_file(path: str, records: Sequence[PushRecord]) -> None:
     rows = [
         {
@@ -191,6 +223,7 @@ def _write_file(path: str, records: Sequence[PushRecord]) -> None:
             "complete": each.is_complete,
             "secrets": {name: secret._asdict() for name, secret in each.secrets.items()},
             **({} if each.repository is None else {"repository": each.repository}),
+            **({} if each.destination is None else {"destination": each.destination._asdict()}),
         }
         for each in records
         if each.secrets

@@ -18,5 +18,5 @@ def shop(empty):
 
 @pytest.fixture
 def pushed(shop):
-    shop.fw(f"push {VERCEL}", 22)
+    shop.fw(f"push {VERCEL}")
     return shop

@@ -49,7 +49,9 @@ def change_secret(name, value):
 
 try:
     given = sys.stdin.buffer.read().decode()
-    if program == "deploy":
+    if words in (["--version"], ["version"]):
+        print(faults.get("version", "999.0.0"))
+    elif program == "deploy":
         change_secret(words[0], given)
     elif words[1] in ("list", "ls"):
         print_list()

@@ -11,7 +11,8 @@ import pytest
 from factorywager.errors import ConflictError
 from harness.command_line import Done
 from harness.deployment import HOSTS, Deployment
-from harness.mocks.hosts import TOKEN, Vercel
+from harness.mocks.hosts.host import TOKEN
+from harness.mocks.hosts.vercel import Vercel
 
 pytestmark = pytest.mark.long
 
@@ -131,7 +132,7 @@ def test_an_imported_project_sends_only_its_production_values(tmp_path: Path, ho
         assert "--profile production" in done.err
 
         done = machine.push("--yes", "--json")
-        assert (done.status, _read_plan(done)) == (22, {"API_KEY": "add", "SESSION_SECRET": "inherited"})
+        assert (done.status, _read_plan(done)) == (0, {"API_KEY": "add", "SESSION_SECRET": "inherited"})
         assert machine.host.values == {"API_KEY": "production-9b2e7d4a"}
 
 

@@ -1,5 +1,6 @@
 """`fw push`: send a project's secrets to hosting services, through their own CLIs.
 
-Start at `pushing.py`. `plan.py` decides what to send, `sending.py` asks the user, `hosts.py` describes each CLI, and
+Start at `pushing.py`. `values.py` reads the profile, `destinations.py` checks where it would go, `plan.py` decides
+what to send, `sending.py` asks the user, and `journal.py` keeps the record true. `hosts/` describes each CLI, and
 `client.py` runs it.
 """

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from ...project.local_values import LocalValue
     from ...records.pushes import PushedSecret
-    from .hosts import Listing
+    from .hosts.host import Listing
 
 Action: TypeAlias = Literal["add", "update", "delete", "unchanged", "skip"]
 SkipReason: TypeAlias = Literal[
@@ -54,11 +54,16 @@ class PushStep(NamedTuple):
 
 
 class PushRequest(NamedTuple):
-    """The options that affect the plan."""
+    """The options that affect the plan.
+
+    Attributes:
+        is_named: whether the command line describes the target, instead of selecting recorded ones.
+    """
 
     only: Collection[str]
     force: bool
     prune: bool
+    is_named: bool = False
 
 
 _BORROWED: Final = {
@@ -93,7 +98,9 @@ def _compare_with_host(
     is_present = pushed is not None if listing is None else name in listing
     stamp = None if listing is None else listing.get(name)
     conflict = None
-    if is_present and pushed is None:
+    if pushed is not None and pushed.is_attempt:
+        pass  # whatever the host has may be the user's own write
+    elif is_present and pushed is None:
         conflict = PushStep(name, "skip", "exists", "already on the host (overwrite it with --force)")
     elif is_present and pushed is not None and pushed.stamp != stamp:
         conflict = PushStep(

@@ -1,31 +1,31 @@
-"""`Push`: plan the changes for one target, make them, verify them and record them."""
+"""`Push`: find one target's destination, plan the changes, make them, verify them and record them."""
 
 from __future__ import annotations
 
-import os
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
-from ...project.delivery import list_deliverable
-from ...project.hints import format_project_command
-from ...project.local_values import LocalValue, are_comparable, read_local_values
-from ...project.older_checkout import find_older_variables
-from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ...project.pushed_copies import open_target_resolver
+from ...errors import CanceledError, ConflictError, FactoryWagerError, PlatformError
+from ...project.local_values import are_comparable
+from ...project.pushed_copies import format_forget_command, open_target_resolver
 from ...project.service_claims import identify_repository
-from ...records.pushes import PushedSecret, PushRecord, PushRecords
+from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
+from . import destinations
 from .client import HostClient
-from .hosts import HOSTS, Listing
+from .hosts import HOSTS
+from .journal import PushJournal
 from .plan import PushRequest, PushStep, plan_step
+from .values import TargetValues
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Sequence
 
     from ...cli.session import Session
     from ...project.resolver import Resolver
     from ...records.fingerprints import Fingerprints
+    from .hosts.host import Changes, Host, Listing
 
-_MAX_CHECKPOINTS: Final = 10  # each rewrites the whole record
+_MAX_CHECKPOINTS: Final = 20  # each rewrites the whole record
 
 
 class Push:
@@ -41,203 +41,249 @@ class Push:
         self.host = HOSTS[record.target.host](record.target)
         self.steps: list[PushStep] = []
         self.done: list[str] = []
-        self._session, self._request = session, request
-        self._resolver: Resolver | None = None
-        self._values: dict[str, LocalValue] = {}
-        self._older: dict[str, str] = {}
+        self._session = session
+        self._request = request
+        self._is_open = False
         self._listing: Listing | None = None
 
     def close(self) -> None:
-        wipe_outcomes({name: each.outcome for name, each in self._values.items()})
-        if self._resolver is not None:
-            self._resolver.close()
+        if self._is_open:
+            self._values.close()
 
     def read_values(self, current: Resolver, key: Fingerprints) -> None:
         """Read the target's secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
-        root = current.project.root
-        self.record = self.record._replace(root=root, repository=identify_repository(root))
-        self._resolver = resolver = open_target_resolver(current, self.record)
-        self._values = self._session.run(read_local_values(resolver, self._select_names(resolver), key))
-        outcomes = {name: each.outcome for name, each in self._values.items()}
-        _require_readable(resolver, {name: each for name, each in outcomes.items() if not each.is_protected})
-        self._older = self._find_older(self._values)
-        locked = [name for name, each in outcomes.items() if each.is_protected]
-        self._session.allow_protected(resolver.list_entries([*locked, *self.host.tokens]))
+        self._values = TargetValues(self._session, current, self.record, self.host, self._request.only)
+        self._is_open = True
+        self._values.read(key)
 
-    def make_plan(self, *, unlock: bool) -> None:
-        """List the host's secrets, and fill in `steps`.
+    def make_plan(self, records: PushRecords, *, unlock: bool) -> None:
+        """Check the destination, list its secrets, and fill in `steps`.
 
         Args:
             unlock: whether to unlock the protected values that would be sent, so that they can be checked too.
         """
-        self._client = HostClient(self.host, self.record.root, self._read_tokens(), self._session.options.timeout)
-        self._listing = self._list_secrets()
+        self._tokens = self._values.read_tokens()
+        self._client = self._create_client(self.host)
+        self._session.run(self._client.check_version())
+        self._find_destination(records)
+        self._journal.adopt_sibling_writes(self._values.variables, self._listing)
         steps = self._plan_steps()
-        sent = [step.name for step in steps if step.action in ("add", "update")]
-        if sent and not self._request.force:
-            self._require_same_destination()
-        if unlock and (locked := [name for name in sent if self._values[name].outcome.is_protected]):
-            for name, outcome in self._unlock(locked).items():
-                self._values[name] = self._values[name]._replace(outcome=outcome)
-            self._older |= self._find_older({name: self._values[name] for name in locked})  # now by their values
+        if self.record.destination is None and any(step.is_change for step in steps):
+            raise ConflictError(
+                f"{self._destination.name} does not have the secrets that you pushed to {self.record.label}",
+                hint=f"check that {self.host.programs[0]} still uses the same project; "
+                f"if so, run `{self._format_forget_command(self.record)}` and push again",
+            )
+        if unlock:
+            self._values.unlock([step.name for step in steps if step.action in ("add", "update")])
             steps = self._plan_steps()
         self.steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
 
-    def _plan_steps(self) -> list[PushStep]:
-        request, pushed = self._request, self.record.secrets
-        planned = (
-            plan_step(name, self._values.get(name), pushed.get(name), self._listing, request, self._older.get(name))
-            for name in dict.fromkeys(request.only or [*self._values, *pushed])
-        )
-        return [step for step in planned if step is not None]
-
-    def _find_older(self, values: Mapping[str, LocalValue]) -> dict[str, str]:
-        assert self._resolver is not None
-        expected = self._request.only or self.record.secrets
-        return self._session.run(find_older_variables(self._resolver, values, expected))
-
     def require_unchanged_host(self) -> None:
         """Fail if somebody changed one of the secrets while the user was reading the plan."""
-        before, now = self._listing or {}, self._list_secrets() or {}
+        before = self._listing or {}
+        now = self._list_secrets() or {}
         names = [step.name for step in self.steps if step.is_change]
         if changed := [name for name in names if before.get(name, False) != now.get(name, False)]:
             raise ConflictError(
                 f"{', '.join(changed)} just changed on the host, so nothing was pushed", hint="run the command again"
             )
 
-    def _require_same_destination(self) -> None:
-        """Fail if the CLI seems to point elsewhere now, for example through GH_REPO or a new `vercel link`."""
-        if self._listing is not None and self.record.secrets and self._listing.keys().isdisjoint(self.record.secrets):
-            raise ConflictError(
-                f"{self.record.label} has none of the secrets that you pushed to it",
-                hint=f"check that {self.host.programs[0]} still uses the same project; if so, add --force",
-            )
-
-    def apply(self, records: PushRecords) -> None:
-        """Make the changes, stopping at the first failure. Those that succeeded are recorded in any case."""
+    def apply(self) -> None:
+        """Make the changes, stopping at the first failure. Each is recorded as an attempt before it is made."""
         changes = {
-            step.name: None if step.action == "delete" else self._copy_value(step.name)
+            step.name: None if step.action == "delete" else self._values.copy_value(step.name)
             for step in self.steps
             if step.is_change
         }
-        sent: dict[str, bool] = {}  # whether each was deleted
-        interval = len(changes) // _MAX_CHECKPOINTS + 1
+        started: list[str] = []
+        sent: set[str] = set()
         try:
-            for number, call in enumerate(self.host.build_calls(changes)):
-                self._session.output.progress(f"pushing to {self.record.label}: {len(sent)} of {len(changes)}")
-                self._session.run(self._client.send(call, changes))
-                sent |= {name: changes[name] is None for name in call.names}
-                if self._listing is None and number % interval == 0:
-                    self._record(records, sent, None, pending=changes.keys() - sent.keys())
+            self._send_changes(changes, started, sent)
         except BaseException:
-            if sent:
-                try:
-                    self._record(records, sent, self._list_secrets())
-                except FactoryWagerError as error:  # the first failure is the one to report
-                    self._session.output.progress(None)
-                    self._session.output.warning(f"could not verify {', '.join(sent)}: {error.message}")
+            if started:
+                self._record_failure(changes, started, sent)
             raise
-        self._record(records, sent, self._list_secrets() if sent else self._listing)
+        self._record_results(changes, started, sent, self._list_secrets() if sent else self._listing)
         done = set(self.done)
-        if unconfirmed := [name for name in sent if name not in done]:
+        if unconfirmed := [name for name in started if name not in done]:
             raise PlatformError(
                 f"{self.host.programs[0]} reported success, but the host shows no change to {', '.join(unconfirmed)}",
                 hint="check the secrets on the host, then run the same command again",
             )
 
+    def _create_client(self, host: Host) -> HostClient:
+        root = self._values.resolver.project.root
+        return HostClient(host, root, self._tokens, self._session.options.timeout, self._show_warning)
+
+    def _show_warning(self, text: str) -> None:
+        self._session.output.progress(None)
+        self._session.output.warning(text)
+
+    def _find_destination(self, records: PushRecords) -> None:
+        """Ask where the target leads, compare that with the records, and list the secrets there."""
+        project = self._values.resolver.project
+        record = self.record
+        others = []
+        for known in records.read():  # the push to an earlier target may have changed them
+            if known.target == record.target:
+                record = record._replace(secrets=known.secrets)
+            elif known.target.host == record.target.host:
+                others.append(known)
+        destination = self._destination = self._session.run(self.host.find_destination(self._client, project))
+        destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
+        self._listing = self._list_secrets()
+        self._require_own_destination(others)
+        record = record._replace(root=project.root, repository=identify_repository(project.root))
+        force = self._request.force
+        if record.destination or destinations.is_plausible_destination(record, self._listing, force=force):
+            label = destinations.format_label(record.target, destination.name)
+            record = record._replace(destination=destination, label=label)
+        self.record = record
+        same = [other for other in others if destination.is_same(other.destination)]
+        siblings = [other for other in same if not destinations.is_rival(record.target, other.target)]
+        self._journal = PushJournal(records, record, siblings)
+
+    def _require_own_destination(self, others: Sequence[PushRecord]) -> None:
+        for other in others:
+            if not destinations.is_rival(self.record.target, other.target) or not self._has_same_destination(other):
+                continue
+            problem = destinations.describe_rival(self.record, other, self._destination)
+            forget_command = self._format_forget_command(other)
+            hint = f"name another destination after --; or if it should get this profile, run `{forget_command}` first"
+            if self._listing is None and self._request.is_named:
+                # A variable in the user's shell may tell two runs of one command apart.
+                self._show_warning(f"{problem}, in an earlier push; {hint}")
+            else:
+                raise ConflictError(problem, hint=hint)
+
+    def _has_same_destination(self, other: PushRecord) -> bool:
+        if other.destination is not None:
+            return self._destination.is_same(other.destination)
+        listing = self._listing or {}
+        if self._request.is_named and any(listing.values()) and not destinations.has_recorded_stamp(other, listing):
+            return False  # it may have been pushed with another GH_REPO or link
+        host = HOSTS[other.target.host](other.target)
+        try:
+            with closing(open_target_resolver(self._values.resolver, other)) as resolver:
+                destination = self._session.run(host.find_destination(self._create_client(host), resolver.project))
+        except CanceledError:
+            raise
+        except FactoryWagerError:
+            return False  # so it cannot be pushed to either
+        return self._destination.is_same(destination)
+
+    def _format_forget_command(self, record: PushRecord) -> str:
+        return format_forget_command(self._values.resolver, record)
+
     def _list_secrets(self) -> Listing | None:
         return self._session.run(self._client.list_secrets())
 
-    def _record(
-        self, records: PushRecords, sent: dict[str, bool], listing: Listing | None, pending: Iterable[str] = ()
-    ) -> None:
-        """Record the changes that the host's new list confirms, and forget the secrets that are gone on both sides.
+    def _plan_steps(self) -> list[PushStep]:
+        values = self._values
+        pushed = self._journal.secrets
+        request = self._request
+        steps = []
+        for name in dict.fromkeys(request.only or [*values.variables, *pushed]):
+            local = values.variables.get(name)
+            step = plan_step(name, local, pushed.get(name), self._listing, request, values.older.get(name))
+            if step is not None:
+                steps.append(self._check_side_effects(step))
+        return steps
 
-        Args:
-            pending: the secrets that may be sent before the next call of this. They get a fingerprint that matches no
-                value, so that a push that follows a crash sends them again.
-        """
-        secrets = dict(self.record.secrets)
-        secrets |= {name: PushedSecret("", None, self._values[name].origin) for name in sorted(pending)}
-        confirmed = [name for name, is_deleted in sent.items() if self._is_confirmed(name, is_deleted, listing)]
-        for name in confirmed:
-            if sent[name]:
-                del secrets[name]
-            else:
-                local = self._values[name]
-                secrets[name] = PushedSecret(str(local.fingerprint), (listing or {}).get(name), local.origin)
-        if listing is not None and not self._request.only:
-            planned = {step.name for step in self.steps}
-            secrets = {name: each for name, each in secrets.items() if name in listing or name in planned}
-        records.save(self.record._replace(secrets=secrets))
-        self.done = confirmed
-
-    def _is_confirmed(self, name: str, is_deleted: bool, listing: Listing | None) -> bool:
-        if listing is None or self._listing is None:
-            return True
-        if is_deleted or name not in listing:
-            return is_deleted and name not in listing
-        if listing[name] is None or listing[name] != self._listing.get(name):
-            return True
-        pushed, fingerprint = self.record.secrets.get(name), str(self._values[name].fingerprint)
-        may_be_same = self._request.force or pushed is None or not are_comparable(pushed.fingerprint, fingerprint)
-        return self.host.has_digests and may_be_same
-
-    def _select_names(self, resolver: Resolver) -> list[str]:
-        manifest, record, only = resolver.manifest, self.record, self._request.only
-        allowed = [
-            name
-            for name in list_deliverable(manifest, "get")
-            if manifest.declarations[name].secret and name not in self.host.tokens
-        ]
-        in_scope = list_deliverable(manifest, "get", record.scope)
-        for name in only:
-            if name in record.secrets:
-                continue
-            resolver.check_names([name])
-            if name in self.host.tokens:
-                raise ArgumentValueError(f"{name} is the login for {self.host.title}, and is never pushed there")
-            if name not in allowed or name not in in_scope:
-                raise ArgumentValueError(
-                    f"{name} cannot be pushed: it is a setting, is outside the scope, or its `deliver` key forbids it",
-                    hint=f"run `{format_project_command(resolver, 'project explain', name)}` to see its declaration",
-                )
-        rest = list_deliverable(manifest, "run", record.scope) if record.is_complete else ()
-        selected = set(only or (*record.secrets, *rest))
-        return [name for name in allowed if name in selected]
-
-    def _read_tokens(self) -> dict[str, str]:
-        """Return the CLI's credentials, if the project has them and the user has not set others."""
-        assert self._resolver is not None
-        names = list_deliverable(self._resolver.manifest, "get")
-        missing = [name for name in self.host.tokens if name in names and not os.environ.get(name)]
-        return reveal_and_wipe(self._unlock(missing)) if missing else {}
-
-    def _unlock(self, names: list[str]) -> dict[str, ValueOutcome]:
-        assert self._resolver is not None
-        outcomes = self._session.run(self._resolver.resolve_all(names, files_first=True))
-        _require_readable(self._resolver, outcomes)
-        return outcomes
+    def _check_side_effects(self, step: PushStep) -> PushStep:
+        """Turn a change into a skip if it would reach further than the destination. So too if ``--force`` would."""
+        is_possible = step.is_change or step.reason in ("exists", "changed", "removed")
+        problem = self.host.find_change_problem(step.name) if is_possible else None
+        return PushStep(step.name, "skip", "unsupported", problem) if problem else step
 
     def _check_value(self, step: PushStep) -> PushStep:
         """Turn a step into a skip if the host would change or reject the value."""
         if problem := self.host.find_name_problem(step.name):
             return PushStep(step.name, "skip", "unsupported", problem, is_excluded=not self._request.only)
-        if self._values[step.name].outcome.is_protected:  # a dry run leaves it locked
+        if self._values.variables[step.name].outcome.is_protected:  # a dry run leaves it locked
             return step
-        value = self._copy_value(step.name)
+        value = self._values.copy_value(step.name)
         if problem := self.host.find_value_problem(value):
             return PushStep(step.name, "skip", "unsupported", problem)
         return step._replace(detail="; ".join(filter(None, (step.detail, self.host.describe_loss(value)))))
 
-    def _copy_value(self, name: str) -> bytes:
-        if (value := self._values[name].outcome.value) is None:
-            raise ConflictError(f"{name} was deleted during the push", hint="run the command again")
-        with value.bytes as view:
-            return bytes(view)
+    def _send_changes(self, changes: Changes, started: list[str], sent: set[str]) -> None:
+        """Run the calls, adding their names to ``started`` before each, and to ``sent`` after it."""
+        calls = list(self.host.build_calls(changes))
+        interval = len(calls) // _MAX_CHECKPOINTS + 1
+        for number, call in enumerate(calls):
+            if number % interval == 0:
+                upcoming = [name for later in calls[number : number + interval] for name in later.names]
+                self._record_attempts([*started, *upcoming], sent)
+            self._session.output.progress(f"pushing to {self.record.label}: {len(sent)} of {len(changes)}")
+            started += call.names
+            self._session.run(self._client.send(call, changes))
+            sent.update(call.names)
+
+    def _record_attempts(self, names: Collection[str], sent: Collection[str]) -> None:
+        """Record that the host may have either value of these secrets. Without a list, an exit status confirms."""
+        entries = {name: self._describe_attempt(name) for name in names}
+        if self._listing is None:
+            entries |= {name: self._describe_write(name, None) for name in sent}
+        self._journal.save(entries)
+
+    def _record_failure(self, changes: Changes, started: Sequence[str], sent: Collection[str]) -> None:
+        try:
+            self._record_results(changes, started, sent, self._list_secrets())
+        except FactoryWagerError as error:  # the first failure is the one to report
+            self._show_warning(f"could not verify {', '.join(started)}: {error.message}")
+
+    def _record_results(
+        self, changes: Changes, started: Sequence[str], sent: Collection[str], listing: Listing | None
+    ) -> None:
+        """Record what the host's new list shows of each write, and forget the secrets that are gone on both sides."""
+        entries: dict[str, PushedSecret | None] = {}
+        confirmed = []
+        for name in started:
+            is_deleted = changes[name] is None
+            if name in sent and self._is_confirmed(name, is_deleted, listing):
+                confirmed.append(name)
+                entries[name] = None if is_deleted else self._describe_write(name, listing)
+            elif not _has_same_stamp(name, self._listing, listing):
+                stamp = (listing or {}).get(name)
+                entries[name] = self._describe_attempt(name)._replace(stamp=stamp)
+            elif name in self._journal.secrets and not self.host.has_digests:
+                # Times are coarse, and a list can lag behind a write.
+                entries[name] = self._journal.secrets[name]._replace(fingerprint=UNKNOWN)
+        if listing is not None and not self._request.only:
+            planned = {step.name for step in self.steps}
+            entries |= {name: None for name in self._journal.secrets if name not in listing and name not in planned}
+        self._journal.save(entries)
+        self.done = confirmed
+
+    def _describe_attempt(self, name: str) -> PushedSecret:
+        known = self._journal.secrets.get(name) or self._values.variables[name]
+        return PushedSecret(UNKNOWN, None, known.origin)
+
+    def _describe_write(self, name: str, listing: Listing | None) -> PushedSecret:
+        local = self._values.variables[name]
+        return PushedSecret(str(local.fingerprint), (listing or {}).get(name), local.origin)
+
+    def _is_confirmed(self, name: str, is_deleted: bool, listing: Listing | None) -> bool:
+        if listing is None:
+            return True
+        if is_deleted or name not in listing:
+            return is_deleted and name not in listing
+        if not _has_same_stamp(name, self._listing, listing):
+            return True
+        pushed = self._journal.secrets.get(name)
+        if not self.host.has_digests:
+            return False
+        if self._request.force or pushed is None or pushed.fingerprint == UNKNOWN:
+            return True  # the host may have had this value already
+        return not are_comparable(pushed.fingerprint, str(self._values.variables[name].fingerprint))
 
 
-def _require_readable(resolver: Resolver, outcomes: dict[str, ValueOutcome]) -> None:
-    failed = {name: each for name, each in outcomes.items() if each.status in (ValueStatus.FAILED, ValueStatus.INVALID)}
-    if failed:
-        resolver.require(failed)
+def _has_same_stamp(name: str, before: Listing | None, after: Listing | None) -> bool:
+    """Whether two lists show that a secret was not written between them."""
+    if before is None or after is None:
+        return False
+    if name not in before or name not in after:
+        return name not in before and name not in after
+    return before[name] is not None and before[name] == after[name]

@@ -57,12 +57,12 @@ def push_targets(
         try:
             session.output.progress(f"checking {push.record.label}")
             try:
-                push.make_plan(unlock=not is_read_only)
+                push.make_plan(records, unlock=not is_read_only)
             finally:
                 session.output.progress(None)
             _show_plan(session, push)
             if not is_read_only:
-                _apply_plan(session, records, push, yes=yes)
+                _apply_plan(session, push, yes=yes)
             elif changes := _count_changes(push):
                 session.output.note(f"Would make {changes} on {push.record.label}.")
         except FactoryWagerError as error:
@@ -88,7 +88,7 @@ def _show_plan(session: Session, push: Push) -> None:
         output.write_table(("NAME", "CHANGE"), rows)
 
 
-def _apply_plan(session: Session, records: PushRecords, push: Push, *, yes: bool) -> None:
+def _apply_plan(session: Session, push: Push, *, yes: bool) -> None:
     changes, label = _count_changes(push), push.record.label
     if changes and not yes:
         if not session.can_prompt_at_terminal:
@@ -97,7 +97,7 @@ def _apply_plan(session: Session, records: PushRecords, push: Push, *, yes: bool
             raise CanceledError("nothing was pushed")
         push.require_unchanged_host()
     with guarantee_cleanup(lambda: _report_push(session, push)):
-        push.apply(records)
+        push.apply()
 
 
 def _report_push(session: Session, push: Push) -> None:

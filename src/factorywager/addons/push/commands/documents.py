@@ -21,6 +21,7 @@ class PushTargetShown(TypedDict):
     environment: str | None
     folder: str
     arguments: list[str]
+    destination: str | None
     secrets: list[PushedSecretShown]
     error: str | None
 

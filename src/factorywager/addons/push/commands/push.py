@@ -7,7 +7,7 @@ Without HOST, it updates every target that you have pushed to before.
 For another host, give a command that reads the value from standard input, with {name} for the secret's name:
 `fw push command --profile production -- railway variable set "{name}" --stdin`.
 
-Exits with 22 if a secret was skipped. With `--check`, exits with 20 if a host is out of date.
+Exits with 22 if one of the profile's own secrets was skipped. With `--check`, exits with 20 if a host is out of date.
 The Deploy guide is docs/guides/deploy.md.
 """
 
@@ -71,7 +71,7 @@ def run(session: Session, options: Options) -> Result[Pushed]:
             targets = [build_record(session, options, resolver.project, records.read())]
         else:
             targets = select_records(session, options, resolver.project, records.read())
-        request = PushRequest(options.only, options.force, options.prune)
+        request = PushRequest(options.only, force=options.force, prune=options.prune, is_named=is_named)
         pushes = [cleanup.enter_context(closing(Push(session, each, request))) for each in targets]
         errors: dict[Push, FactoryWagerError] = {}
         if options.forget:
@@ -89,7 +89,7 @@ def run(session: Session, options: Options) -> Result[Pushed]:
     if options.check:
         status = EXIT_FOUND if any(step.is_outdated for step in steps) else 0
     else:
-        is_skipped = any(step.action == "skip" and (is_named or step.is_outdated) for step in steps)
+        is_skipped = any(step.action == "skip" and step.is_outdated for step in steps)
         status = EXIT_NEEDS_ATTENTION if is_skipped else 0
     shown = [_describe_push(push, errors.get(push)) for push in pushes]
     for push, failure in errors.items() if len(pushes) > 1 else ():
@@ -118,12 +118,14 @@ def _forget_targets(session: Session, options: Options, records: PushRecords, ta
 
 def _describe_push(push: Push, error: FactoryWagerError | None) -> PushTargetShown:
     target = push.record.target
+    destination = push.record.destination
     return {
         "host": target.host,
         "profile": target.profiles[-1],
         "environment": target.environment or None,
         "folder": target.folder,
         "arguments": list(target.arguments),
+        "destination": None if destination is None else destination.name,
         "secrets": [
             {
                 "name": step.name,

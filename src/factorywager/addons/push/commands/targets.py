@@ -11,7 +11,10 @@ from ....model.paths import identify_path, make_relative_path
 from ....project.dotenv.modes import normalize_modes
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....records.pushes import PushRecord, PushTarget
-from ..hosts import HOSTS, NAME_PLACEHOLDER, Vercel
+from ..destinations import format_label
+from ..hosts import HOSTS
+from ..hosts.command import NAME_PLACEHOLDER
+from ..hosts.vercel import Vercel
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,9 +48,9 @@ def build_record(session: Session, options: Options, project: Project, known: Se
         raise ArgumentValueError(
             "--environment is only for Vercel", hint="put the CLI's own option after --, such as `-- --env staging`"
         )
-    folder = make_relative_path(identify_path(os.curdir), identify_path(project.root)).replace(os.sep, "/")
-    target = PushTarget(host, folder, profiles, environment, options.arguments)
-    new = PushRecord(target, HOSTS[host](target).label, project.root, None, False, {})
+    target = PushTarget(host, _get_folder(project), profiles, environment, options.arguments)
+    label = format_label(target, HOSTS[host].title)
+    new = PushRecord(target, label, project.root, scope=None, is_complete=False, secrets={})
     record = next((each for each in known if each.target == target), new)
     return record._replace(scope=options.scope or record.scope, is_complete=record.is_complete or not options.only)
 
@@ -72,12 +75,32 @@ def select_records(
         and (not session.settings.profiles or record.target.profiles == tuple(project.manifest.profiles))
         and (not options.only or any(name in record.secrets for name in options.only) or record.is_complete)
     ]
+    if options.forget:
+        found = _narrow_to_folder(found, project, is_exact=bool(session.settings.profiles))
     if not found:
         raise NotFoundError(
             "no earlier push matches these options" if known else "this project has not been pushed from this computer",
             hint=f"run `fw push HOST`, where HOST is one of: {', '.join(HOSTS)}",
         )
     return found
+
+
+def _get_folder(project: Project) -> str:
+    return make_relative_path(identify_path(os.curdir), identify_path(project.root)).replace(os.sep, "/")
+
+
+def _narrow_to_folder(records: list[PushRecord], project: Project, *, is_exact: bool) -> list[PushRecord]:
+    """Return the targets of the current app, or at the project's root, of all apps.
+
+    Args:
+        is_exact: whether the current folder's targets, if it has any, are the only ones.
+    """
+    folder = _get_folder(project)
+    own = [record for record in records if record.target.folder == folder]
+    if own and is_exact:
+        return own
+    app = make_relative_path(identify_path(project.directory), identify_path(project.root)).replace(os.sep, "/")
+    return [record for record in records if app == "." or f"{record.target.folder}/".startswith(f"{app}/")]
 
 
 def _check_arguments(host: str, arguments: Sequence[str]) -> None:

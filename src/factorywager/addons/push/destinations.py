@@ -1,0 +1,59 @@
+"""Name a target, and stop a push whose destination is not the recorded one, or is another profile's."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError
+from ...project.pushed_copies import format_profile
+
+if TYPE_CHECKING:
+    from ...records.pushes import Destination, PushRecord, PushTarget
+    from .hosts.host import Listing
+
+
+def format_label(target: PushTarget, place: str) -> str:
+    """Return a target's name in messages: ``Cloudflare Worker shop (profile staging)``."""
+    folder = "" if target.folder == "." else f", in {target.folder}"
+    return f"{place} (profile {format_profile(target)}{folder})"
+
+
+def is_rival(target: PushTarget, other: PushTarget) -> bool:
+    """Whether two targets must not have one destination."""
+    return target.host == other.host and format_profile(target) != format_profile(other)
+
+
+def require_recorded_destination(record: PushRecord, destination: Destination, forget_command: str) -> None:
+    """Fail if the CLI points elsewhere now, for example through GH_REPO or a new `vercel link`."""
+    if record.destination is None or destination.is_same(record.destination):
+        return
+    other = "another one of that name" if destination.name == record.destination.name else destination.name
+    raise ConflictError(
+        f"you pushed profile {format_profile(record.target)} to {record.destination.name}, "
+        f"but the same command now leads to {other}",
+        hint="restore the link, remote, configuration or variable that changed; "
+        f"if the project has moved, run `{forget_command}` and push again",
+    )
+
+
+def describe_rival(record: PushRecord, rival: PushRecord, destination: Destination) -> str:
+    """Return a clause that says whose the destination is."""
+    return f"{destination.name} gets profile {format_profile(rival.target)}, not {format_profile(record.target)}"
+
+
+def has_recorded_stamp(record: PushRecord, listing: Listing) -> bool:
+    """Whether the host still has a write of this record, which shows that the record is of this host."""
+    return any(pushed.stamp and pushed.stamp == listing.get(name) for name, pushed in record.secrets.items())
+
+
+def is_plausible_destination(record: PushRecord, listing: Listing | None, *, force: bool) -> bool:
+    """Whether a record without a destination, as 1.5.0 wrote them, fits what the host has.
+
+    Most of the names have to do where the host has no stamps, and with ``force``, since a teammate may have written
+    each secret again.
+    """
+    if listing is None or not record.secrets or has_recorded_stamp(record, listing):
+        return True
+    present = [name for name in record.secrets if name in listing]
+    has_most_names = 2 * len(present) > len(record.secrets)
+    return has_most_names and (force or not any(listing.values()))

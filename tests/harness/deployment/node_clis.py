@@ -1,0 +1,26 @@
+"""Install the locked versions of vercel and wrangler, each in its folder of tests/harness/peers/hosts."""
+
+from __future__ import annotations
+
+import fcntl
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+_FOLDERS = Path(__file__).parents[1] / "peers/hosts"
+
+
+def install_node_cli(name: str, version: str) -> Path:
+    """Return the program. Installing it again does nothing unless the lock file has changed."""
+    bun = Path(sys.executable).with_name("bun")
+    if not bun.exists():
+        pytest.skip("needs bun: install the `test` extra")
+    folder = _FOLDERS / f"{name}-{version}"
+    with (folder / "package.json").open() as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        subprocess.run(
+            [bun, "install", "--frozen-lockfile", "--silent", "--ignore-scripts", "--cwd", folder], check=True
+        )
+    return folder / "node_modules/.bin" / name
