@@ -22,6 +22,7 @@ class Shop:
         self.bin, self._state, self.root = top / "bin", top / "host.json", top / "shop"
         self.bin.mkdir()
         self.root.mkdir()
+        (top / "wrangler.toml").write_text('name = "shop"\n')  # above the project, where `fw import` ignores it
         command.directory = self.root
         command.env["PATH"] = f"{self.bin}:/usr/bin:/bin"
         self._state.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.external
 
 def test_worktrees_share_a_target_and_its_folder(shop):
     (shop.root / "worker").mkdir()
-    (shop.root / "worker/wrangler.toml").touch()
+    (shop.root / "worker/wrangler.toml").write_text('name = "shop"\n')
     git = "git -c user.name=Ada -c user.email=ada@example.com"
     assert (
         shop.command.shell(f"git init -q && git add . && {git} commit -qm A && git worktree add ../other").status == 0

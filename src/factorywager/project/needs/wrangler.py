@@ -30,7 +30,7 @@ def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     """
     text = raw.decode("utf-8", "replace").removeprefix("\ufeff")
     try:
-        secrets = _parse_config(text, file).get("secrets")
+        secrets = parse_config(text, file).get("secrets")
     except (ValueError, RecursionError):
         raise CorruptError(
             f"cannot parse {file}", hint="fix the file, or choose which files to read (sources=)"
@@ -48,7 +48,12 @@ def list_includes(raw: bytes, file: str) -> Sequence[IncludedFile]:
     return ()
 
 
-def _parse_config(text: str, file: str) -> Mapping[str, Any]:
+def parse_config(text: str, file: str) -> Mapping[str, Any]:
+    """Parse TOML, or JSON with comments and trailing commas.
+
+    Raises:
+        ValueError, RecursionError: it is not valid.
+    """
     import tomllib
 
     found = tomllib.loads(text) if file.endswith(".toml") else json.loads(blank_comments(text))
