@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....errors import ArgumentValueError, ConflictError
@@ -34,7 +35,7 @@ class Cloudflare(Host):
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
         yield from ()
-        self._find_worker = lambda: find_worker(self.target.arguments, client.directory, client.environment)
+        self._find_worker = partial(find_worker, self.target.arguments, client.directory, client.environment)
         worker = self._worker = self._find_worker()
         if not worker.is_explicit:
             _require_clear_environment(worker, self.target.profiles[-1], project.profiles)
@@ -56,7 +57,13 @@ class Cloudflare(Host):
         return ["secret", "list", "--format", "json", *self.arguments]
 
     def parse_listing(self, document: Any) -> Listing:
-        return {row["name"]: None for row in document}
+        self._listing: Listing = {row["name"]: None for row in document}
+        return self._listing
+
+    def find_change_problem(self, name: str) -> str | None:
+        if name in self._worker.plain_variables and name not in self._listing:
+            return "a plain variable has this name; remove it from `vars` in wrangler's configuration, and deploy"
+        return None
 
     def build_calls(self, changes: Changes) -> Iterator[Call]:
         if self._find_worker().account != self._worker.account:  # no option or variable overrides account_id

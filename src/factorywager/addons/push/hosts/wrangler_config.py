@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -21,6 +21,7 @@ ACCOUNT_VARIABLE: Final = "CLOUDFLARE_ACCOUNT_ID"
 _FILES: Final = ("wrangler.json", "wrangler.jsonc", "wrangler.toml")  # each is searched upward before the next
 _OPTIONS: Final = ("--env", "--name", "--config", "--cwd", "--env-file", "--profile")
 _SHORT_OPTIONS: Final = {"-e": "--env", "-c": "--config"}
+_TYPES: Final = {"name": str, "account_id": str, "vars": dict}
 _ASSIGNMENT: Final = re.compile(
     r"""^[ \t]*(?:export[ \t]+)?(CLOUDFLARE_ENV|(?:CLOUDFLARE|CF)_ACCOUNT_ID)(?:[ \t]*=|: )[ \t]*["'`]?([^\s"'`#]*)""",
     re.MULTILINE,
@@ -34,6 +35,7 @@ class Worker(NamedTuple):
         account: empty if wrangler takes it from the login.
         environment: empty for the top level of the configuration.
         environments: all that the configuration has.
+        plain_variables: the names in its ``vars``.
         options: those that lead to the same configuration, dotenv files and login, without ``--env`` and ``--name``.
         is_explicit: whether the user typed ``--env`` or ``--name``.
     """
@@ -42,6 +44,7 @@ class Worker(NamedTuple):
     account: str
     environment: str
     environments: Sequence[str]
+    plain_variables: Collection[str]
     options: Sequence[str]
     is_explicit: bool
 
@@ -62,12 +65,16 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
     variables = _read_variables([os.path.join(directory, file) for file in env_files], shell)
     environment = options.get("--env", variables.get(ENVIRONMENT_VARIABLE, ""))
     _require_plain_worker(config, environment)
-    if "--name" in options:
-        name = "-".join(filter(None, (options["--name"], typed_environment)))
-    else:
-        name = _get_configured_name(config, environment, path or directory)
     environments = config.get("env", {})
-    account = environments.get(environment, {}).get("account_id") or config.get("account_id")
+    section = environments.get(environment, {}) if environment else config
+    name = section.get("name") or _append_environment(config.get("name", ""), environment)
+    plain_variables = list(section.get("vars", ()))
+    if "--name" not in options:
+        _require_configured_worker(name, environment, environments, format_path(path or directory))
+    elif name != (typed_name := _append_environment(options["--name"], typed_environment)):
+        name = typed_name
+        plain_variables = []
+    account = section.get("account_id") or config.get("account_id")
     account = account or variables.get(ACCOUNT_VARIABLE, variables.get("CF_ACCOUNT_ID", ""))
     if not re.fullmatch(r"[\w-]+", account):  # such as $OTHER, which wrangler expands
         account = ""
@@ -76,7 +83,7 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
     kept = [f"{option}={value}" for option, value in options.items() if option not in ("--env", "--name")]
     kept += [f"--envFile={file}" for file in env_files]  # Node.js would take --env-file for its own option
     is_explicit = "--env" in options or "--name" in options
-    return Worker(name, account, environment, list(environments), kept, is_explicit)
+    return Worker(name, account, environment, list(environments), plain_variables, kept, is_explicit)
 
 
 def _parse_options(arguments: Sequence[str]) -> tuple[dict[str, str], list[str]]:
@@ -106,7 +113,7 @@ def _parse_options(arguments: Sequence[str]) -> tuple[dict[str, str], list[str]]
 
 
 def _find_config(directory: str) -> str | None:
-    folders = [directory, *Path(directory).parents]
+    folders = [Path(directory), *Path(directory).parents]
     paths = (os.path.join(folder, file) for file in _FILES for folder in folders)
     return next(filter(os.path.isfile, paths), None)
 
@@ -117,7 +124,7 @@ def _read_config(path: str) -> Mapping[str, Any]:
     try:
         config = parse_config(_read_text(path), path)
         sections = [config, *config.get("env", {}).values()]
-        if all(isinstance(section.get(key, ""), str) for section in sections for key in ("name", "account_id")):
+        if all(isinstance(section.get(key, kind()), kind) for section in sections for key, kind in _TYPES.items()):
             return config
     except (OSError, ValueError, RecursionError, AttributeError):
         pass
@@ -155,20 +162,18 @@ def _require_plain_worker(config: Mapping[str, Any], environment: str) -> None:
         )
 
 
-def _get_configured_name(config: Mapping[str, Any], environment: str, source: str) -> str:
-    environments = config.get("env", {})
-    name: str = config.get("name", "")
-    if name and environment:
-        name = f"{name}-{environment}"
-    name = environments.get(environment, {}).get("name", name)
+def _append_environment(name: str, environment: str | None) -> str:
+    return f"{name}-{environment}" if name and environment else name
+
+
+def _require_configured_worker(name: str, environment: str, environments: Collection[str], source: str) -> None:
     if not name:
         raise ArgumentValueError(
-            f"found no Worker's name in {format_path(source)}",
+            f"found no Worker's name in {source}",
             hint="run the command in the Worker's folder, or add `-- --config FILE` or `-- --name WORKER`",
         )
     if environment and environment not in environments:
         raise ArgumentValueError(
-            f"{format_path(source)} has no environment {environment}; it has {', '.join(environments) or 'none'}",
+            f"{source} has no environment {environment}; it has {', '.join(environments) or 'none'}",
             hint=f"correct --env or {ENVIRONMENT_VARIABLE}, or name the Worker instead: `-- --name {name}`",
         )
-    return name
