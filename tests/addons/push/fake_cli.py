@@ -29,6 +29,19 @@ def print_list():
         print(json.dumps(rows))
 
 
+def run_fly(given):
+    """Follows flyctl 0.3.178, which prints an empty list as null."""
+    if os.environ.get("LOG_LEVEL") != "error":
+        print(*faults.get("fly_warnings", ()), sep="\n", file=sys.stderr)
+    if words[1] != "list":
+        change_secret(words[3].removesuffix("=-"), given.strip() if words[1] == "set" else None)
+        print("Secrets have been staged, but not set on VMs.")
+    elif secrets or "list" in faults:
+        print_list()
+    else:
+        print("null")
+
+
 def change_secret(name, value):
     fault = faults.get(name)
     if fault == "deny":
@@ -51,6 +64,8 @@ try:
     given = sys.stdin.buffer.read().decode()
     if words in (["--version"], ["version"]):
         print(faults.get("version", "999.0.0"))
+    elif program == "fly":
+        run_fly(given)
     elif program == "deploy":
         change_secret(words[0], given)
     elif words[1] in ("list", "ls"):
@@ -58,8 +73,6 @@ try:
     elif words[1] == "bulk":
         for item in json.loads(given).items():
             change_secret(*item)
-    elif program == "fly":
-        change_secret(words[3].removesuffix("=-"), given.strip() if words[1] == "set" else None)
     else:
         change_secret(words[2], given if words[1] in ("set", "add") else None)
 finally:

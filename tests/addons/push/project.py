@@ -34,6 +34,7 @@ class Shop:
 
     def import_files(self):
         (self.root / "package.json").write_text('{"dependencies": {"next": "15"}}')
+        (self.root / "fly.toml").write_text("app = 'shop'\n")
         (self.root / ".env").write_text(f"PORT=3000\nSTRIPE_SECRET_KEY={TEST}\nSESSION_SECRET={SESSION}\n")
         (self.root / ".env.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\nREGION=eu\n")
         return self.fw("import .env .env.production")
