@@ -5,7 +5,7 @@ first. Values that the profile inherits, or that come from your shell, are sent 
 Without HOST, it updates every target that you have pushed to before.
 
 For another host, give a command that reads the value from standard input, with {name} for the secret's name:
-`fw push command --profile production -- railway variable set "{name}" --stdin`.
+`fw push command --profile production -- railway variable set "{name}" --stdin --skip-deploys`.
 
 Exits with 22 if one of the profile's own secrets was skipped. With `--check`, exits with 20 if a host is out of date.
 The Deploy guide is docs/guides/deploy.md.

@@ -108,7 +108,7 @@ def _check_arguments(host: str, arguments: Sequence[str]) -> None:
         if not any(NAME_PLACEHOLDER in word for word in arguments[1:]):
             raise ArgumentValueError(
                 f"expected a command with {NAME_PLACEHOLDER} in its arguments, which reads a value from standard input",
-                hint=f'for example: fw push command -- railway variable set "{NAME_PLACEHOLDER}" --stdin',
+                hint=f'example: fw push command -- railway variable set "{NAME_PLACEHOLDER}" --stdin --skip-deploys',
             )
     elif arguments and not arguments[0].startswith("-"):
         raise ArgumentValueError(
