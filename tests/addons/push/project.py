@@ -23,6 +23,7 @@ class Shop:
         self.bin.mkdir()
         self.root.mkdir()
         (top / "wrangler.toml").write_text('name = "shop"\n')  # above the project, where `fw import` ignores it
+        (self.root / "fly.toml").write_text("app = 'shop'\n")
         command.directory = self.root
         command.env["PATH"] = f"{self.bin}:/usr/bin:/bin"
         self._state.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
@@ -34,7 +35,6 @@ class Shop:
 
     def import_files(self):
         (self.root / "package.json").write_text('{"dependencies": {"next": "15"}}')
-        (self.root / "fly.toml").write_text("app = 'shop'\n")
         (self.root / ".env").write_text(f"PORT=3000\nSTRIPE_SECRET_KEY={TEST}\nSESSION_SECRET={SESSION}\n")
         (self.root / ".env.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\nREGION=eu\n")
         return self.fw("import .env .env.production")

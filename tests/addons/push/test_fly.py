@@ -116,3 +116,12 @@ def test_warnings_are_shown_once_whatever_the_apps_log_level(shop):
     shop.set_faults(fly_warnings=warnings)
     output = shop.fw(FLY, env={"LOG_LEVEL": "error"})
     assert [output.count(warning) for warning in warnings] == [1, 1]
+
+
+@pytest.mark.external
+def test_a_folder_without_an_app_sends_nothing(shop):
+    (shop.root / "fly.toml").unlink()
+    assert "-- --app NAME" in shop.fw(FLY, 2)
+    assert list_writes(shop) == []
+    shop.fw(f"{FLY} -- --app shop")
+    assert shop.values == PRODUCTION
