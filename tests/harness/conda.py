@@ -22,7 +22,8 @@ PACKAGES: Final = MappingProxyType(
         "postgresql": ("postgresql=18.6",),
         "mysql": ("mysql-server=9.6.0", "mysql-client=9.6.0"),
         "valkey": ("valkey-server=9.1.0",),
-        "gh": ("gh=2.102.0",),  # Debian's is too old for `gh secret list --json`
+        "gh-minimum": ("gh=2.70.0",),
+        "gh-newest": ("gh=2.102.0",),
         "node20": ("nodejs=20.20.2",),
         "node22": ("nodejs=22.22.3",),
         "node24": ("nodejs=24.16.0",),

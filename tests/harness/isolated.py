@@ -173,7 +173,9 @@ class Isolated:
         return Terminal(self.wrap_command(command), env=variables, directory=self.directory, size=(120, 40))
 
 
-def send_response(connection: socket.socket, body: bytes, status: int = 200, kind: str = "application/json") -> None:
+def send_response(
+    connection: socket.socket, body: bytes, status: int = 200, kind: str = "application/json", headers: str = ""
+) -> None:
     """For the script of a server: answer the request."""
-    head = f"HTTP/1.1 {status} X\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
+    head = f"HTTP/1.1 {status} X\r\n{headers}Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n"
     connection.sendall(head.encode() + body)

@@ -55,8 +55,11 @@ class Destination(NamedTuple):
     address: Mapping[str, str]
 
     def is_same(self, other: Destination | None) -> bool:
-        """Whether two destinations of one host agree in each part that both know."""
-        return other is not None and all(other.address.get(key, part) == part for key, part in self.address.items())
+        """Whether two destinations of one host agree in each part that both know. ``X_id`` overrides ``X``."""
+        if other is None:
+            return False
+        shared = self.address.keys() & other.address.keys()
+        return all(self.address[key] == other.address[key] for key in shared if f"{key}_id" not in shared)
 
 
 class PushedSecret(NamedTuple):

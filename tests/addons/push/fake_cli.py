@@ -66,6 +66,9 @@ try:
         print(faults.get("version", "999.0.0"))
     elif program == "fly":
         run_fly(given)
+    elif program == "gh" and words[0] == "repo":  # fw passes on the repository of --repo or GH_REPO
+        repository = "/".join((words[-1] if "--" in words else "acme/shop").split("/")[-2:])
+        print(json.dumps({"id": repository.lower(), "url": f"https://github.com/{repository}"}))
     elif program == "deploy":
         change_secret(words[0], given)
     elif words[1] in ("list", "ls"):

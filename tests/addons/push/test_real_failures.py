@@ -52,7 +52,7 @@ def test_an_unknown_project_stops_before_any_write(machine: Deployment) -> None:
         link.unlink()
         _assert_failure(machine.push("--yes"), "vercel link")
         assert not link.exists()
-    assert all(request.startswith(b"GET ") for request in machine.host.server.requests)
+    assert all(request.startswith((b"GET ", b"POST /api/graphql ")) for request in machine.host.server.requests)
     assert "has not been pushed" in machine.push_again("--check").err
 
 

@@ -8,7 +8,7 @@ from ..mocks.hosts.host import TOKEN
 
 
 def set_up(machine) -> None:
-    programs = install_programs("gh")
+    programs = install_programs(f"gh-{machine.version}")
     machine.env["PATH"] = f"{machine.home}/.local/bin:{programs}:{machine.env['PATH']}"
     machine.host = GitHub(machine)
     machine.env |= {"GH_NO_UPDATE_NOTIFIER": "1", "DO_NOT_TRACK": "1"}

@@ -13,7 +13,7 @@ from urllib.parse import parse_qs, urlsplit
 from ...isolated import Isolated, send_response
 
 TOKEN = "exampleLogin4Kq8Zr"  # vercel rejects a token with a hyphen
-Response = tuple[int, object]
+Response = tuple[int, object] | tuple[int, object, str]  # the status, the document, and more header lines
 
 
 class MockHost:
@@ -77,5 +77,6 @@ class MockHost:
                 failure = (403, "This token is read-only")
         else:
             failure = (401, "Bad credentials")
-        status, document = response or (failure[0], self._format_error(*failure))
-        send_response(connection, b"" if status == 204 else json.dumps(document).encode(), status)
+        status, document, *headers = response or (failure[0], self._format_error(*failure))
+        content = b"" if status == 204 else json.dumps(document).encode()
+        send_response(connection, content, status, headers="".join(headers))
