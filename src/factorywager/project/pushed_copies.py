@@ -63,11 +63,15 @@ def format_profile(target: PushTarget) -> str:
 
 def format_forget_command(resolver: Resolver, record: PushRecord, *arguments: str) -> str:
     """Format the command that forgets one target, from any folder and profile of the project."""
+    return format_push_command(resolver, record.target, "--forget", *arguments)
+
+
+def format_push_command(resolver: Resolver, target: PushTarget, *arguments: str) -> str:
+    """Format `fw push` for one target, from any folder and profile of the project."""
     from .hints import HintBuilder
 
-    target = record.target
     environment = ("--environment", target.environment) if target.environment else ()
-    options = ("--forget", *arguments, "--profile", format_profile(target), *environment)
+    options = (*arguments, "--profile", format_profile(target), *environment)
     command = HintBuilder(resolver.settings).format_store_command(f"push {target.host}", *options)
     if target.arguments:
         command += f" -- {join_arguments(target.arguments)}"

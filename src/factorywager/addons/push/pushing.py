@@ -62,6 +62,7 @@ class Push:
         Args:
             unlock: whether to unlock the protected values that would be sent, so that they can be checked too.
         """
+        self.host.check_arguments(self._values.resolver, self.record, self._request.only)
         self._tokens = self._values.read_tokens()
         self._client = self._create_client(self.host)
         self._session.run(self._client.check_version())

@@ -41,6 +41,8 @@ class GitHub(MockHost):
         self._other_stamps: dict[str, dict[str, int]] = {}
 
     def _route_request(self, request: str, query: dict[str, list[str]], body: Any) -> Response | None:
+        if request == "POST /api/graphql" and "databaseId" in body["query"]:  # for --repos
+            return 200, {"data": {alias: {"databaseId": 1} for alias in re.findall(r"repo_\d+", body["query"])}}
         if request == "POST /api/graphql":
             return self._describe_repository("{owner}/{name}".format(**body["variables"]))
         found = _SECRETS.fullmatch(request)

@@ -2,22 +2,30 @@
 
 from __future__ import annotations
 
+import os
 import re
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....errors import ArgumentValueError, PlatformError
+from ....project.pushed_copies import format_forget_command, format_push_command
 from ....records.pushes import Destination
+from .command import NAME_PLACEHOLDER
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterator, Sequence
 
     from ....flow import Flow
     from ....project.project import Project
+    from ....project.resolver import Resolver
+    from ....records.pushes import PushRecord
     from ..client import HostClient
 
-_SHORT_OPTIONS: Final = {"R": "repo", "e": "env", "a": "app"}
-_OPTION: Final = re.compile(r"(?:--(?P<long>repo|env|app)(?==|$)|-(?P<short>[Rea]))(?:=?(?P<value>.+|(?<==)))?")
+_LETTERS: Final = {"repo": "R", "env": "e", "app": "a", "org": "o", "user": "u", "visibility": "v", "repos": "r"}
+_FLAGS: Final = {spelling: flag for flag, letter in _LETTERS.items() for spelling in (f"--{flag}", f"-{letter}")}
+_OPTION: Final = re.compile(r"(?P<flag>--[^=]+|-\w)(?:=?(?P<value>.+|(?<==)))?")
+_OTHER_ARGUMENTS: Final = "only --repo, --env and --app can be passed to gh"
+_REMOVE_THEM: Final = "remove the other arguments after --"
 _REPOSITORY: Final = re.compile(
     r"(?:(?:[\w+]+://)?(?:[^/@]+@)?(?P<server>[^/@]+)[/:])?(?P<name>[\w.-]+/[\w.-]+?)(?:\.git)?/?"
 )
@@ -36,9 +44,41 @@ class GitHub(Host):
     minimum_version = (2, 70, 0)  # the oldest that is tested; early versions pick one of several remotes
     max_bytes = 48 * 1024  # GitHub's documentation of secrets
 
+    def check_arguments(self, resolver: Resolver, record: PushRecord, only: Collection[str]) -> None:
+        """Reject the secrets of organizations and users, since each write also sets who may read them."""
+        options = _parse_options(self.arguments)
+        if not options.keys() & {"org", "user", "visibility", "repos"}:
+            return
+        if not options.keys() & {"org", "user"}:
+            raise ArgumentValueError(_OTHER_ARGUMENTS, hint=_REMOVE_THEM)
+        command = ["gh", "secret", "set", NAME_PLACEHOLDER, *self.arguments]
+        advice = ""
+        if not options.keys() & {"visibility", "repos"}:
+            if "org" in options:
+                command += ["--visibility", "WHO"]
+                advice = ", where WHO is all, private or `selected --repos NAME,NAME`"
+            else:
+                command += ["--repos", "WHO"]
+                advice = ", where WHO is OWNER/NAME,OWNER/NAME"
+        names = only or (() if record.is_complete else record.secrets)
+        selection = [word for name in names for word in ("--only", name)]
+        selection += ["--scope", record.scope] if record.scope else []
+        target = self.target._replace(host="command", arguments=tuple(command))
+        hint = f"say which may read them: run `{format_push_command(resolver, target, *selection)}`{advice}"
+        if record.secrets:
+            hint += f"; then run `{format_forget_command(resolver, record)}`"
+        raise ArgumentValueError(
+            "gh would reset which repositories may read the secrets of an organization or user", hint=hint
+        )
+
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
         options = _parse_options(self.arguments)
-        repository = yield from _find_repository(client, options.get("repo") or client.environment.get("GH_REPO", ""))
+        named = options.get("repo") or client.environment.get("GH_REPO", "")
+        if not named:
+            # `gh secret` ignores `gh repo set-default`. This hides that setting, but not the remotes, from `gh repo`.
+            self.environment["GIT_CONFIG"] = os.devnull
+        repository = yield from _find_repository(client, named)
+        self.environment.clear()
         environment = options.get("env", "")
         app = options.get("app", "").lower() or "actions"
         self.arguments = ["--repo", "/".join(filter(None, (repository.server, repository.name)))]
@@ -78,21 +118,21 @@ class GitHub(Host):
 
 
 def _parse_options(arguments: Sequence[str]) -> dict[str, str]:
-    """Return the options by their long names. As in gh, the last of each counts."""
+    """Return the options that have a value, by their long names. As in gh, the last of each counts."""
     options = {}
     words = iter(arguments)
     for word in words:
         match = _OPTION.fullmatch(word)
-        if match is None:
-            raise ArgumentValueError(
-                "only --repo, --env and --app can be passed to gh", hint="remove the other arguments after --"
-            )
-        flag = match["long"] or match["short"]
-        value = match["value"] if match["value"] is not None else next(words, None)
+        flag = _FLAGS.get(match["flag"]) if match else None
+        if match is None or flag is None:
+            raise ArgumentValueError(_OTHER_ARGUMENTS, hint=_REMOVE_THEM)
+        value = match["value"]
+        if value is None:
+            value = "true" if flag == "user" else next(words, None)
         if value is None:
             raise ArgumentValueError(f"{word} needs a value", hint="add it, or remove the option")
-        options[_SHORT_OPTIONS.get(flag, flag)] = value
-    return options
+        options[flag] = value
+    return {flag: value for flag, value in options.items() if value}
 
 
 def _find_repository(client: HostClient, named: str) -> Flow[_Repository]:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from ....flow import Flow
     from ....project.project import Project
-    from ....records.pushes import Destination, PushTarget
+    from ....project.resolver import Resolver
+    from ....records.pushes import Destination, PushRecord, PushTarget
     from ..client import HostClient
 
 Listing: TypeAlias = dict[str, str | None]  # each secret's modification time or digest, if the host reports one
@@ -54,6 +55,9 @@ class Host:
         self.target = target
         self.arguments: Sequence[str] = target.arguments
         self.environment: dict[str, str | None] = {}
+
+    def check_arguments(self, resolver: Resolver, record: PushRecord, only: Collection[str]) -> None:
+        """Fail if the arguments after ``--`` cannot be pushed with. The parameters are for the hint."""
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
         """Ask the CLI or its configuration where the target leads now, and make every later call go there.

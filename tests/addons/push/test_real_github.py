@@ -1,0 +1,151 @@
+"""Which repository the real gh writes to, at its oldest supported version and its newest."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from harness.command_line import Done
+from harness.deployment import Deployment
+from harness.parts import require
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+LIVE = {"API_KEY": "example-live-1"}
+SHOP = "GitHub repository acme/shop (profile production)"
+URL = "https://github.test"
+
+
+@pytest.fixture(params=[pytest.param("minimum", marks=pytest.mark.release), "newest"])
+def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
+    with Deployment(tmp_path, "github", request.param) as machine:
+        machine.create_project(LIVE)
+        yield machine
+
+
+def _expect(done: Done, status: int, *texts: str) -> None:
+    assert done.status == status, done.err
+    assert all(text in done.err for text in texts), done.err
+
+
+def _change_key(machine: Deployment, profile: str = "production") -> dict[str, str]:
+    machine.check("fw", "set", "API_KEY", "--profile", profile, stdin=f"example-{profile}-2".encode())
+    return {"API_KEY": f"example-{profile}-2"}
+
+
+def test_a_changed_remote_or_variable_stops_the_push(machine: Deployment) -> None:
+    _expect(machine.push("--yes"), 0, SHOP)
+    machine.check("gh", "secret", "set", "API_KEY", "--repo", "acme/blog", stdin=b"of-the-blog")
+    changed = _change_key(machine)
+    stop = (ConflictError.exit_status, "acme/shop", "now leads to GitHub repository acme/blog")
+    _expect(machine.push("--yes", "--force", env={"GH_REPO": "acme/blog"}), *stop)
+    machine.check("git", "remote", "set-url", "origin", f"{URL}/acme/blog.git")
+    _expect(machine.push_again("--yes", "--force"), *stop)
+    assert machine.host.places == {"R_shop/actions": LIVE, "R_blog/actions": {"API_KEY": "of-the-blog"}}
+    _expect(machine.push("--yes", env={"GH_REPO": "ACME/Shop"}), 0, SHOP)
+    assert machine.host.values == changed
+
+
+def test_a_remote_that_changes_during_the_question_is_ignored(machine: Deployment) -> None:
+    terminal = machine.open_terminal(*machine.build_push_command())
+    terminal.expect(f"{SHOP}? [y/N]")
+    machine.check("git", "remote", "set-url", "origin", f"{URL}/acme/blog.git")
+    terminal.type("y\r")
+    assert terminal.end() == 0, terminal.screen
+    assert machine.host.places == {"R_shop/actions": LIVE}
+
+
+def test_the_repository_is_the_one_that_gh_secret_uses(machine: Deployment) -> None:
+    """`gh repo set-default` can select the parent of a fork, which `gh repo view` then shows."""
+    machine.check("git", "remote", "set-url", "origin", f"{URL}/ada/shop.git")
+    machine.check("git", "config", "remote.origin.gh-resolved", "acme/shop")
+    machine.check("gh", "secret", "set", "OTHER", stdin=b"by-hand")
+    _expect(machine.push("--yes"), 0)
+    assert list(filter(None, machine.host.places.values())) == [{"OTHER": "by-hand"} | LIVE]
+    machine.check("git", "remote", "add", "upstream", f"{URL}/acme/shop.git")
+    _expect(machine.push("--yes"), PlatformError.exit_status, "multiple remotes", "--repo")
+    _expect(machine.push("--yes", "--", "--repo", "shop"), PlatformError.exit_status, "OWNER/REPO")
+    assert machine.host.written == ["OTHER", "API_KEY"]
+
+
+def test_a_renamed_repository_is_the_same_and_its_successor_is_not(machine: Deployment) -> None:
+    _expect(machine.push("--yes"), 0)
+    machine.host.repositories["globex/store"] = "R_shop"
+    changed = _change_key(machine)
+    _expect(machine.push_again("--yes"), 0, "GitHub repository globex/store")
+    assert machine.host.values == changed
+    machine.host.repositories["acme/shop"] = "R_new"
+    _expect(machine.push_again("--yes", "--force"), ConflictError.exit_status, "now leads to")
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("has_graphql", [True, False])
+def test_no_spelling_gives_a_repository_a_second_profile(machine: Deployment, has_graphql: bool) -> None:
+    _expect(machine.push("--yes", "--", "--env", "release"), 0, "acme/shop, environment release (profile production)")
+    machine.host.has_graphql = has_graphql
+    development = _change_key(machine, "default")
+    push = ("github", "--profile", "default", "--yes", "--force", "--")
+    for arguments in (
+        "-R ACME/Shop -e Release",
+        "-Rgithub.test/acme/shop -erelease -a actions",
+        f"--repo={URL}/acme/shop.git --env=other --env=release",
+        "-R=git@github.test:acme/shop.git -e=release",
+    ):
+        _expect(machine.push_again(*push, *arguments.split()), ConflictError.exit_status, "gets profile production")
+    _expect(machine.push_again(*push, "-R", "acme/shop"), 0, "acme/shop (profile default)")
+    _expect(machine.push("--yes", "--", "-R", "acme/shop", "--app", "Dependabot"), 0, "acme/shop, Dependabot")
+    assert machine.host.places == {
+        "R_shop/environments/release": LIVE,
+        "R_shop/actions": development,
+        "R_shop/dependabot": LIVE,
+    }
+
+
+@pytest.mark.parametrize(
+    ("arguments", "who", "place", "visibility"),
+    [
+        ("--org acme", "all", "orgs/acme/actions", "all"),
+        pytest.param("-oacme -v all -a dependabot", "", "orgs/acme/dependabot", "all", marks=pytest.mark.release),
+        pytest.param("--org acme", "selected --repos shop", "orgs/acme/actions", "selected", marks=pytest.mark.release),
+        pytest.param("-u", "acme/shop", "user/codespaces", None, marks=pytest.mark.release),
+    ],
+)
+def test_shared_secrets_are_left_to_a_command_that_works(
+    machine: Deployment, arguments: str, who: str, place: str, visibility: str | None
+) -> None:
+    machine.create_project(LIVE | {"OTHER": "example-other"})
+    done = machine.push("--yes", "--force", "--only", "API_KEY", "--", *arguments.split())
+    _expect(done, ArgumentValueError.exit_status, "which repositories")
+    assert machine.host.server.requests == []
+    command = re.findall(r"`(fw push command .*?)`", done.err)[0]
+    machine.check("sh", "-c", command.replace("WHO", who).replace(" -- ", " --yes -- "))
+    assert (machine.host.places[place], machine.host.access) == (LIVE, {"API_KEY": visibility})
+
+
+def test_a_secret_after_the_first_hundred_is_not_overwritten(machine: Deployment) -> None:
+    for name in (*(f"A_{number:03}" for number in range(120)), "API_KEY"):
+        machine.host.set_value(name, "from-the-dashboard")
+    _expect(machine.push("--yes"), 22)
+    assert machine.host.written == []
+    _expect(machine.push("--yes", "--force"), 0)
+    assert machine.host.values["API_KEY"] == LIVE["API_KEY"]
+
+
+def test_debians_gh_is_called_too_old(tmp_path: Path) -> None:
+    (program,) = require("gh")
+    with Deployment(tmp_path, "github") as machine:
+        machine.create_project(LIVE)
+        (machine.home / ".local/bin").mkdir(parents=True, exist_ok=True)
+        shutil.copy(program, machine.home / ".local/bin/gh")
+        version = re.findall(r"(\d+)\.(\d+)", machine.run("gh", "--version").out.decode())[0]
+        done = machine.push("--yes")
+        if tuple(map(int, version)) < (2, 70):
+            _expect(done, PlatformError.exit_status, "too old", "install gh 2.70.0 or later")
+            assert machine.host.server.requests == []
+        else:  # on a newer distribution
+            _expect(done, 0)
