@@ -195,7 +195,7 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
             text = "may have an old value of {}; run `fw push` to be sure"
         found.setdefault(text, []).append(name)
     return [
-        *(f"{record.label} {text.format(', '.join(names))}" for text, names in found.items()),
+        *(f"{record.label} {text.replace('{}', ', '.join(names), 1)}" for text, names in found.items()),
         *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
     ]
 
