@@ -55,6 +55,8 @@ WIDER: dict[str, set[str]] = {
     },
     "0e615b9": {
         'push: json .targets[].secrets[].reason may be "older"',  # where a replaced value was deployed
+        'push: json .targets[].secrets[].reason may be "token"',  # for a secret that had no row
+        'push: json .targets[].secrets[].reason may be "withheld"',  # likewise
         'rotate: json .checklist[].step may be "deploy"',  # with --exposed, which did not exist
     },
 }

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, get_args
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from .dotenv.values import collect_dependencies
-from .inventory import ValueLocation, take_inventory
 from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .resolver import Resolver
+from .sources.source import EnvironmentSource
+from .value_origins import ValueOrigin, ValueOrigins
+from .variable_inputs import collect_inputs, resolve_variables
 
 if TYPE_CHECKING:
     from ..flow import Flow
     from ..model import Secret
     from ..records.fingerprints import Fingerprints
+    from .inventory import ValueLocation
     from .manifest.compiled import Declaration
     from .sources.source import SourceAttempt
-
-ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
 
 _ENCRYPTED: Final = "encrypted:"  # starts the fingerprint of a protected value
 
@@ -30,15 +30,26 @@ class LocalValue(NamedTuple):
     Attributes:
         origin: whether the value is the selected profile's own, a weaker profile's or the manifest's default, or the
             shell's. A value that is built from other secrets is the profile's own only if they all are. It is
-            ``dotenv`` if the user has edited or commented out an imported line, so the stored value is not in use.
+            ``dotenv`` if a line keeps it from being deployed: one with a secret in plaintext, one that is commented
+            out, or one on which loaders differ.
         fingerprint: ``None`` without a value, and for ``dotenv``.
         places: those of each secret that it is built from, including itself unless it is composed.
+        is_own: whether the profile has such a variable of its own, even if it cannot be deployed.
+        secrets: those that it is built from, or else itself; ``own_secrets`` are those with the profile's own value.
+        inherited, unset: the inputs, including settings, that a weaker profile provides, and that nothing does.
+        shell: the caller's variables that it was resolved with.
     """
 
     outcome: ValueOutcome
     origin: ValueOrigin
     fingerprint: str | None
     places: Mapping[str, Sequence[ValueLocation]] = MappingProxyType({})
+    is_own: bool = False
+    secrets: Sequence[str] = ()
+    own_secrets: Sequence[str] = ()
+    inherited: Sequence[str] = ()
+    unset: Sequence[str] = ()
+    shell: Collection[str] = ()
 
 
 class _CiphertextResolver(Resolver):
@@ -62,95 +73,126 @@ def are_comparable(first: str, second: str) -> bool:
     return first.startswith(_ENCRYPTED) == second.startswith(_ENCRYPTED)
 
 
-def read_local_values(resolver: Resolver, names: Sequence[str], key: Fingerprints) -> Flow[dict[str, LocalValue]]:
-    """Read declared variables without a prompt. The caller wipes the values.
+def read_local_values(
+    resolver: Resolver, names: Sequence[str], key: Fingerprints, from_shell: Collection[str] = ()
+) -> Flow[dict[str, LocalValue]]:
+    """Read declared variables and dotenv lines without a prompt. The caller wipes the values.
 
-    A protected value's fingerprint is that of its ciphertext. So comparing it needs no passphrase, and the fingerprint
-    does not help anybody to guess it.
+    The caller's shell counts only for a variable that would have no value otherwise, whose origin then says so.
+
+    Args:
+        resolver: one without the caller's variables, as from `open_target_resolver`.
+        from_shell: the variables for which the shell also replaces an inherited secret.
     """
-    outcomes = yield from resolver.resolve_all(names, unlock=False, files_first=True)
+    values = yield from _read_values(resolver, names, key)
+    gaps = {name: _list_gaps(local, may_replace=name in from_shell) for name, local in values.items()}
+    if not any(gaps.values()):
+        return values
+    with closing(_reopen_resolver(resolver)) as other:
+        found = {name: find_shell_variables(other, inputs) for name, inputs in gaps.items()}
+        shell = {variable: other.environment[variable] for group in found.values() for variable in group}
+        if not shell:
+            return values
+        other.limit_environment(shell)
+        filled = yield from _read_values(other, [name for name in names if found[name]], key)
+    for name, local in filled.items():
+        unused = local
+        if local.fingerprint not in (None, values[name].fingerprint):
+            unused = values[name]
+            values[name] = unused._replace(
+                outcome=local.outcome,
+                origin="environment",
+                fingerprint=local.fingerprint,
+                places=local.places,
+                inherited=local.inherited,
+                shell=list(shell),
+            )
+        wipe_outcomes({name: unused.outcome})
+    return values
+
+
+def unlock_values(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[dict[str, ValueOutcome]]:
+    """Resolve some results of `read_local_values` again, and unlock their protected secrets."""
+    from_shell = [name for name, local in values.items() if local.shell]
+    outcomes = yield from resolve_variables(resolver, [name for name in values if name not in from_shell], unlock=True)
+    if from_shell:
+        with closing(_reopen_resolver(resolver)) as other:
+            other.limit_environment({name: other.environment[name] for name in values[from_shell[0]].shell})
+            outcomes |= yield from resolve_variables(other, from_shell, unlock=True)
+    return outcomes
+
+
+def find_shell_variables(resolver: Resolver, names: Collection[str]) -> list[str]:
+    """Return the caller's variables that could give these their values."""
+    declared = resolver.manifest.declarations
+    sources = resolver.open_sources()
+    variables = [name for name in names if name not in declared]
+    for declaration in (declared[name] for name in names if name in declared):
+        chain = [item.source for item in declaration.chain if resolver.manifest.sources[item.source]["kind"] == "env"]
+        opened = [sources[name] for name in chain]
+        variables += [each.get_variable(declaration) for each in opened if isinstance(each, EnvironmentSource)]
+    return [name for name in variables if name in resolver.environment]
+
+
+def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
+    """Return the origin of each of these resolved variables; see `LocalValue`."""
+    origins = ValueOrigins(resolver, outcomes.values())
+    yield from origins.locate_inputs()
+    return {name: origins.find_origin(name) for name in outcomes}
+
+
+def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
+    """Return the declared secrets that a variable or a dotenv line is built from, and itself unless it is composed."""
+    declared = resolver.manifest.declarations
+    inputs = [declared[each] for each in collect_inputs(resolver, name) if each in declared]
+    return [each.variable for each in inputs if each.secret and each.compose is None]
+
+
+def _read_values(resolver: Resolver, names: Sequence[str], key: Fingerprints) -> Flow[dict[str, LocalValue]]:
+    """A protected value's fingerprint is that of its ciphertext: it needs no passphrase, and helps nobody to guess."""
+    outcomes = yield from resolve_variables(resolver, names, unlock=False)
     fingerprints = {
         name: key.compute_for_value(each.value) for name, each in outcomes.items() if each.value is not None
     }
     if locked := [name for name, each in outcomes.items() if each.is_protected]:
         with closing(resolver.with_operations(_CiphertextResolver, resolver.operations.stored())) as other:
-            stored = yield from other.resolve_all(locked, unlock=False, files_first=True)
+            other.limit_environment(resolver.environment)
+            stored = yield from resolve_variables(other, locked, unlock=False)
         for name, each in stored.items():
             if each.value is None:
                 outcomes[name] = each
             else:
                 fingerprints[name] = _ENCRYPTED + key.compute_for_value(each.value)
         wipe_outcomes(stored)
-    places = yield from _locate_inputs(resolver, outcomes)
-    origins = yield from _classify_inputs(resolver, outcomes, places)
-    return {
-        name: LocalValue(
-            each, origins[name], None if origins[name] == "dotenv" else fingerprints.get(name), places[name]
+    origins = ValueOrigins(resolver, outcomes.values())
+    yield from origins.locate_inputs()
+    values = {}
+    for name, outcome in outcomes.items():
+        is_ambiguous = outcome.status is ValueStatus.RESOLVED and outcome.value is None
+        origin = "dotenv" if is_ambiguous else origins.find_origin(name)
+        values[name] = LocalValue(
+            outcome,
+            origin,
+            None if origin == "dotenv" else fingerprints.get(name),
+            origins.list_places(name),
+            origins.is_own(name),
+            origins.list_secrets(name),
+            origins.list_own_secrets(name),
+            origins.list_inherited(name),
+            origins.list_unset(name),
         )
-        for name, each in outcomes.items()
-    }
+    return values
 
 
-def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
-    """Return the origin of each of these resolved variables; see `LocalValue`."""
-    return (yield from _classify_inputs(resolver, outcomes, (yield from _locate_inputs(resolver, outcomes))))
+def _list_gaps(local: LocalValue, *, may_replace: bool) -> list[str]:
+    """Return the inputs of a variable that the shell may provide."""
+    if local.origin == "dotenv":
+        return []
+    unset = local.unset if local.fingerprint is None else ()
+    borrowed = [name for name in local.secrets if name not in local.own_secrets] if may_replace else ()
+    return [*unset, *borrowed]
 
 
-def _locate_inputs(resolver: Resolver, names: Collection[str]) -> Flow[dict[str, dict[str, list[ValueLocation]]]]:
-    """Return `LocalValue.places` for each variable."""
-    inputs = {name: list_secret_inputs(resolver, name) for name in names}
-    secrets = {each for group in inputs.values() for each in group}
-    inventory = yield from take_inventory(resolver, secrets, everywhere=False, callers_first=False)
-    return {name: {each: inventory.list_places(each) for each in group} for name, group in inputs.items()}
-
-
-def _classify_inputs(
-    resolver: Resolver, outcomes: Mapping[str, ValueOutcome], inputs: Mapping[str, Mapping[str, list[ValueLocation]]]
-) -> Flow[dict[str, ValueOrigin]]:
-    places = (place for group in inputs.values() for each in group.values() for place in each)
-    used = {place.variable: place for place in places if place.is_used}
-    shared: set[tuple[str, str]] = set()
-    if weaker := resolver.manifest.profiles[:-1]:
-        with closing(resolver.open_profiles(resolver.project.directory, weaker)) as other:
-            # The service shows whose an entry is. Any other place is inherited if the weaker profiles read it too.
-            rest = [name for name, place in used.items() if not _is_project_entry(place)]
-            inventory = yield from take_inventory(other, rest, everywhere=False, callers_first=False)
-            shared = {(place.variable, place.description) for place in inventory.places}
-
-    def classify(name: str) -> ValueOrigin:
-        if resolver.dotenv.find_overriding_file(name) or resolver.dotenv.find_disabling_file(name):
-            return "dotenv"
-        place = used.get(name)
-        if place is None:
-            return "inherited"
-        if place.kind == "env":
-            return "environment"
-        if place.kind == "command" and name in outcomes and outcomes[name].source != place.description:
-            return "inherited"  # the command had no value, so it is a later source's
-        if place.ref is not None and resolver.manifest.select_service(place.ref.service) != place.ref.service:
-            return "inherited"
-        return "inherited" if (name, place.description) in shared else "profile"
-
-    return {
-        name: max(map(classify, group), key=get_args(ValueOrigin).index, default="profile")
-        for name, group in inputs.items()
-    }
-
-
-def _is_project_entry(place: ValueLocation) -> bool:
-    return place.ref is not None and place.ref.service in place.resolver.manifest.services
-
-
-def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
-    """Return the secrets that a resolved variable is built from, including itself unless it is composed."""
-    declared, dotenv = resolver.manifest.declarations, resolver.dotenv
-    found: set[str] = set()
-    pending = {name}
-    while pending:
-        inputs = set(resolver.list_inputs(pending))
-        found |= inputs
-        pending = {part for each in inputs for part in dotenv.template_inputs.get(each, ())}
-        for each in inputs & dotenv.layout_by_variable.keys():
-            pending.update(collect_dependencies(dotenv.layout_by_variable[each], [each]))
-        pending = {each for each in pending - found if each in declared and declared[each].compose is None}
-    return [each for each in found if declared[each].secret]
+def _reopen_resolver(resolver: Resolver) -> Resolver:
+    """Return a resolver of the same folder and profile that has the caller's variables."""
+    return resolver.open_profiles(resolver.project.directory, resolver.manifest.profiles)

@@ -46,14 +46,24 @@ def locate_records(resolver: Resolver) -> Flow[PushRecords]:
 
 
 def open_target_resolver(resolver: Resolver, record: PushRecord) -> Resolver:
-    """Return the resolver of a target's folder and profile, in the given checkout. The caller closes it."""
+    """Return the resolver of a target's folder and profile, in the given checkout. The caller closes it.
+
+    It does not see the caller's variables, since the app on the host does not get them.
+    """
     directory = os.path.normpath(os.path.join(resolver.project.root, record.target.folder))
     if not os.path.isdir(directory):
         raise NotFoundError(
             f"the folder {record.target.folder} does not exist",
             hint=f"if it is gone for good, run `{format_forget_command(resolver, record)}`",
         )
-    return resolver.open_profiles(directory, record.target.profiles)
+    target = resolver.open_profiles(directory, record.target.profiles)
+    target.limit_environment({})
+    return target
+
+
+def list_from_shell(record: PushRecord) -> list[str]:
+    """Return the secrets whose last push took a value from the shell, which therefore remains their source."""
+    return [name for name, pushed in record.secrets.items() if pushed.origin == "environment"]
 
 
 def format_profile(target: PushTarget) -> str:
@@ -89,8 +99,10 @@ def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -
         return True
     if local.origin == "dotenv":
         return False
-    if local.outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL, ValueStatus.WOULD_GENERATE):
-        return pushed_origin != "environment"  # that was another shell's
+    missing = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL, ValueStatus.WOULD_GENERATE)
+    if local.origin == "environment" or local.outcome.status in missing:
+        remaining = {*local.secrets} - {*local.unset, local.outcome.name}  # with any, only another part is missing
+        return pushed_origin != "environment" and not remaining
     return (pushed_origin, local.origin) == ("profile", "inherited") and local.fingerprint not in (None, fingerprint)
 
 
@@ -123,8 +135,8 @@ def _describe_shared_record(resolver: Resolver, record: PushRecord) -> Flow[list
     if resolver.operations.name == "team" or (key := (yield from keys.find(resolver.operations))) is None:
         return []
     with closing(open_target_resolver(resolver, record)) as target:
-        declared = target.manifest.declarations
-        names = [name for name in record.secrets if name in declared and not _may_run_command(target, name)]
+        known = _list_known(target, record)
+        names = [name for name in known if not _may_run_command(target, name)]
         values = yield from read_local_values(target, names, key)
         wipe_outcomes({name: each.outcome for name, each in values.items()})
     changed = [
@@ -149,6 +161,7 @@ def describe_record(
     """Like `describe_old_copies`, for one target."""
     try:
         with closing(open_resolver()) as resolver:
+            resolver.limit_environment({})
             return (yield from _compare_record(resolver, record, exposed))
     except CanceledError:
         raise
@@ -164,10 +177,10 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
         return []  # its members keep that host up to date
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
-    declared = resolver.manifest.declarations
-    skipped = {name for name in record.secrets if name in declared and _may_run_command(resolver, name)}
-    names = [name for name in record.secrets if name in declared and name not in skipped]
-    values = yield from read_local_values(resolver, names, key)
+    known = _list_known(resolver, record)
+    skipped = {name for name in known if _may_run_command(resolver, name)}
+    names = [name for name in known if name not in skipped]
+    values = yield from read_local_values(resolver, names, key, list_from_shell(record))
     try:
         older = yield from find_older_variables(resolver, values, record.secrets)
     finally:
@@ -187,10 +200,10 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
             continue
         elif pushed.fingerprint == UNKNOWN:
             text = "may have another value of {}, since a push was not confirmed; run `fw push` to be sure"
+        elif pushed.origin == "environment" and local.origin not in ("profile", "environment"):
+            continue  # that was another shell's
         elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
             text = "still has the old value of {}; run `fw push` to update it"
-        elif local.fingerprint is None and pushed.origin == "environment":
-            continue
         else:
             text = "may have an old value of {}; run `fw push` to be sure"
         found.setdefault(text, []).append(name)
@@ -208,7 +221,18 @@ def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
     return f"delete it there, then run `{forget}`"
 
 
+def _list_known(resolver: Resolver, record: PushRecord) -> list[str]:
+    """Return a target's secrets that the manifest still declares, or that a dotenv line still gives a secret."""
+    from .variable_inputs import list_secret_variables
+
+    variables = list_secret_variables(resolver)
+    return [name for name in record.secrets if name in variables or name in resolver.manifest.declarations]
+
+
 def _may_run_command(resolver: Resolver, name: str) -> bool:
+    from .variable_inputs import collect_inputs
+
     manifest = resolver.manifest
-    chains = (manifest.declarations[each].chain for each in resolver.list_inputs([name]))
+    inputs = [each for each in collect_inputs(resolver, name) if each in manifest.declarations]
+    chains = (manifest.declarations[each].chain for each in inputs)
     return any(manifest.sources[item.source]["kind"] == "command" for chain in chains for item in chain)

@@ -128,8 +128,10 @@ class ReplacedValues:
         entries = yield from read_entries(copies.team, shared.values())
         values |= {name: entries.get(ref) for name, ref in shared.items()}
         rest = [name for name, place in places.items() if name not in values and place.kind not in ("prompt", "lease")]
-        outcomes = yield from self._resolver.resolve_all(rest, unlock=False, files_first=True)
-        values |= {name: outcome.value for name, outcome in outcomes.items()}
+        for resolver in dict.fromkeys(places[name].resolver for name in rest):  # only one may have the shell's values
+            names = [name for name in rest if places[name].resolver is resolver]
+            outcomes = yield from resolver.resolve_all(names, unlock=False, files_first=True)
+            values |= {name: outcome.value for name, outcome in outcomes.items()}
 
     def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
         """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""

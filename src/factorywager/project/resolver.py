@@ -109,6 +109,13 @@ class Resolver:
         """The caller's own variables."""
         return self.inheritance.caller_variables if self.is_nested else self._environment
 
+    def limit_environment(self, variables: Mapping[str, str]) -> None:
+        """Take only these for the caller's variables; programs still get all. Call it before any other use."""
+        from .inheritance import InheritedEnvironment
+
+        self.inheritance = InheritedEnvironment(variables)
+        self.is_nested = True
+
     def describe_choice(self, modes: Collection[str] = ()) -> str:
         """See `delivery_record.describe_choice`."""
         return describe_choice(self.manifest, self.settings, modes)

@@ -7,13 +7,15 @@ import pytest
 from factorywager.addons.push.plan import PushRequest, plan_step
 from factorywager.project.local_values import LocalValue
 from factorywager.project.outcome import ValueOutcome, ValueStatus
-from factorywager.records.pushes import PushedSecret
+from factorywager.records.pushes import UNKNOWN, PushedSecret
 from project.resolution.projects import manifest
 
 
-def _make_local(origin="profile", fingerprint="new", status=ValueStatus.RESOLVED, keys=""):
+def _make_local(origin="profile", fingerprint="new", status=ValueStatus.RESOLVED, keys="", **fields):
     declaration = manifest(f"[secrets.KEY]\n{keys}").declarations["KEY"]
-    return LocalValue(ValueOutcome(declaration, status), origin, fingerprint)
+    return LocalValue(
+        ValueOutcome(declaration, status), origin, fingerprint, **({"is_own": origin == "profile"} | fields)
+    )
 
 
 _LOCAL = {
@@ -21,11 +23,17 @@ _LOCAL = {
     "new": _make_local(),
     "inherited": _make_local("inherited"),
     "shell": _make_local("environment"),
-    "edited": _make_local("dotenv", None),
+    "mixed": _make_local("inherited", is_own=True),
+    "edited": _make_local("dotenv", None, is_own=True),
+    "development line": _make_local("dotenv", None),
     "file": _make_local(keys='as = { file = "key" }'),
+    "development file": _make_local("inherited", keys='as = { file = "key" }'),
     "lease": _make_local(fingerprint=None, status=ValueStatus.WOULD_LEASE),
-    "missing": _make_local(fingerprint=None, status=ValueStatus.MISSING_REQUIRED),
-    "optional": _make_local(fingerprint=None, status=ValueStatus.MISSING_OPTIONAL),
+    "development lease": _make_local("inherited", None, ValueStatus.WOULD_LEASE),
+    "missing": _make_local("inherited", None, ValueStatus.MISSING_REQUIRED),
+    "needed": _make_local("inherited", None, ValueStatus.MISSING_REQUIRED, is_own=True),
+    "incomplete": _make_local("profile", None, ValueStatus.MISSING_REQUIRED, secrets=["PASSWORD"], unset=["HOST"]),
+    "optional": _make_local("inherited", None, ValueStatus.MISSING_OPTIONAL),
     "undeclared": None,
 }
 
@@ -40,12 +48,22 @@ _HOST = {
     "deleted": (_STAMPED, {}),
     "unstamped": (_UNSTAMPED, {"KEY": None}),
     "unlisted": (_UNSTAMPED, None),
+    "borrowed": (_STAMPED._replace(origin="inherited"), {"KEY": "monday"}),
+    "from shell": (_STAMPED._replace(origin="environment"), {"KEY": "monday"}),
+    "attempted": (PushedSecret(UNKNOWN, None, "profile"), {"KEY": "tuesday"}),
+    "attempted, absent": (PushedSecret(UNKNOWN, None, "profile"), {}),
+    "unconfirmed": (PushedSecret(UNKNOWN, "monday", "profile"), {"KEY": "monday"}),
+    "unconfirmed, changed": (PushedSecret(UNKNOWN, "monday", "profile"), {"KEY": "tuesday"}),
 }
 
 
-def _plan(local, host, flags):
+def _make_step(local, host, flags, older=None):
     request = PushRequest(["KEY"] if "--only" in flags else [], force="--force" in flags, prune="--prune" in flags)
-    step = plan_step("KEY", _LOCAL[local], *_HOST[host], request)
+    return plan_step("KEY", _LOCAL[local], *_HOST[host], request, older)
+
+
+def _plan(local, host, flags, older=None):
+    step = _make_step(local, host, flags, older)
     return step and (step.reason or step.action)
 
 
@@ -89,6 +107,13 @@ def test_a_change_on_the_host_is_overwritten_only_with_force(local, host, flags,
         ("inherited", "pushed", "--only", "update"),
         ("inherited", "pushed", "--only --prune", "delete"),
         ("edited", "pushed", "--prune", "dotenv"),
+        ("incomplete", "pushed", "--prune", "missing"),
+        ("shell", "pushed", "--prune", "delete"),
+        ("shell", "pushed", "--only", "update"),
+        ("missing", "from shell", "--prune", "missing"),
+        ("undeclared", "attempted", "--prune", "delete"),
+        ("undeclared", "attempted, absent", "--prune", None),
+        ("undeclared", "unconfirmed, changed", "--prune", "changed"),
     ],
 )
 def test_a_removed_secret_is_deleted_only_with_prune(local, host, flags, expected):
@@ -111,3 +136,55 @@ def test_an_excluded_value_is_not_sent_with_force(local, unnamed, named):
     assert _plan(local, "empty", "") == unnamed
     assert _plan(local, "empty", "--force") == unnamed
     assert _plan(local, "empty", "--only") == named
+
+
+@pytest.mark.parametrize("local", ["same", "new"])
+@pytest.mark.parametrize(
+    ("host", "action"), [("attempted", "update"), ("attempted, absent", "add"), ("unconfirmed", "update")]
+)
+def test_an_unconfirmed_write_is_repeated_without_force(local, host, action):
+    step = _make_step(local, host, "")
+    assert (step.action, step.detail) == (action, "the last push was not confirmed")
+
+
+def test_a_change_after_an_unconfirmed_write_needs_force():
+    assert _plan("same", "unconfirmed, changed", "") == "changed"
+    assert _plan("same", "unconfirmed, changed", "--force") == "update"
+
+
+@pytest.mark.parametrize(
+    ("local", "flags", "expected"),
+    [
+        ("new", "", "older"),
+        ("same", "", "older"),
+        ("new", "--force", "older"),
+        ("new", "--only", "older"),
+        ("new", "--only --force", "update"),
+        ("undeclared", "--prune --force", "older"),
+        ("undeclared", "--prune --force --only", "delete"),
+    ],
+)
+def test_an_older_value_needs_both_only_and_force(local, flags, expected):
+    assert _plan(local, "pushed", flags, "merge main") == expected
+    assert _make_step(local, "pushed", flags, "merge main").is_outdated
+
+
+@pytest.mark.parametrize(
+    ("local", "host", "is_harmless"),
+    [
+        *((local, "empty", True) for local in ("inherited", "shell", "missing")),
+        *((f"development {kind}", "empty", True) for kind in ("line", "file", "lease")),
+        *((local, "empty", False) for local in ("mixed", "edited", "file", "lease", "needed", "incomplete")),
+        ("inherited", "foreign", True),
+        ("new", "foreign", False),
+        ("inherited", "borrowed", False),
+        ("development line", "borrowed", False),
+        ("shell", "from shell", False),
+        ("inherited", "from shell", True),
+        ("needed", "from shell", True),
+    ],
+)
+def test_a_skip_is_harmless_only_if_the_profile_has_no_such_secret(local, host, is_harmless):
+    step = _make_step(local, host, "")
+    assert (step.action, step.is_outdated) == ("skip", not is_harmless)
+    assert _make_step(local, host, "--only").is_outdated

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from ...project.outcome import ValueStatus
 from ...project.pushed_copies import is_removed
+from ...records.pushes import UNKNOWN
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -27,6 +28,8 @@ SkipReason: TypeAlias = Literal[
     "missing",
     "unsupported",
     "older",
+    "token",
+    "withheld",
 ]
 
 
@@ -52,6 +55,9 @@ class PushStep(NamedTuple):
     def is_outdated(self) -> bool:
         return self.action != "unchanged" and not self.is_excluded
 
+    def add_detail(self, clause: str | None) -> PushStep:
+        return self._replace(detail="; ".join(filter(None, (self.detail, clause))))
+
 
 class PushRequest(NamedTuple):
     """The options that affect the plan.
@@ -64,12 +70,6 @@ class PushRequest(NamedTuple):
     force: bool
     prune: bool
     is_named: bool = False
-
-
-_BORROWED: Final = {
-    "inherited": "inherited, not this profile's own value",
-    "environment": "the value is from your shell",
-}
 
 
 def plan_step(
@@ -89,44 +89,37 @@ def plan_step(
     """
     if older is not None and not (request.force and name in request.only):
         return PushStep(name, "skip", "older", older)
-    return _compare_with_host(name, local, pushed, listing, request)
-
-
-def _compare_with_host(
-    name: str, local: LocalValue | None, pushed: PushedSecret | None, listing: Listing | None, request: PushRequest
-) -> PushStep | None:
     is_present = pushed is not None if listing is None else name in listing
     stamp = None if listing is None else listing.get(name)
-    conflict = None
-    if pushed is not None and pushed.is_attempt:
-        pass  # whatever the host has may be the user's own write
-    elif is_present and pushed is None:
-        conflict = PushStep(name, "skip", "exists", "already on the host (overwrite it with --force)")
-    elif is_present and pushed is not None and pushed.stamp != stamp:
-        conflict = PushStep(
-            name, "skip", "changed", "changed on the host since your last push (override it with --force)"
-        )
-    elif not is_present and pushed is not None:
-        conflict = PushStep(name, "skip", "changed", "deleted on the host since your last push (add it with --force)")
-
+    conflict = _find_conflict(name, pushed, stamp, is_present=is_present)
     if pushed is not None and is_removed(local, pushed.origin, pushed.fingerprint) and not _is_named(local, request):
         return _plan_removal(name, conflict, request, can_delete=listing is not None) if is_present else None
     if local is None:
         return None
 
+    obstacle = _find_obstacle(name, local) or (None if name in request.only else _find_caution(name, local))
     is_same = is_present and not conflict and pushed is not None and pushed.fingerprint == local.fingerprint
-    excluded = _find_exclusion(name, local, name in request.only)
-    is_resent = request.force and stamp is None and not excluded  # without stamps, a change on the host goes unnoticed
+    is_resent = request.force and stamp is None and not obstacle  # without stamps, a change on the host goes unnoticed
     if is_same and not is_resent:
         return PushStep(name, "unchanged")
-    if excluded:
-        is_expected = name in request.only or (pushed is not None and excluded.reason != "missing")
-        is_absent = local.outcome.status is ValueStatus.MISSING_OPTIONAL
-        return None if is_absent and not is_expected else excluded._replace(is_excluded=not is_expected)
-    if conflict and not request.force:
-        return conflict
-    details = (_BORROWED.get(local.origin), "overwrites the host's own value" if conflict and is_present else None)
-    return PushStep(name, "update" if is_present else "add", detail="; ".join(filter(None, details)))
+    if obstacle:
+        return obstacle if name in request.only or _is_expected(local, pushed) else _excuse_skip(obstacle, local)
+    write = PushStep(name, "update" if is_present else "add", detail=_describe_origin(name, local))
+    return conflict if conflict and not request.force else write.add_detail(_describe_replaced(write, conflict, pushed))
+
+
+def _find_conflict(name: str, pushed: PushedSecret | None, stamp: str | None, *, is_present: bool) -> PushStep | None:
+    """Return the skip for a secret that somebody else has set, changed or deleted on the host."""
+    if pushed is None:
+        detail = "already on the host (overwrite it with --force)"
+        return PushStep(name, "skip", "exists", detail) if is_present else None
+    if pushed.is_attempt:
+        return None  # whatever the host has may be the user's own write
+    if not is_present:
+        return PushStep(name, "skip", "changed", "deleted on the host since your last push (add it with --force)")
+    if pushed.stamp != stamp:
+        return PushStep(name, "skip", "changed", "changed on the host since your last push (override it with --force)")
+    return None
 
 
 def _plan_removal(name: str, conflict: PushStep | None, request: PushRequest, *, can_delete: bool) -> PushStep:
@@ -143,17 +136,52 @@ def _is_named(local: LocalValue | None, request: PushRequest) -> bool:
     return bool(local and local.fingerprint and local.outcome.name in request.only and not request.prune)
 
 
-def _find_exclusion(name: str, local: LocalValue, is_named: bool) -> PushStep | None:
-    """Return the step for a value that cannot be sent, or only if the user names it."""
+def _find_obstacle(name: str, local: LocalValue) -> PushStep | None:
+    """Return the skip for a variable that has no value to send. `explain_obstacle` has its detail."""
     if local.outcome.status is ValueStatus.WOULD_LEASE:
-        return PushStep(name, "skip", "lease", "a lease would expire on the host")
+        return PushStep(name, "skip", "lease")
     if local.origin == "dotenv":
-        return PushStep(name, "skip", "dotenv", "its line in a dotenv file was edited (see `fw check`)")
-    if local.fingerprint is None:
-        return PushStep(name, "skip", "missing", "it has no value in this profile")
+        return PushStep(name, "skip", "dotenv")
+    return PushStep(name, "skip", "missing") if local.fingerprint is None else None
+
+
+def _find_caution(name: str, local: LocalValue) -> PushStep | None:
+    """Return the skip for a value that is sent only if the user names it."""
     advice = f"(send it with --only {name})"
-    if local.origin != "profile" and not is_named:
-        return PushStep(name, "skip", local.origin, f"{_BORROWED[local.origin]} {advice}")
-    if local.outcome.declaration.file is not None and not is_named:
+    if local.origin != "profile":
+        return PushStep(name, "skip", local.origin, f"{_describe_origin(name, local)} {advice}")
+    if local.outcome.declaration.file is not None:
         return PushStep(name, "skip", "file", f"your app gets it as a file {advice}")
     return None
+
+
+def _is_expected(local: LocalValue, pushed: PushedSecret | None) -> bool:
+    """Whether the target is out of date as long as a variable is skipped."""
+    if pushed is None:
+        return local.is_own
+    if pushed.origin == "environment":  # another shell's value cannot be compared, and is all that the host needs
+        return local.origin in ("environment", "dotenv") or (local.is_own and local.fingerprint is not None)
+    return True
+
+
+def _excuse_skip(skip: PushStep, local: LocalValue) -> PushStep | None:
+    """Mark a skip as harmless. An optional variable without a value needs no row."""
+    return None if local.outcome.status is ValueStatus.MISSING_OPTIONAL else skip._replace(is_excluded=True)
+
+
+def _describe_replaced(write: PushStep, conflict: PushStep | None, pushed: PushedSecret | None) -> str:
+    if conflict and write.action == "update":
+        return "overwrites the host's own value"
+    return "the last push was not confirmed" if pushed is not None and pushed.fingerprint == UNKNOWN else ""
+
+
+def _describe_origin(name: str, local: LocalValue) -> str:
+    """Say what a value has that is not the profile's own; nothing if it all is."""
+    parts = [each for each in local.inherited if each != name]
+    if local.origin == "environment":
+        return "the value is from your shell" if name in local.secrets else "a part of the value is from your shell"
+    if local.origin == "inherited" and (name in local.secrets or not parts):
+        return "inherited, not this profile's own value"
+    if name in local.inherited:
+        parts.append("dotenv line")
+    return f"built from the inherited {', '.join(parts)}" if parts else ""

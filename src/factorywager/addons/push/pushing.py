@@ -12,6 +12,7 @@ from ...project.service_claims import identify_repository
 from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
 from . import destinations
 from .client import HostClient
+from .explanations import SCOPE_ADVICE
 from .hosts import HOSTS
 from .journal import PushJournal
 from .plan import PushRequest, PushStep, plan_step
@@ -45,6 +46,11 @@ class Push:
         self._request = request
         self._is_open = False
         self._listing: Listing | None = None
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the plan covers only secrets that the user has named, now or in earlier pushes."""
+        return bool(self._request.only) or not self.record.is_complete
 
     def close(self) -> None:
         if self._is_open:
@@ -189,8 +195,8 @@ class Push:
             local = values.variables.get(name)
             step = plan_step(name, local, pushed.get(name), self._listing, request, values.older.get(name))
             if step is not None:
-                steps.append(self._check_side_effects(step))
-        return steps
+                steps.append(self._check_side_effects(values.explain_step(step)))
+        return steps + [step for step in values.omitted if step.name not in pushed]
 
     def _check_side_effects(self, step: PushStep) -> PushStep:
         """Turn a change into a skip if it would reach further than the destination. So too if ``--force`` would."""
@@ -201,13 +207,13 @@ class Push:
     def _check_value(self, step: PushStep) -> PushStep:
         """Turn a step into a skip if the host would change or reject the value."""
         if problem := self.host.find_name_problem(step.name):
-            return PushStep(step.name, "skip", "unsupported", problem, is_excluded=not self._request.only)
+            return PushStep(step.name, "skip", "unsupported", f"{problem} (rename it, or {SCOPE_ADVICE})")
         if self._values.variables[step.name].outcome.is_protected:  # a dry run leaves it locked
             return step
         value = self._values.copy_value(step.name)
         if problem := self.host.find_value_problem(value):
             return PushStep(step.name, "skip", "unsupported", problem)
-        return step._replace(detail="; ".join(filter(None, (step.detail, self.host.describe_loss(value)))))
+        return step.add_detail(self.host.describe_loss(value))
 
     def _send_changes(self, changes: Changes, started: list[str], sent: set[str]) -> None:
         """Run the calls, adding their names to ``started`` before each, and to ``sent`` after it."""

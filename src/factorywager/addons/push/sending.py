@@ -77,8 +77,9 @@ def _show_plan(session: Session, push: Push) -> None:
         if step.action != "unchanged"
     ]
     if not any(step.is_outdated for step in push.steps):
-        is_current = any(step.action == "unchanged" for step in push.steps)
-        output.note(f"{label} is up to date." if is_current else f"Nothing to push to {label}.")
+        current = [step.name for step in push.steps if step.action == "unchanged"]
+        extent = f" for {', '.join(current)}; other secrets were not compared" if push.is_partial else ""
+        output.note(f"{label} is up to date{extent}." if current else f"Nothing to push to {label}.")
     else:
         output.note(f"{label}:")
     if output.as_json:  # the document comes last, and the user may have to answer before that

@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 from ...errors import ArgumentValueError, ConflictError
 from ...project.delivery import list_deliverable
 from ...project.hints import format_project_command
-from ...project.local_values import LocalValue, read_local_values
+from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
 from ...project.older_checkout import find_older_variables
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ...project.pushed_copies import open_target_resolver
+from ...project.pushed_copies import list_from_shell, open_target_resolver
+from ...project.variable_inputs import collect_inputs, list_secret_variables
+from .explanations import explain_obstacle, explain_undeclared
+from .plan import PushStep
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ...cli.session import Session
+    from ...project.manifest.compiled import Declaration
     from ...project.resolver import Resolver
     from ...records.fingerprints import Fingerprints
     from ...records.pushes import PushRecord
@@ -34,6 +38,7 @@ class TargetValues:
         resolver: that of the target's folder and profile.
         variables: those that the target may get.
         older: the advice for each variable of which the user has seen a newer value or declaration.
+        omitted: the skips for the other secrets of the scope, which are not read.
     """
 
     def __init__(
@@ -42,6 +47,8 @@ class TargetValues:
         self.resolver = open_target_resolver(current, record)
         self.variables: dict[str, LocalValue] = {}
         self.older: dict[str, str] = {}
+        self.omitted: list[PushStep] = []
+        self._with_shell = current.open_profiles(self.resolver.project.directory, record.target.profiles)
         self._session = session
         self._record = record
         self._host = host
@@ -50,23 +57,29 @@ class TargetValues:
     def close(self) -> None:
         wipe_outcomes({name: local.outcome for name, local in self.variables.items()})
         self.resolver.close()
+        self._with_shell.close()
 
     def read(self, key: Fingerprints) -> None:
         """Read the secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
         resolver = self.resolver
-        self.variables = self._session.run(read_local_values(resolver, self._select_names(resolver), key))
+        names = self._select_names()
+        from_shell = [*self._only, *list_from_shell(self._record)]
+        self.variables = self._session.run(read_local_values(resolver, names, key, from_shell))
         outcomes = {name: local.outcome for name, local in self.variables.items()}
         _require_readable(resolver, {name: outcome for name, outcome in outcomes.items() if not outcome.is_protected})
         self.older = self._find_older(self.variables)
         locked = [name for name, outcome in outcomes.items() if outcome.is_protected]
-        self._session.allow_protected(resolver.list_entries([*locked, *self._host.tokens]))
+        inputs = [each for name in locked for each in collect_inputs(resolver, name)]
+        self._session.allow_protected(resolver.list_entries([*inputs, *self._host.tokens]))
 
     def unlock(self, names: Collection[str]) -> None:
         """Unlock those of these variables that are protected. Only then can `older` go by their values."""
         locked = [name for name in names if self.variables[name].outcome.is_protected]
         if not locked:
             return
-        for name, outcome in self._resolve(locked).items():
+        outcomes = self._session.run(unlock_values(self.resolver, {name: self.variables[name] for name in locked}))
+        _require_readable(self.resolver, outcomes)
+        for name, outcome in outcomes.items():
             self.variables[name] = self.variables[name]._replace(outcome=outcome)
         self.older |= self._find_older({name: self.variables[name] for name in locked})
 
@@ -80,39 +93,79 @@ class TargetValues:
         """Return the CLI's credentials, if the project has them and the user has not set others."""
         names = list_deliverable(self.resolver.manifest, "get")
         missing = [name for name in self._host.tokens if name in names and not os.environ.get(name)]
-        return reveal_and_wipe(self._resolve(missing)) if missing else {}
+        if not missing:
+            return {}
+        outcomes = self._session.run(self._with_shell.resolve_all(missing, files_first=True))
+        _require_readable(self._with_shell, outcomes)
+        tokens = reveal_and_wipe(outcomes)
+        for name in tokens:
+            self._session.output.note(f"Using the project's {name} to log in to {self._host.title}.")
+        return tokens
 
-    def _select_names(self, resolver: Resolver) -> list[str]:
-        manifest, record, only = resolver.manifest, self._record, self._only
-        allowed = [
-            name
-            for name in list_deliverable(manifest, "get")
-            if manifest.declarations[name].secret and name not in self._host.tokens
-        ]
-        in_scope = list_deliverable(manifest, "get", record.scope)
-        for name in only:
-            if name in record.secrets:
-                continue
-            resolver.check_names([name])
-            if name in self._host.tokens:
-                raise ArgumentValueError(f"{name} is the login for {self._host.title}, and is never pushed there")
-            if name not in allowed or name not in in_scope:
-                raise ArgumentValueError(
-                    f"{name} cannot be pushed: it is a setting, is outside the scope, or its `deliver` key forbids it",
-                    hint=f"run `{format_project_command(resolver, 'project explain', name)}` to see its declaration",
-                )
-        rest = list_deliverable(manifest, "run", record.scope) if record.is_complete else ()
-        selected = set(only or (*record.secrets, *rest))
+    def explain_step(self, step: PushStep) -> PushStep:
+        """Add what the planner cannot know: the cause of a skip with the way out, or what a value does not contain."""
+        local = self.variables.get(step.name)
+        if local is not None and step.reason in ("dotenv", "missing", "lease"):
+            return step._replace(detail=explain_obstacle(self.resolver, step, local))
+        if local is None or step.action not in ("add", "update") or step.name not in self._only:
+            return step
+        inputs = collect_inputs(self.resolver, step.name)
+        ignored = [name for name in find_shell_variables(self._with_shell, inputs) if name not in local.shell]
+        return step.add_detail(f"ignores {', '.join(ignored)} in your shell") if ignored else step
+
+    def _select_names(self) -> list[str]:
+        """Return the variables to read, and fill in `omitted`."""
+        record = self._record
+        variables = list_secret_variables(self.resolver)
+        allowed = [name for name, declaration in variables.items() if declaration.allows_delivery("get")]
+        in_scope = self._limit_to_scope(variables)
+        for name in self._only:
+            if name not in record.secrets and (name not in allowed or name not in in_scope):
+                self._reject_name(name)
+        selected = set(self._only or record.secrets)
+        if record.is_complete and not self._only:
+            for name in (name for name in in_scope if name not in selected):
+                if step := self._find_omission(variables[name]):
+                    self.omitted.append(step)
+                else:
+                    selected.add(name)
+            if record.scope is None:
+                self.omitted += [step for step in explain_undeclared(self.resolver) if step.name not in selected]
         return [name for name in allowed if name in selected]
+
+    def _limit_to_scope(self, names: Collection[str]) -> list[str]:
+        """Return those that the scope lists, and the dotenv lines whose declared inputs it lists."""
+        manifest = self.resolver.manifest
+        if self._record.scope is None:
+            return list(names)
+        list_deliverable(manifest, "get", self._record.scope)  # which rejects an unknown scope
+        listed = set(manifest.scopes[self._record.scope])
+        declared = manifest.declarations.keys()
+        needs = {name: {name} if name in declared else declared & collect_inputs(self.resolver, name) for name in names}
+        return [name for name, inputs in needs.items() if inputs and inputs <= listed]
+
+    def _find_omission(self, declaration: Declaration) -> PushStep | None:
+        name = declaration.variable
+        advice = f"(send it with --only {name})"
+        if not declaration.allows_delivery("get"):
+            return PushStep(name, "skip", "withheld", "a `deliver` key in the manifest forbids it", is_excluded=True)
+        if name in self._host.tokens:
+            return PushStep(name, "skip", "token", f"it is the login for {self._host.title} {advice}", is_excluded=True)
+        if not declaration.allows_delivery("run"):
+            return PushStep(name, "skip", "withheld", f"your app does not get it {advice}", is_excluded=True)
+        return None
+
+    def _reject_name(self, name: str) -> NoReturn:
+        if name not in self.resolver.list_settings():
+            self.resolver.check_names([name])
+        raise ArgumentValueError(
+            f"{name} cannot be pushed: it is a setting, is outside the scope, or a `deliver` key forbids it",
+            hint=f"run `{format_project_command(self.resolver, 'project explain', name)}` to see where it is set",
+        )
 
     def _find_older(self, variables: Mapping[str, LocalValue]) -> dict[str, str]:
         expected = self._only or self._record.secrets
         return self._session.run(find_older_variables(self.resolver, variables, expected))
-
-    def _resolve(self, names: list[str]) -> dict[str, ValueOutcome]:
-        outcomes = self._session.run(self.resolver.resolve_all(names, files_first=True))
-        _require_readable(self.resolver, outcomes)
-        return outcomes
 
 
 def _require_readable(resolver: Resolver, outcomes: dict[str, ValueOutcome]) -> None:

@@ -251,8 +251,6 @@ class StrayValues:
 def list_pushed_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
     """Return the entries that a pushed variable may have been made of."""
     manifest = resolver.manifest
-    if name not in manifest.declarations:
-        return set()
     refs = {
         ref
         for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...model.reference import SCHEME
 from ..location import is_within
 from .layout import DotenvFile, DotenvLayout
+from .loaders import is_expanded_again
 
 if TYPE_CHECKING:
     from .lines import DotenvLine
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
 _SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
 _ONLY_WITH_BRACES: Final = ("python", "phpdotenv", "make")  # the dialects in which $NAME is no variable
+_EXPANDING_SINGLE_QUOTES: Final = ("python", "expand", "bun")
 _PARTS_FROM_FILE: Final = ("dotenv-values", "pydantic-settings", "viper", "viper-env", "godotenv")  # not the caller's
 _MAX_DEPTH: Final = 50  # values built from each other
 _MAX_LENGTH: Final = 1 << 17  # characters of a value; a longer one fits into no variable on Linux (execve(2))
@@ -91,11 +93,18 @@ class DotenvExpander:
     Args:
         environment: the caller's variables.
         stored: returns the stored value of a variable, or ``None``.
+        is_final: whether the values go to a reader that expands nothing, so that no loader reads them again.
     """
 
     def __init__(
-        self, layout: DotenvLayout, environment: Mapping[str, str], stored: Callable[[str], str | None]
+        self,
+        layout: DotenvLayout,
+        environment: Mapping[str, str],
+        stored: Callable[[str], str | None],
+        *,
+        is_final: bool = False,
     ) -> None:
+        self._is_final = is_final
         self._layout = layout
         self._environment = environment
         self._stored = stored
@@ -126,11 +135,19 @@ class DotenvExpander:
             return None
 
     def _read_line(self, file: DotenvFile, line: DotenvLine) -> str:
-        template = unquote_template(line.text)
+        template = unquote_template(self._normalize_quotes(line.text))
         is_outside = not is_within(file.real_path, self._layout.search_root)  # a link may lead to any file
         if template is None or is_outside or line.is_uncommented_uri or has_1password_reference(template):
             raise _UncertainError
         return self._fill(template, line.name, file)
+
+    def _normalize_quotes(self, written: str) -> str:
+        """Replace single quotes by double ones if each of the loaders expands variables in both."""
+        loaders = self._layout.loaders
+        if not (self._is_final and loaders and len(written) > 1 and written[0] == written[-1] == "'"):
+            return written
+        is_expanded = all(each.expands and each.syntax in _EXPANDING_SINGLE_QUOTES for each in loaders)
+        return f'"{written[1:-1]}"' if is_expanded else written
 
     def _fill(self, template: str, name: str, file: DotenvFile | None) -> str:
         if "$" not in template:
@@ -147,7 +164,7 @@ class DotenvExpander:
             value = self._look_up(part)
             if not value and found[2] is not None:
                 return found[2]
-            if value is None or ("$" in value and any(each.reexpands for each in loaders)):
+            if value is None or (not self._is_final and is_expanded_again(loaders, value)):
                 raise _UncertainError
             return value
 
@@ -169,7 +186,7 @@ class DotenvExpander:
                 is_replaced = name in self._declared and not overrides_stored_value(self._layout, primary.lines[name])
                 value = self._stored(name) if is_replaced else None
                 value = self._read_line(primary, primary.lines[name]) if value is None else value
-            elif value is None and name in self._declared:
+            elif value is None and (self._is_final or name in self._declared):
                 value = self._stored(name)
             if value is None:
                 return None

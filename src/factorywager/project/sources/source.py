@@ -99,9 +99,9 @@ class EnvironmentSource:
         self._environment = environment
 
     def describe_location(self, declaration: Declaration) -> str:
-        return f"{self.name} (${self._variable(declaration)})"
+        return f"{self.name} (${self.get_variable(declaration)})"
 
-    def _variable(self, declaration: Declaration) -> str:
+    def get_variable(self, declaration: Declaration) -> str:
         return declaration.name_in_source(self.name) or f"{self._prefix}{declaration.variable}"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
@@ -110,7 +110,7 @@ class EnvironmentSource:
         failures: dict[str, FactoryWagerError] = {}
         reasons: dict[str, str] = {}
         for declaration in wanted:
-            text = self._environment.get(self._variable(declaration))
+            text = self._environment.get(self.get_variable(declaration))
             if text is None:
                 reasons[declaration.variable] = "is not set"
                 continue
@@ -118,7 +118,7 @@ class EnvironmentSource:
                 values[declaration.variable] = Secret(text)
             except ArgumentValueError:
                 failures[declaration.variable] = CorruptError(
-                    f"the environment variable {self._variable(declaration)} is not valid UTF-8"
+                    f"the environment variable {self.get_variable(declaration)} is not valid UTF-8"
                 )
         return SourceAnswer(values, failures, reasons)
 

@@ -1,0 +1,86 @@
+"""Say why a variable has no value that a host could get, and what to do about it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ...model.paths import format_path
+from ...project.hints import HintBuilder, format_project_command
+from ...project.variable_inputs import find_deciding_file, has_sample_line, is_built_by_line
+from .plan import PushStep
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...project.dotenv.layout import DotenvFile
+    from ...project.local_values import LocalValue
+    from ...project.resolver import Resolver
+
+SCOPE_ADVICE: Final = "leave it out with --scope"
+
+
+def explain_obstacle(resolver: Resolver, step: PushStep, local: LocalValue) -> str:
+    """Return the detail of a skip with the reason ``lease``, ``dotenv`` or ``missing``."""
+    if step.reason == "lease":
+        cause = "a lease would expire on the host"
+        advice = f"give this profile a lasting value, or {SCOPE_ADVICE}"
+    elif step.reason == "dotenv":
+        cause, advice = _explain_line(resolver, step.name, local)
+    else:
+        cause, advice = _explain_missing(resolver, step.name, local)
+    return cause if step.is_excluded else f"{cause} ({advice})"
+
+
+def explain_undeclared(resolver: Resolver) -> Iterator[PushStep]:
+    """Yield a skip for each line that stands for a stored secret which this manifest does not declare."""
+    for layout in resolver.dotenv.layouts:
+        for line in resolver.dotenv.list_undeclared(layout):
+            file = layout.find_primary_file(line.name)
+            assert file is not None
+            is_inherited = file.mode is None and len(resolver.manifest.profiles) > 1
+            advice = f"run `{_format_import(resolver, file)}`, or remove {file.format_location(line.name)}"
+            detail = f"the manifest does not declare it ({advice})"
+            yield PushStep(line.name, "skip", "dotenv", detail, is_excluded=is_inherited)
+
+
+def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str, str]:
+    for secret in local.secrets:
+        subject = "it" if secret == name else secret
+        if (file := resolver.dotenv.find_disabling_file(secret)) is not None:
+            advice = f"remove one #, or run `{format_project_command(resolver, 'delete', secret, '--undeclare')}`"
+            return f"{subject} is commented out in {file.format_location(secret)}", advice
+        if (file := find_deciding_file(resolver, secret)) is None:
+            continue
+        where = file.format_location(secret)
+        if has_sample_line(resolver, secret):
+            advice = f"remove that line, and store a value with `{format_project_command(resolver, 'set', secret)}`"
+            return f"{subject} is empty or a sample in {where}", advice
+        advice = f"move it with `{_format_import(resolver, file, '--only', secret)}`"
+        if file.mode is None and len(resolver.manifest.profiles) > 1:
+            advice = f"give this profile its own with `{format_project_command(resolver, 'set', secret)}`"
+        return f"{subject} is in plaintext in {where}", advice
+    file = find_deciding_file(resolver, name)
+    assert file is not None
+    advice = (
+        "write each part as ${NAME}, define it further up, and use no single quotes, backslashes or nested defaults"
+    )
+    return f"dotenv loaders differ on {file.format_location(name)}", advice
+
+
+def _explain_missing(resolver: Resolver, name: str, local: LocalValue) -> tuple[str, str]:
+    part = next(iter(local.unset), name)
+    cause = (
+        "it has no value in this profile" if part == name else f"it needs {part}, which has no value in this profile"
+    )
+    if part not in resolver.manifest.declarations:
+        return cause, f"set {part} in the dotenv file"
+    advice = f"run `{format_project_command(resolver, 'set', part)}`"
+    if is_built_by_line(resolver, name):
+        return cause, f"{advice}, or remove the line of {name}"
+    if part != name:
+        return cause, advice
+    return cause, f"{advice}, or drop it with `{format_project_command(resolver, 'delete', name, '--undeclare')}`"
+
+
+def _format_import(resolver: Resolver, file: DotenvFile, *arguments: str) -> str:
+    return HintBuilder(resolver.settings).format_store_command("import", format_path(file.path), *arguments)

@@ -1,0 +1,170 @@
+"""`ValueOrigins`: whose value a variable has in a profile, judged by everything that it is built from."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import closing
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
+
+from .inventory import ValueLocation, take_inventory
+from .manifest.compiled import DEFAULT_PROFILE
+from .outcome import ValueOutcome, ValueStatus
+from .variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line, is_secret
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from .dotenv.layout import DotenvFile
+    from .manifest.compiled import Manifest
+    from .resolver import Resolver
+
+ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
+
+
+class ValueOrigins:
+    """Call `locate_inputs` first.
+
+    Attributes:
+        inputs: each variable and all that it is built from.
+    """
+
+    def __init__(self, resolver: Resolver, outcomes: Collection[ValueOutcome]) -> None:
+        self.inputs = {each.name: collect_inputs(resolver, each.name) for each in outcomes}
+        self._resolver = resolver
+        self._manifest = resolver.manifest
+        self._outcomes = {each.name: each for each in outcomes}
+        self._places: dict[str, list[ValueLocation]] = {}
+        self._used: dict[str, ValueLocation] = {}
+        self._shared: set[tuple[str, str]] = set()
+
+    def locate_inputs(self) -> Flow[None]:
+        resolver = self._resolver
+        names = {each for group in self.inputs.values() for each in group if self._is_stored(each)}
+        inventory = yield from take_inventory(resolver, names, everywhere=False, callers_first=False)
+        self._places = {name: inventory.list_places(name) for name in names}
+        self._used = {place.variable: place for place in inventory.places if place.is_used}
+        # The service shows whose an entry is. Any other place is inherited if the weaker profiles read it too.
+        rest = [name for name, place in self._used.items() if not self._is_project_entry(place)]
+        if rest and (weaker := self._manifest.profiles[:-1]):
+            with closing(resolver.open_profiles(resolver.project.directory, weaker)) as other:
+                inventory = yield from take_inventory(other, rest, everywhere=False, callers_first=False)
+                self._shared = {(place.variable, place.description) for place in inventory.places}
+
+    def list_places(self, name: str) -> dict[str, list[ValueLocation]]:
+        """Return the places of each declared secret among a variable's inputs."""
+        declared = self._manifest.declarations
+        return {
+            each: self._places[each] for each in self.inputs[name] if each in self._places and declared[each].secret
+        }
+
+    def find_origin(self, name: str) -> ValueOrigin:
+        """Return the least trusted origin among a variable's secrets, or without any, that of its line."""
+        origins = [self._classify_input(each) for each in self.list_secrets(name)]
+        return max(origins, key=get_args(ValueOrigin).index, default=self._classify_template(name))
+
+    def list_secrets(self, name: str) -> list[str]:
+        """Return the secrets among a variable's inputs that are not built from others, nor left out of its value."""
+        resolver = self._resolver
+        secrets = [each for each in self.inputs[name] if is_secret(resolver, each) and not self._is_template(each)]
+        if not self._outcomes[name].is_present:
+            return secrets
+        return [each for each in secrets if each == name or not self._is_blank(each)]
+
+    def list_own_secrets(self, name: str) -> list[str]:
+        return [each for each in self.list_secrets(name) if self._classify_input(each) == "profile"]
+
+    def list_inherited(self, name: str) -> list[str]:
+        """Return the inputs whose value or line is that of a weaker profile. The variable may be one."""
+        if len(self._manifest.profiles) == 1:
+            return []
+        return [each for each in self.inputs[name] if self._is_inherited(each)]
+
+    def list_unset(self, name: str) -> list[str]:
+        """Return the inputs that no source, line or default gives a value."""
+        return [each for each in self.inputs[name] if self._is_unset(each)]
+
+    def is_own(self, name: str) -> bool:
+        """Whether the profile has a value, a line or a need of its own for a variable, or for one of its secrets."""
+        if is_built_by_line(self._resolver, name) and self._classify_template(name) == "profile":
+            return self._outcomes[name].status is not ValueStatus.MISSING_OPTIONAL or bool(self.list_own_secrets(name))
+        is_needed = self._outcomes[name].status is not ValueStatus.MISSING_OPTIONAL
+        return any(self._is_own_secret(each, is_needed=is_needed) for each in self.list_secrets(name))
+
+    def _is_own_secret(self, name: str, *, is_needed: bool) -> bool:
+        resolver = self._resolver
+        origin = self._classify_input(name)
+        if origin == "dotenv":
+            if any(self._is_own_entry(place) for place in self._places.get(name, ())):
+                return True
+            file = resolver.dotenv.find_disabling_file(name) or find_deciding_file(resolver, name)
+            return self._is_own_file(file) and not has_sample_line(resolver, name)
+        if not self._is_unset(name):
+            return origin == "profile"
+        if not is_needed or not self._manifest.requires(self._manifest.declarations[name]):
+            return False
+        layout = resolver.dotenv.layout_by_variable.get(name)
+        if self._is_own_file(layout.find_primary_file(name) if layout else None):
+            return True
+        development = self._development.declarations.get(name)
+        return development is None or not self._development.requires(development)
+
+    def _classify_input(self, name: str) -> ValueOrigin:
+        resolver = self._resolver
+        if find_deciding_file(resolver, name) or resolver.dotenv.find_disabling_file(name):
+            return "dotenv"
+        place = self._used.get(name)
+        if place is None:
+            return "inherited"
+        if place.kind == "env":
+            return "environment"
+        if place.kind == "command" and name in self._outcomes and self._outcomes[name].source != place.description:
+            return "inherited"  # the command had no value, so it is a later source's
+        if place.ref is not None and self._manifest.select_service(place.ref.service) != place.ref.service:
+            return "inherited"
+        return "inherited" if (name, place.description) in self._shared else "profile"
+
+    def _classify_template(self, name: str) -> ValueOrigin:
+        file = find_deciding_file(self._resolver, name)
+        return "profile" if file is None or self._is_own_file(file) else "inherited"
+
+    def _is_inherited(self, name: str) -> bool:
+        if (file := find_deciding_file(self._resolver, name)) is not None:
+            return not self._is_own_file(file)
+        if name in self._used or self._is_unset(name) or not self._is_stored(name):
+            return name in self._used and self._classify_input(name) == "inherited"
+        development = self._development.declarations.get(name)
+        return development is not None and development.default == self._manifest.declarations[name].default
+
+    def _is_unset(self, name: str) -> bool:
+        resolver = self._resolver
+        if name in self._used or find_deciding_file(resolver, name) or resolver.dotenv.find_disabling_file(name):
+            return False
+        declaration = self._manifest.declarations.get(name)
+        if declaration is None:
+            return True
+        return declaration.compose is None and (declaration.default is None or not resolver.may_default(declaration))
+
+    def _is_blank(self, name: str) -> bool:
+        file = find_deciding_file(self._resolver, name)
+        return self._is_unset(name) if file is None else not file.lines[name].text.strip("'\"")
+
+    def _is_stored(self, name: str) -> bool:
+        return name in self._manifest.declarations and self._manifest.declarations[name].compose is None
+
+    def _is_template(self, name: str) -> bool:
+        is_composed = name in self._manifest.declarations and not self._is_stored(name)
+        return is_composed or is_built_by_line(self._resolver, name)
+
+    def _is_own_file(self, file: DotenvFile | None) -> bool:
+        return file is not None and (file.mode or DEFAULT_PROFILE) == self._manifest.profiles[-1]
+
+    def _is_project_entry(self, place: ValueLocation) -> bool:
+        return place.ref is not None and place.ref.service in self._manifest.services
+
+    def _is_own_entry(self, place: ValueLocation) -> bool:
+        return place.ref is not None and self._manifest.select_service(place.ref.service) == place.ref.service
+
+    @cached_property
+    def _development(self) -> Manifest:
+        with closing(self._resolver.open_profiles(self._resolver.project.directory, [DEFAULT_PROFILE])) as other:
+            return other.manifest
