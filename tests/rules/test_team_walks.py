@@ -1,4 +1,4 @@
-"""Random weeks of a team with branches and a host, in which the manual's promises must hold.
+"""Random weeks of a team with branches and hosts, in which the manual's promises must hold.
 
 `walk/promises.py` lists them. `walk/__main__.py` takes chosen walks, and counts the situations that they reach.
 """
@@ -21,8 +21,14 @@ DANGERS = (
     "conflict",
     "deploy on an older branch",
     "foreign file",
+    "push killed after a write",
+    "push last list failed",
+    "push written and failed",
+    "relink",
     "removal by an outsider",
+    "rollback after an interrupted push",
     "run production as an outsider",
+    "second profile",
     "undo of an exposed value",
     "write on a branch with older members",
     "write unaware of new members or a removal",

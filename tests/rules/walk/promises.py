@@ -20,6 +20,8 @@ LATER_VALUE = "a removed member or an outsider never reads a later value"
 DEVELOPMENT_VALUE = "production never gets a development value in place of its own"
 EVERYTHING_WORKS = "everything else works for a member"
 HOST = "the host never goes back"
+DESTINATION = "a destination gets only its own profile, and only while it is linked"
+REPEATED = "an interrupted push can be repeated, without --force"
 UP_TO_DATE = '"up to date" is true'
 TO_ROTATE = '"nothing to rotate" is true'
 NO_LOSS = "no value is lost, and no replaced value comes back"
@@ -66,6 +68,9 @@ class Promises:
         self._profiles = {}  # by value: the profiles in which anybody has stored it
         self._lines = set()
         self.deployers = {}  # by variable: who sent it last
+
+    def is_value_of(self, profile, value):
+        return profile in self._profiles.get(value, ())
 
     # --- who can read what ---
 
@@ -114,7 +119,7 @@ class Promises:
         self.deployers |= dict.fromkeys(outcome.deployed, person.name)
         if person.is_on_release:
             return
-        self._check_messages(outcome)
+        self._check_messages(person, outcome)
         self._check_changes(person, outcome)
         self._check_deployment(person, outcome)
         match outcome.words:
@@ -130,8 +135,9 @@ class Promises:
                 for entry in self.list_exposed(person):
                     self._report(TO_ROTATE, f"{entry} is still exposed")
 
-    def _check_messages(self, outcome):
-        if outcome.done.status not in range(23) or "Traceback" in outcome.text:
+    def _check_messages(self, person, outcome):
+        is_killed = person.env.get("FAULT", "").startswith("killed")
+        if (outcome.done.status not in range(23) and not is_killed) or "Traceback" in outcome.text:
             self._report(MESSAGES, f"the command crashed, with status {outcome.done.status}")
         messages = outcome.done.err if outcome.words[0] == "run" else outcome.text
         for value in filter(None, (*self._profiles, *outcome.entered)):
@@ -176,7 +182,7 @@ class Promises:
                 self._report(HOST, f"it got {value} for {name}, which {person.name} has seen replaced")
             if PRODUCTION not in self._profiles[value]:
                 self._report(DEVELOPMENT_VALUE, f"the host got {value} for {name}")
-        if outcome.words == ["push", "--check"] and outcome.done.status == 0:
+        if outcome.words == ["push", "--check"] and outcome.done.status == 0 and person.has_deployed:
             self._check_host(person)
         if outcome.words[0] in ("push", "status"):
             self._check_pruning(person, outcome)

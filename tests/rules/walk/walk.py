@@ -10,7 +10,7 @@ from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from ..user import parse_environment
-from . import steps
+from . import hosting, steps
 from .advice import clear_status
 from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile
 from .promises import ADVICE, EVERYTHING_WORKS, NO_LOSS, TO_ROTATE, UP_TO_DATE
@@ -44,6 +44,9 @@ WEIGHTS = {
     steps.tidy_up: 2,
     steps.deploy: 2,
     steps.release_new_value: 3,
+    hosting.relink: 2,
+    hosting.push_second_profile: 1,
+    hosting.interrupt_pushes: 2,
     steps.run_ci_job: 1,
     steps.remove_member: 4,
     steps.remove_as_outsider: 3,
@@ -68,6 +71,9 @@ TOUR = (
     steps.remove_as_outsider,
     steps.finish_removal,
     steps.add_member,
+    hosting.roll_back_unconfirmed_writes,
+    hosting.relink,
+    hosting.push_second_profile,
 )
 
 

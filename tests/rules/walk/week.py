@@ -1,4 +1,4 @@
-"""`Week`: the people, the remote and the host. It runs and records their commands, and checks the promises."""
+"""`Week`: the people, the remote and the hosts. It runs and records their commands, and checks the promises."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import shlex
 from typing import NamedTuple
 
 from .files import PRODUCTION, Keys, read_team_files
+from .github import GitHub
 from .history import History
 from .person import Person
 from .promises import Outcome, Promises
@@ -50,6 +51,7 @@ class Week:
         self.history = History(FOUNDER)
         self.keys = Keys()
         self.promises = Promises(self.history, self.keys, self.host, self.report)
+        self.github = GitHub(root / "github", self.promises, self.history, self.report)
         self.transcript = []
         self.findings = []
         self.reached = collections.Counter()
@@ -75,6 +77,7 @@ class Week:
 
     def add_person(self, name, bus=None, release=None):
         person = self.people[name] = Person(self.root / name, bus, release)
+        self.github.install_cli(person)
         person.public_key = person.do("team key").strip()
         self.keys.add_person(name, person.do("get identity --service com.factorywager.team"))
         return person
@@ -122,6 +125,7 @@ class Week:
         words = list(words)
         files = read_team_files(person.directory)
         host = self.read_host()
+        repositories = self.github.read_secrets()
         seen = person.view if person.is_on_release else person.seen | person.view
         entered = [value] if value else []
         if answer is None:
@@ -136,6 +140,7 @@ class Week:
         changes = [_compare(person.stored, stored), shared, _compare(host, self.read_host())]
         outcome = Outcome(words, done, seen, entered, *changes)
         self.promises.check_command(person, outcome)
+        self.github.check_command(person, outcome, _compare(repositories, self.github.read_secrets()))
         person.stored = stored
         if words[:2] == ["team", "trust"] and done.status == 0 and person.has_abandoned:
             person.seen = person.view
