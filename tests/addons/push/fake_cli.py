@@ -20,7 +20,11 @@ def print_list():
     if "list" in faults:
         sys.exit(faults["list"])
     if program == "vercel":
-        print(json.dumps({"envs": [{"key": name, "updatedAt": each["time"]} for name, each in secrets.items()]}))
+        target = [state.get("environment", "production")]
+        rows = [
+            {"id": name, "key": name, "updatedAt": each["time"], "target": target} for name, each in secrets.items()
+        ]
+        print(json.dumps({"envs": rows}))
     else:
         rows = [
             {"name": name, "updatedAt": each["time"], "digest": hashlib.sha256(each["value"].encode()).hexdigest()}
@@ -40,6 +44,22 @@ def run_fly(given):
         print_list()
     else:
         print("null")
+
+
+def call_vercel(given):
+    """The project is VERCEL_PROJECT_ID, or shop. The secrets belong to the environment of the last addition."""
+    name = words[1].rpartition("/")[2]
+    if words[1] == "ls":
+        print(f"> Environment Variables found for acme/{os.environ.get('VERCEL_PROJECT_ID', 'shop')}", file=sys.stderr)
+    elif words[1] == "add":
+        state["environment"] = words[3]
+        change_secret(words[2], given)
+    elif "--method" in words:
+        change_secret(name, json.loads(given)["value"] if given else None)
+    elif name == "env":
+        print_list()
+    else:
+        print(json.dumps({"id": name, "name": name, "accountId": "team_acme"}))
 
 
 def change_secret(name, value):
@@ -69,6 +89,8 @@ try:
     elif program == "gh" and words[0] == "repo":  # fw passes on the repository of --repo or GH_REPO
         repository = "/".join((words[-1] if "--" in words else "acme/shop").split("/")[-2:])
         print(json.dumps({"id": repository.lower(), "url": f"https://github.com/{repository}"}))
+    elif program == "vercel":
+        call_vercel(given)
     elif program == "deploy":
         change_secret(words[0], given)
     elif words[1] in ("list", "ls"):

@@ -100,7 +100,13 @@ class HostClient:
         yield from self.run(call.arguments, action, "fix the problem, then run the same command again", call.stdin)
 
     def run(self, arguments: Sequence[str], action: str, hint: str, stdin: bytes | None = None) -> Flow[bytes]:
-        """Run the CLI, pass on its warnings, and return its output.
+        """Return the standard output of `run_process`."""
+        return (yield from self.run_process(arguments, action, hint, stdin)).output
+
+    def run_process(
+        self, arguments: Sequence[str], action: str, hint: str, stdin: bytes | None = None
+    ) -> Flow[ProcessResult]:
+        """Run the CLI, pass on its warnings, and fail if it does.
 
         Args:
             action: completes "the CLI could not", in the error.
@@ -114,7 +120,7 @@ class HostClient:
         if result.status:
             reason = f": {message}" if message else ""
             raise PlatformError(f"{self._name} could not {action} (exit status {result.status}){reason}", hint=hint)
-        return result.output
+        return result
 
     def _report_warnings(self, result: ProcessResult) -> str:
         """Pass on the warnings that are new, and return the rest of the CLI's message."""

@@ -1,11 +1,17 @@
-"""Vercel, through its CLI."""
+"""Vercel, through its CLI.
+
+`vercel api` lists, updates and deletes. `vercel env` does not show which custom environments share a variable, resets
+its type on an update, and cannot tell it from a branch variable of the same name.
+"""
 
 from __future__ import annotations
 
+import json
+import re
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from ....model.shell import join_arguments
+from ....errors import ArgumentValueError, PlatformError
 from ....records.pushes import Destination
 from .host import Call, Changes, Host, Listing
 
@@ -16,31 +22,63 @@ if TYPE_CHECKING:
     from ....project.project import Project
     from ..client import HostClient
 
+# "team/project", after the escape sequence that starts a hyperlink, if there is one.
+_LISTED_PROJECT: Final = re.compile(r"Environment Variables found for (?:\S*\x07)?([\w.-]+)/([\w.-]+)")
+_WARNING: Final = re.compile(r"\s*(!|WARN(ING)?\b)")
+_OPTIONS_WITH_VALUE: Final = re.compile(r"--(project|scope|team|cwd|global-config|local-config|api)|-[STQA]")
+_FLAGS: Final = ("--debug", "-d", "--no-color", "--non-interactive")
+
 
 class Vercel(Host):
     title, programs, tokens = "Vercel", ("vercel",), ("VERCEL_TOKEN",)
+    minimum_version = (51, 0, 0)
     # The CLI reads its input once and silently drops the rest, so a value must fit the pipe's buffer.
     max_bytes = {"win32": 4096, "darwin": 16_384}.get(sys.platform, 65_536)
     afterwards = "The changes take effect with your next deployment."
     ENVIRONMENTS: Final = ("production", "preview", "development")
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
-        yield from ()
-        words = join_arguments([*filter(None, [self.target.environment]), *self.arguments])
-        return Destination(f"{self.title} {words}".rstrip(), {"folder": self.target.folder, "words": words})
+        self.arguments = [*_remove_project_option(self.target.arguments), "--non-interactive"]
+        team, name = yield from self._find_linked_project(client)
+        call = ["api", f"/v9/projects/{name}", *self.arguments, "--scope", team]
+        return (yield from client.read_json(call, "describe the project", self._pin_destination))
+
+    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
+        return filter(_WARNING.match, errors.splitlines())
 
     def build_list_call(self) -> Sequence[str]:
-        return ["env", "ls", self.target.environment, "--format", "json", *self.arguments]
+        return self._build_api_call(f"/v10/projects/{self._project_id}/env")
 
     def parse_listing(self, document: Any) -> Listing:
-        return {row["key"]: str(row["updatedAt"]) for row in document["envs"] if not row.get("gitBranch")}
+        rows = [row for row in document["envs"] if not row.get("gitBranch")]
+        self._variables = {row["key"]: row for row in rows if self._environment_id in _list_environments(row)}
+        return {name: str(row["updatedAt"]) for name, row in self._variables.items()}
 
     def build_calls(self, changes: Changes) -> Iterator[Call]:
-        environment = self.target.environment
-        sensitive = [] if environment == "development" else ["--sensitive"]  # Vercel rejects it there
+        sensitive = [] if self._environment_id == "development" else ["--sensitive"]  # Vercel rejects it there
         for name, value in changes.items():
-            verb, options = ("rm", []) if value is None else ("add", ["--force", *sensitive])
-            yield Call([name], ["env", verb, name, environment, *options, "--yes", *self.arguments], value)
+            if name not in self._variables:
+                options = ["--force", *sensitive, "--yes", *self.arguments]
+                yield Call([name], ["env", "add", name, self._environment_id, *options], value)
+                continue
+            call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{self._variables[name]['id']}")
+            if value is None:
+                yield Call([name], [*call, "--method", "DELETE", "--dangerously-skip-permissions"])  # its --yes
+            else:
+                body = json.dumps({"value": value.decode()}).encode()
+                yield Call([name], [*call, "--method", "PATCH", "--input", "-"], body)
+
+    def find_change_problem(self, name: str) -> str | None:
+        row = self._variables.get(name)
+        if row is None:
+            return None
+        if row.get("configurationId"):
+            return "an integration manages it (change it there, or disconnect that in Vercel's dashboard)"
+        others = [self._slugs.get(each, each) for each in _list_environments(row) if each != self._environment_id]
+        if others:
+            own = self._slugs[self._environment_id]
+            return f"shared with {', '.join(others)} (remove {own} from its environments in Vercel's dashboard)"
+        return None
 
     def find_value_problem(self, value: bytes) -> str | None:
         if not value:
@@ -48,3 +86,64 @@ class Vercel(Host):
         if value.endswith(b"\n") and value.count(b"\n") == 1:
             return "vercel would drop its final newline"
         return super().find_value_problem(value)
+
+    def _find_linked_project(self, client: HostClient) -> Flow[tuple[str, str]]:
+        """Return the names of the team and the project that `vercel env` chooses. This call never links a folder."""
+        hint = f"check that vercel is logged in, and run `vercel link` in {client.directory}"
+        # With --non-interactive, a folder outside of a monorepo's only linked project would count as that project.
+        result = yield from client.run_process(["env", "ls", *self.target.arguments], "find the project", hint)
+        found = _LISTED_PROJECT.search(result.errors)
+        if found is None:
+            raise PlatformError(
+                f"vercel did not say which project {client.directory} belongs to",
+                hint="run `vercel link` there, or name the project after --, such as `-- --project shop`",
+            )
+        return found[1], found[2]
+
+    def _pin_destination(self, project: Any) -> Destination:
+        """Choose the environment from the API's description of the project, and make later calls use both."""
+        custom = {each["id"]: each["slug"] for each in project.get("customEnvironments") or ()}
+        self._slugs = {name: name for name in self.ENVIRONMENTS} | custom
+        wanted = self.target.environment
+        matches = [identifier for identifier, slug in self._slugs.items() if wanted in (identifier, slug)]
+        if not matches:
+            raise ArgumentValueError(
+                f"Vercel project {project['name']} has no environment {wanted}",
+                hint=f"use --environment with one of: {', '.join(self._slugs.values())}",
+            )
+        self._environment_id = matches[0]
+        self._project_id = project["id"]
+        self._team_id = project["accountId"]
+        self.environment = {"VERCEL_ORG_ID": self._team_id, "VERCEL_PROJECT_ID": self._project_id}
+        self.environment |= {
+            "NOW_ORG_ID": None,
+            "NOW_PROJECT_ID": None,
+        }  # their old names; the CLI rejects both at once
+        address = {"team": self._team_id, "project": self._project_id, "environment": self._environment_id}
+        return Destination(f"Vercel project {project['name']}, {self._slugs[self._environment_id]}", address)
+
+    def _build_api_call(self, path: str) -> list[str]:
+        return ["api", path, *self.arguments, "--scope", self._team_id]
+
+
+def _list_environments(row: Any) -> list[str]:
+    target = row.get("target") or []
+    standard = [target] if isinstance(target, str) else target
+    return [*standard, *(row.get("customEnvironmentIds") or ())]
+
+
+def _remove_project_option(arguments: Sequence[str]) -> Iterator[str]:
+    """Yield the arguments but ``--project``, which would outrank the pinned project. Reject those that are unknown."""
+    words = iter(arguments)
+    for word in words:
+        option, has_value, _ = word.partition("=")
+        if option in _FLAGS:
+            yield word
+        elif _OPTIONS_WITH_VALUE.fullmatch(option):
+            given = [word] if has_value else [word, next(words, "")]
+            yield from () if option == "--project" else given
+        else:
+            raise ArgumentValueError(
+                f"cannot pass {option} to vercel",
+                hint="only --project and vercel's global options can follow --; branch variables are not supported",
+            )
