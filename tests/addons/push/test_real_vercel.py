@@ -1,0 +1,132 @@
+"""The real vercel, at the oldest and the newest version: which project a push reaches, and what else it changes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ConflictError
+from harness.command_line import Done
+from harness.deployment import VERSIONS, Deployment
+from harness.mocks.hosts.vercel import Vercel
+
+pytestmark = [pytest.mark.long, pytest.mark.release]
+
+KEY, NEW, THEIRS = "example-api-key-1", 'example "key"\n2 é\n', "set-in-the-dashboard"
+BLOG = {"VERCEL_ORG_ID": Vercel.TEAM, "VERCEL_PROJECT_ID": "prj_blog"}
+
+
+@pytest.fixture(params=VERSIONS)
+def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
+    with Deployment(tmp_path, "vercel", request.param) as machine:
+        yield machine
+
+
+@pytest.fixture
+def host(machine: Deployment) -> Vercel:
+    assert isinstance(machine.host, Vercel)
+    return machine.host
+
+
+def _link_folder(machine: Deployment, project: str, team: str = Vercel.TEAM, folder: str = "shop") -> None:
+    machine.write_file(f"{folder}/.vercel/project.json", json.dumps({"orgId": team, "projectId": project}))
+
+
+def _read_plan(done: Done) -> dict[str, str]:
+    (target,) = json.loads(done.out)["targets"]
+    return {each["name"]: each["reason"] or each["action"] for each in target["secrets"]}
+
+
+def test_the_guides_example_works_until_a_relink(machine: Deployment, host: Vercel) -> None:
+    machine.write_file("shop/package.json", '{"dependencies": {"next": "15"}}')
+    machine.write_file("shop/.env", "API_KEY=example-dev-key-4f7d2b\nSESSION_SECRET=dev-9f8a7c6d5e4b\n")
+    machine.write_file("shop/.env.production", f"API_KEY={KEY}\n")
+    machine.check("fw", "import", ".env", ".env.production", "--yes")
+    done = machine.push("--yes")
+    assert (done.status, host.values) == (0, {"API_KEY": KEY}), done.err
+    assert "Vercel project shop, production (profile production)" in done.out.decode() + done.err
+    assert "warning" not in done.err
+
+    theirs = dict(host.add_row("API_KEY", THEIRS, ["production"], "prj_other"))
+    _link_folder(machine, "prj_other", "team_other")
+    done = machine.push_again("--check")  # there is nothing to send
+    assert (done.status, "another one of that name" in done.err) == (ConflictError.exit_status, True), done.err
+    assert machine.push("--yes", "--force").status == ConflictError.exit_status
+    _link_folder(machine, Vercel.PROJECT)
+    done = machine.push("--yes", "--force", env=BLOG)
+    assert (done.status, "project blog" in done.err) == (ConflictError.exit_status, True), done.err
+    assert host.rows == [theirs]
+
+
+def test_a_relink_during_a_push_changes_nothing(machine: Deployment, host: Vercel) -> None:
+    values = {"FIRST": KEY, "SECOND": f'"{NEW}" ', "THIRD": " padded "}
+    machine.create_project(values)
+    host.environment = "preview"
+    host.after_write = lambda: _link_folder(machine, "prj_other", "team_other")
+    done = machine.push("--yes", "--environment", "preview")
+    assert (done.status, host.values, host.rows) == (0, values, []), done.err
+    assert "starts and ends with whitespace" in done.err  # the CLI's warning
+
+
+def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: Vercel) -> None:
+    def find_label(*arguments: str) -> str:
+        done = machine.push("--dry-run", "--json", *arguments)
+        assert done.status == 0, done.err
+        return done.out.decode()
+
+    machine.create_project({"API_KEY": KEY})
+    _link_folder(machine, "prj_blog", folder="shop/blog")
+    assert "project blog" in find_label("--", "--cwd", "blog", "--scope=other")
+    if machine.version == "newest":  # the oldest has no --project
+        done = machine.push("--yes", "--", "--project", "shop", "--scope", "other")
+        assert [(row["project"], row["value"]) for row in host.rows] == [("prj_other", KEY)], done.err
+
+    link = machine.directory / ".vercel/project.json"
+    link.unlink()
+    projects = [{"id": "prj_blog", "name": "blog", "directory": "apps/blog"}]
+    machine.write_file("shop/.vercel/repo.json", json.dumps({"orgId": Vercel.TEAM, "projects": projects}))
+    done = machine.push("--yes")
+    assert (done.status, "vercel link" in done.err, link.exists()) == (17, True, False), done.err
+    machine.directory = machine.write_file("shop/apps/blog/package.json", "{}").parent
+    assert "project blog" in find_label()
+
+
+def test_a_custom_environment_has_two_names(machine: Deployment, host: Vercel) -> None:
+    machine.create_project({"API_KEY": KEY})
+    done = machine.push("--yes", "--environment", "qa")
+    assert [(row["customEnvironmentIds"], row["value"]) for row in host.rows] == [([Vercel.CUSTOM], KEY)], done.err
+    done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
+    assert "Vercel project shop, qa gets profile production" in done.err
+    done = machine.push("--yes", "--environment", "staging")
+    assert (done.status, "development, qa" in done.err) == (2, True), done.err
+
+
+def test_a_write_changes_one_value_in_one_environment(machine: Deployment, host: Vercel) -> None:
+    fields = {
+        "SHARED": {},
+        "WITH_QA": {"customEnvironmentIds": [Vercel.CUSTOM]},
+        "MANAGED": {"configurationId": "icfg"},
+    }
+    for name, more in fields.items():
+        host.add_row(name, THEIRS, ["preview"] if more else ["production", "preview"], **more)
+    for name in ("ADDED", "READABLE"):
+        host.add_row(name, THEIRS, ["preview"], gitBranch="feature")
+    untouched = [dict(row) for row in host.rows]
+    readable = host.add_row("READABLE", THEIRS, ["preview"], comment="From the mail provider")
+    host.environment = "preview"
+    machine.create_project(dict.fromkeys([*fields, "READABLE"], NEW) | {"ADDED": KEY})
+
+    done = machine.push("--yes", "--force", "--json", "--environment", "preview")
+    assert _read_plan(done) == dict.fromkeys(fields, "unsupported") | {"ADDED": "add", "READABLE": "update"}, done.err
+    assert (done.status, b"shared with qa" in done.out) == (22, True), done.err
+    assert (host.values, host.rows) == ({"ADDED": KEY}, [*untouched, readable])
+    assert (readable["value"], readable["type"], readable["comment"]) == (NEW, "encrypted", "From the mail provider")
+
+    readable["target"] = ["preview", "production"]
+    machine.declare_secrets([])
+    done = machine.push_again("--yes", "--prune", "--force", "--json")
+    assert _read_plan(done) == {"ADDED": "delete", "READABLE": "unsupported"}, done.err
+    assert (host.values, host.rows) == ({}, [*untouched, readable])

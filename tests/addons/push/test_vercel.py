@@ -1,0 +1,25 @@
+"""Vercel's guards, with a stand-in for its CLI; test_real_vercel.py has the real one."""
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from .project import VERCEL
+
+pytestmark = pytest.mark.external
+
+
+def test_an_old_vercel_is_rejected(shop):
+    shop.set_faults(version="50.22.1")  # it cannot add to all preview branches without asking
+    assert "install vercel 50.23.0 or later" in shop.fw(f"push {VERCEL}", 17)
+    assert shop.values == {}
+
+
+@pytest.mark.parametrize("arguments", ["--git-branch feature", "--debug feature"])
+def test_a_branch_is_rejected(shop, arguments):
+    assert "branch variables are not supported" in shop.fw(f"push {VERCEL} -- {arguments}", 2)
+
+
+def test_force_does_not_follow_a_relink(pushed):
+    message = pushed.fw(f"push {VERCEL} --force", ConflictError.exit_status, env={"VERCEL_PROJECT_ID": "blog"})
+    assert "now leads to Vercel project blog, production" in message
