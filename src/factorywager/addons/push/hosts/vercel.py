@@ -38,7 +38,7 @@ class Vercel(Host):
     ENVIRONMENTS: Final = ("production", "preview", "development")
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
-        self.arguments = [*_remove_project_option(self.target.arguments), "--non-interactive"]
+        self.arguments = list(_remove_project_option(self.target.arguments))
         team, name = yield from self._find_linked_project(client)
         call = ["api", f"/v9/projects/{name}", *self.arguments, "--scope", team]
         return (yield from client.read_json(call, "describe the project", self._pin_destination))
@@ -56,9 +56,11 @@ class Vercel(Host):
 
     def build_calls(self, changes: Changes) -> Iterator[Call]:
         sensitive = [] if self._environment_id == "development" else ["--sensitive"]  # Vercel rejects it there
+        # An empty name means all branches. --non-interactive would too, but it hides errors in JSON on standard output.
+        branch = [""] if self._environment_id == "preview" else []
         for name, value in changes.items():
             if name not in self._variables:
-                options = ["--force", *sensitive, "--yes", *self.arguments]
+                options = [*branch, "--force", *sensitive, "--yes", *self.arguments]
                 yield Call([name], ["env", "add", name, self._environment_id, *options], value)
                 continue
             call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{self._variables[name]['id']}")
@@ -90,7 +92,6 @@ class Vercel(Host):
     def _find_linked_project(self, client: HostClient) -> Flow[tuple[str, str]]:
         """Return the names of the team and the project that `vercel env` chooses. This call never links a folder."""
         hint = f"check that vercel is logged in, and run `vercel link` in {client.directory}"
-        # With --non-interactive, a folder outside of a monorepo's only linked project would count as that project.
         result = yield from client.run_process(["env", "ls", *self.target.arguments], "find the project", hint)
         found = _LISTED_PROJECT.search(result.errors)
         if found is None:
