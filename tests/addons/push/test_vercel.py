@@ -10,8 +10,8 @@ pytestmark = pytest.mark.external
 
 
 def test_an_old_vercel_is_rejected(shop):
-    shop.set_faults(version="50.22.1")  # it cannot add to all preview branches without asking
-    assert "install vercel 50.23.0 or later" in shop.fw(f"push {VERCEL}", 17)
+    shop.set_faults(version="50.8.1")
+    assert "install vercel 50.9.0 or later" in shop.fw(f"push {VERCEL}", 17)
     assert shop.values == {}
 
 

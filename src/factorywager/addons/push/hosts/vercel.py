@@ -31,7 +31,7 @@ _FLAGS: Final = ("--debug", "-d", "--no-color", "--non-interactive")
 
 class Vercel(Host):
     title, programs, tokens = "Vercel", ("vercel",), ("VERCEL_TOKEN",)
-    minimum_version = (50, 23, 0)
+    minimum_version = (50, 9, 0)  # the first whose `vercel api` can delete without asking
     # The CLI reads its input once and silently drops the rest, so a value must fit the pipe's buffer.
     max_bytes = {"win32": 4096, "darwin": 16_384}.get(sys.platform, 65_536)
     afterwards = "The changes take effect with your next deployment."
