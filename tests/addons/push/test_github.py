@@ -37,3 +37,11 @@ def test_an_organization_that_1_5_recorded_can_be_replaced(shop):
     assert "fw push command --only MAIL_PASSWORD --profile production -- gh secret set" in output
     shop.fw(output.split("then run `fw ")[1].partition("`")[0])
     assert "has not been pushed" in shop.fw("push --check", 3)
+
+
+def test_warnings_are_passed_on_once_and_update_notices_are_not(shop):
+    program = shop.bin / "gh"
+    lines = "printf '! First problem\\nwarning: second problem\\nA new release of gh is available\\n' >&2\nexec "
+    program.write_text(program.read_text().replace("exec ", lines))
+    output = shop.fw(PUSH)
+    assert [output.count(text) for text in ("First problem", "second problem", "new release")] == [1, 1, 0]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from collections.abc import Iterator
@@ -12,6 +13,8 @@ import pytest
 from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
 from harness.command_line import Done
 from harness.deployment import Deployment
+from harness.mocks.hosts.github import GitHub
+from harness.mocks.hosts.host import TOKEN
 from harness.parts import require
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
@@ -49,6 +52,50 @@ def test_a_changed_remote_or_variable_stops_the_push(machine: Deployment) -> Non
     assert machine.host.places == {"R_shop/actions": LIVE, "R_blog/actions": {"API_KEY": "of-the-blog"}}
     _expect(machine.push("--yes", env={"GH_REPO": "ACME/Shop"}), 0, SHOP)
     assert machine.host.values == changed
+
+
+def test_a_repository_of_that_name_on_another_server_is_another(machine: Deployment) -> None:
+    class OtherServer(GitHub):
+        domain = "other.test"
+
+    other = OtherServer(machine)
+    push = ("--yes", "--force", "--", "--repo", "acme/shop")
+    _expect(machine.push(*push), 0)
+    variables = {"GH_HOST": other.domain, "GH_ENTERPRISE_TOKEN": TOKEN}
+    _expect(machine.push(*push, env=variables), ConflictError.exit_status, "another one of that name")
+    assert other.written == []
+
+
+def test_a_record_of_1_5_gains_only_its_own_repository(machine: Deployment) -> None:
+    _expect(machine.push("--yes"), 0)
+    (path,) = (path for path in machine.read_user_files() if path.match("pushes/*/*.json"))
+    document = json.loads(path.read_text())
+    del document["targets"][0]["destination"]
+    path.write_text(json.dumps(document))
+    changed = _change_key(machine)
+    _expect(machine.push("--yes", "--force", env={"GH_REPO": "acme/blog"}), ConflictError.exit_status)
+    _expect(machine.push_again("--yes"), 0, SHOP)
+    assert machine.host.places == {"R_shop/actions": changed}
+
+
+def test_values_arrive_whole_in_an_environment_and_are_pruned_there(machine: Deployment) -> None:
+    values = {"API_KEY": ' "a" $HOME \\n é ', "PEM": 'first "$X" \\\nsecond\r\n\n'}
+    machine.host.set_value("PEM", "of-the-repository")
+    machine.create_project(values)
+    _expect(machine.push("--yes", "--", "--env", "release"), 0)
+    assert machine.host.places["R_shop/environments/release"] == values
+    machine.declare_secrets(["API_KEY"])
+    _expect(machine.push_again("--yes", "--prune"), 0)
+    assert list(machine.host.places["R_shop/environments/release"]) == ["API_KEY"]
+    assert machine.host.values == {"PEM": "of-the-repository"}
+
+
+def test_a_token_without_graphql_needs_the_repositorys_name(machine: Deployment) -> None:
+    machine.host.has_graphql = False
+    _expect(machine.push("--yes"), PlatformError.exit_status, "set GH_REPO")
+    _expect(machine.push("--yes", env={"GH_REPO": "acme/shop"}), 0, SHOP)
+    _expect(machine.push("--yes", env={"GH_REPO": "acme/blog"}), ConflictError.exit_status)
+    assert machine.host.places == {"R_shop/actions": LIVE}
 
 
 def test_a_remote_that_changes_during_the_question_is_ignored(machine: Deployment) -> None:

@@ -93,6 +93,10 @@ class GitHub(Host):
         known = {key: part for key, part in parts.items() if part}
         return Destination(name, {**known, "environment": environment.lower(), "app": app})
 
+    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
+        yield from super().list_warnings(errors, output)
+        yield from (line for line in errors.splitlines() if line.startswith("! "))
+
     def build_list_call(self) -> Sequence[str]:
         return ["secret", "list", "--json", "name,updatedAt", *self.arguments]
 
@@ -143,9 +147,9 @@ def _find_repository(client: HostClient, named: str) -> Flow[_Repository]:
     call = ["repo", "view", "--json", "id,url", *(["--", named] if named else [])]
     try:
         return (yield from client.read_json(call, "find the repository", _parse_view))
-    except PlatformError:
+    except PlatformError as error:
         if not is_named:
-            raise
+            raise PlatformError(error.message, hint="try again, or set GH_REPO to OWNER/REPO") from None
     # This was the only call to GitHub's GraphQL API, which may be closed to a token that can manage secrets.
     return _parse_repository(named, client.environment.get("GH_HOST", ""))
 
