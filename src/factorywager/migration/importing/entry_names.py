@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
@@ -59,7 +60,12 @@ class EntryNamer:
     def claim(self, service: str, entry: str, value: str, file: str) -> str | None:
         """Reserve an entry for a file's value; returns why that is not possible, as a clause."""
         other, owner = self._claims.setdefault((service, entry), (value, file))
-        return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
+        if other == value:
+            return None
+        advice = "import each file from its own folder"
+        if os.path.dirname(owner) == os.path.dirname(file):  # such as Wrangler's .dev.vars and .dev.vars.production
+            advice = "for a profile each, undo the import, rename the files to .env and .env.PROFILE, and import again"
+        return f"{owner} sets it to a different value; {advice}"
 
     def list_already_imported(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[FoundValue, str]]]:
         """The variable and the entry of each comment or reference in a file.  It never prompts.
