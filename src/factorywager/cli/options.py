@@ -110,9 +110,10 @@ def optional(metavar: str, help: str, *, read: Any = None) -> Any:  # noqa: A002
     return OptionField((), metavar, help, read=read)
 
 
-def remaining(metavar: str, help: str) -> tuple[str, ...]:  # noqa: A002
-    """All further arguments; none may be empty, as ``"$FILE"`` is where the variable is not set."""
-    return OptionField((), metavar, help, read=_parse_nonempty, default=(), many=True)  # type: ignore[return-value]
+def remaining(metavar: str, help: str, *, may_be_empty: bool = False) -> tuple[str, ...]:  # noqa: A002
+    """All further arguments; by default none may be empty, as ``"$FILE"`` is where the variable is not set."""
+    read = str if may_be_empty else _parse_nonempty
+    return OptionField((), metavar, help, read=read, default=(), many=True)  # type: ignore[return-value]
 
 
 def command(metavar: str, help: str, *, required: bool = True) -> tuple[str, ...]:  # noqa: A002

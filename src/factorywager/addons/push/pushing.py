@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...errors import CanceledError, ConflictError, FactoryWagerError, PlatformError
+from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, PlatformError
 from ...project.local_values import are_comparable
 from ...project.pushed_copies import format_forget_command, open_target_resolver
 from ...project.service_claims import identify_repository
@@ -137,7 +137,13 @@ class Push:
                 record = record._replace(secrets=known.secrets)
             elif known.target.host == record.target.host:
                 others.append(known)
-        destination = self._destination = self._session.run(self.host.find_destination(self._client, project))
+        try:
+            destination = self._destination = self._session.run(self.host.find_destination(self._client, project))
+        except ArgumentValueError as error:
+            if not record.secrets:
+                raise
+            advice = f"other options make a new target, so first run `{self._format_forget_command(record)}`"
+            raise ArgumentValueError(error.message, hint=f"{error.hint}; {advice}") from None
         destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
         self._listing = self._list_secrets()
         self._require_own_destination(others)

@@ -49,7 +49,9 @@ class Options(DryRunOptions, ScopedOptions):
     EXCLUSIVE = (("check", "forget"), *product(("check", "forget"), ("force", "prune")))
 
     host: str | None = optional("HOST", f"{', '.join(HOSTS)} (default: every earlier target)", read=_parse_host)
-    arguments: tuple[str, ...] = remaining("ARG", "after --: options for the host's CLI, or the command")
+    arguments: tuple[str, ...] = remaining(
+        "ARG", "after --: options for the host's CLI, or the command", may_be_empty=True
+    )
     only: tuple[str, ...] = repeated("--only", "NAME", "push only this secret, even if it is inherited (repeatable)")
     environment: str | None = option("--environment", "NAME", "Vercel's environment (default: the profile's name)")
     check: bool = flag("--check", help="report whether earlier targets are out of date")

@@ -93,17 +93,20 @@ def _narrow_to_folder(records: list[PushRecord], project: Project, *, is_exact: 
     """Return the targets of the current app, or at the project's root, of all apps.
 
     Args:
-        is_exact: whether the current folder's targets, if it has any, are the only ones.
+        is_exact: whether the current folder's targets, if it has any, are the only ones. Of those, one without
+            arguments is the only one, since no other command line can select it.
     """
     folder = _get_folder(project)
     own = [record for record in records if record.target.folder == folder]
     if own and is_exact:
-        return own
+        return [record for record in own if not record.target.arguments] or own
     app = make_relative_path(identify_path(project.directory), identify_path(project.root)).replace(os.sep, "/")
     return [record for record in records if app == "." or f"{record.target.folder}/".startswith(f"{app}/")]
 
 
 def _check_arguments(host: str, arguments: Sequence[str]) -> None:
+    if "" in arguments and host != "cloudflare":  # to wrangler, `--env ""` is the top-level Worker
+        raise ArgumentValueError("an argument after -- is empty", hint="check that each shell variable is set")
     if host == "command":
         if not any(NAME_PLACEHOLDER in word for word in arguments[1:]):
             raise ArgumentValueError(
