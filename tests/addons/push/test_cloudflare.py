@@ -1,0 +1,109 @@
+"""Which Worker a push to Cloudflare goes to, and when it stops. No wrangler runs here."""
+
+import pytest
+
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError
+
+from .project import LIVE, MAIL, PRODUCTION, TEST
+from .wrangler_cases import CASES, TOML, Case, find_destination
+
+WITH_PRODUCTION = {"wrangler.toml": f"{TOML}[env.prod]\n"}
+
+
+@pytest.mark.parametrize("case", CASES.values(), ids=list(CASES))
+def test_the_destination_is_the_worker_that_wrangler_uses(tmp_path, case):
+    _, address = find_destination(case, case.write_files(tmp_path), "default", profiles=())
+    assert f"{address['account']}/{address['worker']}" == case.expected
+
+
+@pytest.mark.parametrize(
+    ("profile", "case"),
+    [
+        ("default", Case("shop", files=WITH_PRODUCTION)),
+        ("prod", Case("shop")),
+        ("staging", Case("shop", "--env ''")),
+        ("staging", Case("shop", files={"wrangler.toml": 'name = "shop"'})),
+        ("staging", Case("shop-staging", "--name shop-staging")),
+        ("staging", Case("shop-staging", variables={"CLOUDFLARE_ENV": "staging"})),
+        ("production", Case("shop-staging", "--env staging")),
+        ("production", Case("europe", variables={"CLOUDFLARE_ENV": "eu"})),
+    ],
+)
+def test_a_clear_target_needs_no_other_option(tmp_path, profile, case):
+    assert find_destination(case, case.write_files(tmp_path), profile)[1]["worker"] == case.expected
+
+
+@pytest.mark.parametrize(
+    ("profile", "case"),
+    [
+        ("staging", Case('`-- --env staging`, or with `-- --env ""`')),
+        ("preview", Case('`-- --env NAME`, or with `-- --env ""`')),
+        ("production", Case("`-- --env prod`", files=WITH_PRODUCTION)),
+        ("production", Case("CLOUDFLARE_ENV selects", variables={"CLOUDFLARE_ENV": "staging"})),
+        ("production", Case("CLOUDFLARE_ENV selects", files={".env": "CLOUDFLARE_ENV=staging"})),
+        ("staging", Case("`-- --env staging`", variables={"CLOUDFLARE_ENV": "eu"})),
+        ("staging", Case("no environment stagign; it has staging, eu", "--env stagign")),
+        ("staging", Case("`-- --name shop-qa`", "--env qa", {"wrangler.toml": 'name = "shop"'})),
+        ("staging", Case("Pages", files={"wrangler.toml": 'name = "shop"\npages_build_output_dir = "dist"'})),
+        ("staging", Case("service environments", "-e staging", {"wrangler.toml": f"legacy_env = false\n{TOML}"})),
+        ("staging", Case("found no Worker's name", files={"wrangler.toml": ""})),
+        ("staging", Case("not a TOML or JSON file", "--config missing.toml")),
+        ("staging", Case("what --legacy-env means", "--legacy-env=false")),
+        ("staging", Case("exactly one value", "--env eu -e staging")),
+        ("staging", Case("exactly one value", "--env")),
+        ("staging", Case("cannot read", files={"wrangler.json": '{"name": 1}'})),
+        ("staging", Case("cannot read", files={"wrangler.json": '{"name": "shop", "env": {"staging": null}}'})),
+        ("staging", Case("cannot read", files={"wrangler.toml": "name = "})),
+    ],
+)
+def test_an_unclear_or_unsupported_target_is_rejected(tmp_path, profile, case):
+    with pytest.raises((ArgumentValueError, CorruptError)) as caught:
+        find_destination(case, case.write_files(tmp_path), profile)
+    assert case.expected in f"{caught.value.message} {caught.value.hint}"
+
+
+def test_an_account_that_changes_before_the_write_stops_it(tmp_path):
+    folder = Case("").write_files(tmp_path)
+    host, _ = find_destination(Case(""), folder, "production")
+    (folder / "wrangler.toml").write_text(TOML.replace("top", "new"))
+    with pytest.raises(ConflictError):
+        list(host.build_calls({"API_KEY": b"example"}))
+
+
+@pytest.mark.parametrize(("arguments", "skipped"), [("", ["TOP"]), ("-e staging", ["OWN"]), ("--name other", [])])
+def test_a_plain_variable_of_the_worker_is_not_replaced(tmp_path, arguments, skipped):
+    config = 'name = "shop"\nvars = {TOP = "1", SECRET = "1"}\nenv.staging.vars = {OWN = "1"}'
+    case = Case("", arguments, {"wrangler.toml": config})
+    host, _ = find_destination(case, case.write_files(tmp_path), "production")
+    host.parse_listing([{"name": "SECRET"}])
+    assert [name for name in ("TOP", "OWN", "SECRET") if host.find_change_problem(name)] == skipped
+
+
+@pytest.mark.external
+def test_a_wrangler_that_cannot_delete_in_bulk_is_not_used(shop):
+    shop.set_faults(version="4.95.0")
+    assert "install wrangler 4.96.0 or later" in shop.fw("push cloudflare --profile production --yes", 17)
+    assert [call["argv"] for call in shop.calls] == [["wrangler", "--version"]]
+
+
+@pytest.mark.external
+def test_only_wranglers_environment_may_be_empty(shop):
+    assert "is empty" in shop.fw("push github --profile production --yes -- --env ''", 2)
+    assert "exactly one value" in shop.fw("push cloudflare --profile production --yes -- --name ''", 2)
+    shop.fw("push cloudflare --profile production --yes -- --env ''")
+    assert shop.values == PRODUCTION
+
+
+@pytest.mark.long
+@pytest.mark.external
+def test_the_advice_for_dev_vars_leads_to_a_profile(empty):
+    (empty.root / "wrangler.toml").write_text('name = "shop"\n')
+    (empty.root / ".dev.vars").write_text(f"STRIPE_SECRET_KEY={TEST}\n")
+    (empty.root / ".dev.vars.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\n")
+    assert "rename the files to .env and .env.PROFILE" in empty.fw("import .dev.vars .dev.vars.production", 20)
+    empty.fw("import --undo")
+    (empty.root / ".dev.vars").rename(empty.root / ".env")
+    (empty.root / ".dev.vars.production").rename(empty.root / ".env.production")
+    empty.fw("import .env .env.production")
+    empty.fw("push cloudflare --profile production --yes")
+    assert empty.values == PRODUCTION
