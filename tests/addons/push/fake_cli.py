@@ -78,6 +78,12 @@ def change_secret(name, value):
         secrets.pop(name, None)
         if value is not None:
             secrets[name] = {"value": value, "time": state["time"]}
+    if fault == "late":
+        sys.exit("the connection was reset")
+    if fault == "unlisted":
+        faults["list"] = "the connection was reset"
+    if fault == "warn":
+        print(f"Warning: weak value {value}", file=sys.stderr)
 
 
 try:

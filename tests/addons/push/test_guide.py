@@ -28,7 +28,7 @@ def test_the_guide_shows_the_real_output(shop):
         terminal.type("y\r")
         terminal.end()
         assert [each for each in expected if each not in terminal.screen] == [], terminal.screen
-        assert "pushing to Vercel (production): 0 of " in terminal.screen
+        assert "pushing to Vercel project shop, production (profile production): 0 of " in terminal.screen
     assert shop.values == PRODUCTION | {"STRIPE_SECRET_KEY": NEW}
 
 

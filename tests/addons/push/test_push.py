@@ -8,8 +8,6 @@ import signal
 
 import pytest
 
-from factorywager.errors import ConflictError
-
 from .project import LIVE, MAIL, NEW, PRODUCTION, SESSION, VERCEL
 
 pytestmark = pytest.mark.external
@@ -17,7 +15,7 @@ pytestmark = pytest.mark.external
 
 @pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly", "command -- deploy {name}"])
 def test_only_the_profiles_own_secrets_are_sent_and_only_once(shop, host):
-    first = shop.plan(f"--profile production --yes {host}", 22)
+    first = shop.plan(f"--profile production --yes {host}")
     assert first == {"STRIPE_SECRET_KEY": "add", "MAIL_PASSWORD": "add", "SESSION_SECRET": "inherited"}
     assert shop.values == PRODUCTION
     assert "is up to date" in shop.fw("push --check")
@@ -31,7 +29,7 @@ def test_only_the_profiles_own_secrets_are_sent_and_only_once(shop, host):
 
 def test_nothing_is_sent_without_consent(shop):
     assert "add --yes" in shop.fw("push vercel --profile production", 2)
-    assert "Would make 2 changes" in shop.fw(f"push {VERCEL} --dry-run", 22)
+    assert "Would make 2 changes" in shop.fw(f"push {VERCEL} --dry-run")
     assert "--profile production" in shop.fw("push cloudflare --yes", 2)
     assert shop.values == {}
     assert "has not been pushed" in shop.fw("push --check", 3)
@@ -82,14 +80,14 @@ def test_an_inherited_value_needs_only_each_time(pushed):
 def test_a_target_keeps_its_selection_and_arguments(shop):
     shop.fw("push github --profile production --only MAIL_PASSWORD --yes -- --repo acme/shop")
     assert shop.plan("--yes") == {"MAIL_PASSWORD": "unchanged"}
-    assert {tuple(call["argv"][-2:]) for call in shop.calls} == {("--repo", "acme/shop")}
+    assert {call["argv"][-1] for call in shop.calls if "secret" in call["argv"]} == {"github.com/acme/shop"}
 
 
 def test_forget_leaves_the_host_alone(pushed):
     calls = pushed.calls
     pushed.fw("push --forget", 2)
     assert "Would forget" in pushed.fw("push vercel --forget --dry-run")
-    assert "Forgot Vercel (production)" in pushed.fw("push vercel --forget")
+    assert "Forgot Vercel project shop, production (profile production)" in pushed.fw("push vercel --forget")
     pushed.fw("push --check", 3)
     assert (pushed.values, pushed.calls) == (PRODUCTION, calls)
 
@@ -120,7 +118,7 @@ def test_values_from_outside_the_profile_are_skipped(empty):
     empty.write_manifest(manifest, PASSWORD=SESSION)
     (empty.root / "shared.env").write_text("FROM_FILE=example-value\n")
     empty.fw("set OWN --profile production", stdin=MAIL)
-    assert empty.plan(VERCEL, 22, env={"FROM_SHELL": "example"}) == {
+    assert empty.plan(VERCEL, env={"FROM_SHELL": "example"}) == {
         **dict.fromkeys(("PASSWORD", "URL", "FROM_FILE"), "inherited"),
         **dict.fromkeys(("OWN", "OWN_URL"), "add"),
         "FROM_SHELL": "environment",
@@ -147,7 +145,7 @@ def test_a_denied_write_keeps_the_progress(shop):
     shop.set_faults(MAIL_PASSWORD="deny")
     said = shop.fw(f"push {VERCEL}", 17)
     assert "denied:" in said
-    assert "not confirmed on Vercel (production): MAIL_PASSWORD" in said
+    assert "not confirmed on Vercel project shop, production (profile production): MAIL_PASSWORD" in said
     assert MAIL not in said
     shop.set_faults()
     assert shop.plan("--yes") == {
@@ -159,21 +157,71 @@ def test_a_denied_write_keeps_the_progress(shop):
 
 @pytest.mark.parametrize("host", ["github", "vercel", "fly"])
 def test_exit_status_0_is_not_trusted(shop, host):
-    shop.fw(f"push {host} --profile production --yes", 22)
+    shop.fw(f"push {host} --profile production --yes")
     shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     shop.set_faults(MAIL_PASSWORD="ignore")
     assert "shows no change to MAIL_PASSWORD" in shop.fw("push --yes", 17)
     shop.fw("push --check", 20)
 
 
-@pytest.mark.parametrize(("name", "state"), [("SIGINT", "unchanged"), ("SIGTERM", "unchanged"), ("SIGKILL", "exists")])
+@pytest.mark.parametrize(("name", "state"), [("SIGINT", "unchanged"), ("SIGTERM", "unchanged"), ("SIGKILL", "update")])
 def test_a_killed_push_can_be_repeated(shop, name, state):
     shop.set_faults(MAIL_PASSWORD=name)
     number = getattr(signal, name)
     assert shop.command.shell(f"fw push {VERCEL}").status in (-number, 128 + number)
     shop.set_faults()
-    assert shop.plan(VERCEL, 22)["STRIPE_SECRET_KEY"] == state
+    assert shop.plan(VERCEL)["STRIPE_SECRET_KEY"] == state
     assert shop.values == PRODUCTION
+
+
+@pytest.mark.parametrize("fault", ["late", "unlisted"])
+@pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly", "command -- deploy {name}"])
+def test_a_rollback_after_an_unconfirmed_write_is_sent(shop, host, fault):
+    shop.fw(f"push --profile production --yes {host}")
+    shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    shop.set_faults(MAIL_PASSWORD="late" if host.startswith("command") else fault)
+    shop.fw("push --yes", 17)
+    assert shop.values["MAIL_PASSWORD"] == NEW
+    shop.set_faults()
+    assert "was not confirmed" in shop.fw("secret restore MAIL_PASSWORD --profile production")
+    shop.fw("push --check", 20)
+    shop.fw("push --yes")
+    assert shop.values == PRODUCTION
+    shop.fw("push --check")
+
+
+def test_a_denied_write_does_not_license_an_overwrite(pushed):
+    pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    pushed.set_faults(MAIL_PASSWORD="deny")
+    pushed.fw("push --yes", 17)
+    pushed.set_faults()
+    pushed.set_on_host("MAIL_PASSWORD", "theirs")
+    assert pushed.plan("--yes", 22)["MAIL_PASSWORD"] == "changed"
+
+
+def test_a_kill_does_not_license_overwriting_an_unsent_secret(pushed):
+    for name in PRODUCTION:
+        pushed.fw(f"set {name} --profile production", stdin=NEW)
+    pushed.set_faults(STRIPE_SECRET_KEY="SIGKILL")
+    assert pushed.command.shell("fw push --yes").status != 0
+    pushed.set_faults()
+    pushed.set_on_host("MAIL_PASSWORD", "theirs")
+    pushed.fw("push --yes", 22)
+    assert pushed.values == {"STRIPE_SECRET_KEY": NEW, "MAIL_PASSWORD": "theirs"}
+
+
+@pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly"])
+def test_an_old_cli_is_not_used(shop, host):
+    shop.set_faults(version="0.0.9")
+    assert "version 0.0.9, which is too old" in shop.fw(f"push {host} --profile production --yes", 17)
+    assert len(shop.calls) == 1
+
+
+def test_a_warning_is_passed_on_without_the_value(shop):
+    shop.set_faults(MAIL_PASSWORD="warn")
+    said = shop.fw("push command --profile production --yes -- deploy {name}")
+    assert "deploy: Warning: weak value" in said
+    assert MAIL not in said
 
 
 @pytest.mark.long
@@ -204,7 +252,7 @@ def test_one_failing_target_does_not_stop_the_others(pushed):
     pushed.fw("push command --profile production --yes --only MAIL_PASSWORD -- deploy {name}")
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     pushed.set_faults(list="please log in")
-    assert "Vercel (production) failed" in pushed.fw("push --yes", 17)
+    assert "Vercel project shop, production (profile production) failed" in pushed.fw("push --yes", 17)
     assert pushed.values["MAIL_PASSWORD"] == NEW
 
 
@@ -261,10 +309,10 @@ def test_a_value_that_overflows_the_error_output_is_masked(empty):
     assert MAIL not in empty.fw("push command --only KEY --yes -- deploy {name}", 17)
 
 
-def test_a_name_that_github_rejects_does_not_keep_it_out_of_date(empty):
+def test_a_name_that_github_rejects_keeps_it_out_of_date(empty):
     empty.write_manifest("[secrets.GITHUB_KEY]\n[secrets.KEY]\n", GITHUB_KEY=SESSION, KEY=MAIL)
     assert empty.plan("github --profile default --yes", 22) == {"GITHUB_KEY": "unsupported", "KEY": "add"}
-    assert "GitHub reserves" in empty.fw("push --check")
+    assert "GitHub reserves" in empty.fw("push --check", 20)
 
 
 def test_fly_gets_no_value_that_it_would_trim(empty):
@@ -287,12 +335,8 @@ def test_a_profile_that_inherits_nothing_is_found_again(empty):
 def test_a_secret_that_was_deleted_on_the_host_needs_force(pushed):
     pushed.set_on_host("MAIL_PASSWORD", None)
     assert pushed.plan("--yes", 22)["MAIL_PASSWORD"] == "changed"
-    pushed.set_on_host("STRIPE_SECRET_KEY", None)  # as if the CLI pointed to another project
-    pushed.fw("set SESSION_SECRET --profile production", stdin=NEW)
-    assert "has none of the secrets" in pushed.fw("push --yes", ConflictError.exit_status)
-    assert pushed.values == {}
     pushed.fw("push --yes --force")
-    assert pushed.values == PRODUCTION | {"SESSION_SECRET": NEW}
+    assert pushed.values == PRODUCTION
 
 
 @pytest.mark.parametrize("line", [f"MAIL_PASSWORD={NEW}", "MAIL_PASSWORD=", r"# \g<0>"])

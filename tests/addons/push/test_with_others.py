@@ -25,15 +25,18 @@ def test_worktrees_share_a_target_and_its_folder(shop):
         shop.command.shell(f"git init -q && git add . && {git} commit -qm A && git worktree add ../other").status == 0
     )
     shop.command.directory = shop.root / "worker"
-    shop.fw("push cloudflare --profile production --yes", 22)
+    shop.fw("push cloudflare --profile production --yes")
     shop.command.directory = shop.root.parent / "other"
-    assert "Cloudflare (production, in worker) is up to date" in shop.fw("push --check")
+    assert "Cloudflare Worker shop (profile production, in worker) is up to date" in shop.fw("push --check")
     assert shop.calls[-1]["cwd"] == str(shop.root.parent / "other/worker")
 
 
 @pytest.mark.parametrize("line", ["rotate MAIL_PASSWORD --driver generated", "set MAIL_PASSWORD"])
 def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
-    warning, calls = "Vercel (production) still has the old value of MAIL_PASSWORD", pushed.calls
+    warning, calls = (
+        "Vercel project shop, production (profile production) still has the old value of MAIL_PASSWORD",
+        pushed.calls,
+    )
     assert "Vercel" not in pushed.fw("set STRIPE_SECRET_KEY", stdin=NEW)
     assert warning in pushed.fw(f"{line} --profile production", stdin=NEW)
     assert warning in pushed.fw("status")
@@ -58,7 +61,9 @@ def test_export_has_the_settings_of_the_production_file(shop):
 def test_the_leak_checklist_reports_a_project_that_is_gone(pushed):
     pushed.command.directory = pushed.root.parent
     shutil.rmtree(pushed.root)
-    assert "Vercel (production) may have old values" in pushed.fw("rotate --leaked --all", 22)
+    assert "Vercel project shop, production (profile production) may have old values" in pushed.fw(
+        "rotate --leaked --all", 22
+    )
 
 
 def test_a_restored_version_is_up_to_date_again(pushed):
@@ -91,7 +96,7 @@ def test_a_protected_value_is_unlocked_only_to_be_sent(shop, tmp_path):
     prompts.write_text("")
     assert "protected" in shop.fw(f"push {VERCEL} --no-input", 5)
     assert shop.values == {}
-    shop.fw(f"push {VERCEL}", 22)
+    shop.fw(f"push {VERCEL}")
     assert (shop.values, prompts.read_text()) == (PRODUCTION, "\n")
     assert "is up to date" in shop.fw("push --check") + shop.fw("push --yes")
     assert "Vercel" not in shop.fw("status")
@@ -112,7 +117,7 @@ def test_the_team_file_keeps_its_profiles_apart(shop, tmp_path):
     ):
         shop.fw(f"copy {name} --profile {profile} --to-store team")
         shop.fw(f"delete {name} --profile {profile} --store vault")
-    assert shop.plan(VERCEL, 22) == {"STRIPE_SECRET_KEY": "add", "MAIL_PASSWORD": "add", "SESSION_SECRET": "inherited"}
+    assert shop.plan(VERCEL) == {"STRIPE_SECRET_KEY": "add", "MAIL_PASSWORD": "add", "SESSION_SECRET": "inherited"}
     assert shop.values["STRIPE_SECRET_KEY"] == LIVE
     shop.fw("set STRIPE_SECRET_KEY --profile production --store team", stdin=NEW)
     assert "still has the old value of STRIPE_SECRET_KEY" in shop.fw("status")

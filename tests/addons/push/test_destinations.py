@@ -1,0 +1,163 @@
+"""A profile goes only to the place that it went to before, and a place gets only one profile."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from .project import LIVE, MAIL, NEW, PRODUCTION
+
+pytestmark = pytest.mark.external
+
+STOPPED = ConflictError.exit_status
+GITHUB = "push github --profile production --yes"
+ELSEWHERE = {"GH_REPO": "acme/blog"}
+STAGING = "sk_test_madeupSTAGING01"
+
+
+@pytest.fixture
+def pushed(shop):
+    shop.fw(GITHUB)
+    return shop
+
+
+def _list_writes(shop):
+    return [call["argv"] for call in shop.calls if call["argv"][2:3] in (["set"], ["delete"])]
+
+
+def _add_staging(shop):
+    (shop.root / ".env.staging").write_text(f"STRIPE_SECRET_KEY={STAGING}\n")
+    shop.fw("import .env.staging")
+
+
+def _follow_forget_hint(shop, message):
+    (hint,) = re.findall(r"`((?:cd \S+ && )?fw push \w+ --forget[^`]*)`", message)
+    done = shop.command.shell(hint)
+    assert done.status == 0, done
+
+
+def _edit_targets(shop, edit):
+    document = json.loads(shop.record.read_text())
+    for target in document["targets"]:
+        edit(target)
+    shop.record.write_text(json.dumps(document))
+
+
+def _drop_destinations(shop):
+    _edit_targets(shop, lambda target: target.pop("destination"))
+
+
+@pytest.mark.parametrize("line", [GITHUB, f"{GITHUB} --force", "push --yes --force --prune", "push --check"])
+def test_another_destination_stops_the_push(pushed, line):
+    pushed.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
+    before = _list_writes(pushed), pushed.record.read_text()
+    said = pushed.fw(line, STOPPED, env=ELSEWHERE)
+    assert "acme/shop" in said
+    assert "acme/blog" in said
+    assert (_list_writes(pushed), pushed.record.read_text()) == before
+
+
+def test_a_moved_project_is_pushed_after_the_hint(pushed):
+    _follow_forget_hint(pushed, pushed.fw("push --yes", STOPPED, env=ELSEWHERE))
+    assert "GitHub repository acme/blog (profile production)" in pushed.fw(f"{GITHUB} --force", env=ELSEWHERE)
+
+
+@pytest.mark.parametrize("arguments", ["", "-- --repo acme/shop"])
+def test_a_destination_gets_one_profile(pushed, arguments):
+    _add_staging(pushed)
+    line = f"push github --profile staging --yes --force {arguments}"
+    said = pushed.fw(line, STOPPED)
+    assert "gets profile production" in said
+    assert pushed.values == PRODUCTION
+    _follow_forget_hint(pushed, said)
+    pushed.fw(line)
+    assert pushed.values["STRIPE_SECRET_KEY"] == STAGING
+
+
+def test_one_command_for_two_profiles_runs_only_when_named(shop):
+    _add_staging(shop)
+    shop.fw("push command --profile staging --yes -- deploy {name}")
+    assert "gets profile staging" in shop.fw("push command --profile production --yes -- deploy {name}")
+    shop.fw("push --yes --force", STOPPED)
+    assert shop.values == PRODUCTION
+
+
+@pytest.mark.parametrize("host", ["github", "cloudflare"])
+def test_two_spellings_of_a_destination_share_what_they_know(shop, host):
+    plain = f"{host} --profile production --yes"
+    spelled = f"{plain} -- {'--repo acme/shop' if host == 'github' else '--name shop'}"
+    shop.fw(f"push {plain}")
+    shop.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
+    plan = shop.plan(spelled)
+    assert (plan["STRIPE_SECRET_KEY"], plan["MAIL_PASSWORD"]) == ("update", "unchanged")
+    shop.fw("push --check")
+    shop.fw("set STRIPE_SECRET_KEY --profile production", stdin=LIVE)
+    assert shop.plan(plain)["STRIPE_SECRET_KEY"] == "update"
+    assert shop.values == PRODUCTION
+
+
+@pytest.fixture
+def apps(empty):
+    """A monorepo whose two apps have a variable of the same name."""
+    assert empty.command.shell("git init -q").status == 0
+    for app, value in (("api", LIVE), ("web", MAIL)):
+        (empty.root / app).mkdir()
+        (empty.root / app / "package.json").write_text('{"dependencies": {"next": "15"}}')
+        (empty.root / app / ".env.production").write_text(f"API_TOKEN={value}\n")
+    empty.fw("import api/.env.production web/.env.production")
+    return empty
+
+
+def _run_in(shop, app, line, status=0):
+    shop.command.directory = shop.root / app
+    return shop.fw(line, status)
+
+
+@pytest.mark.parametrize("host", ["github", "cloudflare"])
+def test_an_app_notices_that_another_overwrote_its_value(apps, host):
+    line = f"push {host} --profile production --yes"
+    _run_in(apps, "api", line)
+    _run_in(apps, "web", line, 22)
+    _run_in(apps, "web", f"{line} --force")
+    _run_in(apps, "api", "push --check", 20)
+    _run_in(apps, "api", line, 22)
+    assert apps.values == {"API_TOKEN": MAIL}
+
+
+def test_forget_in_one_app_keeps_the_others(apps):
+    for app in ("api", "web"):
+        _run_in(apps, app, f"{GITHUB} --force")
+    _run_in(apps, "api", "push github --forget")
+    assert [target["folder"] for target in json.loads(apps.record.read_text())["targets"]] == ["web"]
+    _run_in(apps, ".", "push github --forget")
+    apps.fw("push --check", 3)
+
+
+def test_an_earlier_record_gains_its_destination(pushed):
+    _drop_destinations(pushed)
+    pushed.fw("push --check")
+    assert "destination" not in pushed.record.read_text()
+    pushed.fw("push --yes")
+    pushed.fw("push --yes", STOPPED, env=ELSEWHERE)
+
+
+def test_an_earlier_record_is_not_taken_for_another_project(pushed):
+    _drop_destinations(pushed)
+    pushed.set_on_host("MAIL_PASSWORD", None)
+    pushed.set_on_host("STRIPE_SECRET_KEY", "theirs")
+    pushed.fw("push --yes", 22)
+    assert "destination" not in pushed.record.read_text()
+    assert "does not have the secrets" in pushed.fw("push --yes --force", STOPPED)
+    assert pushed.values == {"STRIPE_SECRET_KEY": "theirs"}
+
+
+def test_an_earlier_record_survives_a_teammates_push(pushed):
+    _drop_destinations(pushed)
+    for name in PRODUCTION:
+        pushed.set_on_host(name, "theirs")
+    pushed.fw("push --yes --force")
+    assert pushed.values == PRODUCTION
