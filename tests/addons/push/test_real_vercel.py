@@ -95,9 +95,11 @@ def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: V
 
 
 def test_a_custom_environment_has_two_names(machine: Deployment, host: Vercel) -> None:
-    machine.create_project({"API_KEY": KEY})
-    done = machine.push("--yes", "--environment", "qa")
-    assert [(row["customEnvironmentIds"], row["value"]) for row in host.rows] == [([Vercel.CUSTOM], KEY)], done.err
+    machine.create_project({"API_KEY": KEY, "PLAIN": KEY})
+    host.add_row("PLAIN", THEIRS, [], customEnvironmentIds=[Vercel.CUSTOM], type="plain")
+    done = machine.push("--yes", "--force", "--environment", "qa")
+    found = [(row["customEnvironmentIds"], row["value"], row["type"]) for row in host.rows]
+    assert found == [([Vercel.CUSTOM], KEY, "encrypted"), ([Vercel.CUSTOM], KEY, "sensitive")], done.err
     done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
     assert "Vercel project shop, qa gets profile production" in done.err
     done = machine.push("--yes", "--environment", "staging")

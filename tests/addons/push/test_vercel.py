@@ -23,3 +23,7 @@ def test_a_branch_is_rejected(shop, arguments):
 def test_force_does_not_follow_a_relink(pushed):
     message = pushed.fw(f"push {VERCEL} --force", ConflictError.exit_status, env={"VERCEL_PROJECT_ID": "blog"})
     assert "now leads to Vercel project blog, production" in message
+
+
+def test_an_unknown_environment_is_rejected(shop):
+    assert "has no environment staging" in shop.fw(f"push {VERCEL} --environment staging", 2)

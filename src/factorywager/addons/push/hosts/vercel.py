@@ -41,7 +41,12 @@ class Vercel(Host):
         self.arguments = list(_remove_project_option(self.target.arguments))
         team, name = yield from self._find_linked_project(client)
         call = ["api", f"/v9/projects/{name}", *self.arguments, "--scope", team]
-        return (yield from client.read_json(call, "describe the project", self._pin_destination))
+        yield from client.read_json(call, "describe the project", self._read_project)
+        self._environment_id = self._find_environment(name)
+        self.environment = {"VERCEL_ORG_ID": self._team_id, "VERCEL_PROJECT_ID": self._project_id}
+        self.environment |= {"NOW_ORG_ID": None, "NOW_PROJECT_ID": None}  # old names, which would conflict
+        address = {"team": self._team_id, "project": self._project_id, "environment": self._environment_id}
+        return Destination(f"Vercel project {name}, {self._slugs[self._environment_id]}", address)
 
     def list_warnings(self, errors: str, output: str) -> Iterator[str]:
         return filter(_WARNING.match, errors.splitlines())
@@ -59,16 +64,19 @@ class Vercel(Host):
         # An empty name means all branches. --non-interactive would too, but it hides errors in JSON on standard output.
         branch = [""] if self._environment_id == "preview" else []
         for name, value in changes.items():
-            if name not in self._variables:
+            row = self._variables.get(name)
+            if row is None:
                 options = [*branch, "--force", *sensitive, "--yes", *self.arguments]
                 yield Call([name], ["env", "add", name, self._environment_id, *options], value)
                 continue
-            call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{self._variables[name]['id']}")
+            call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{row['id']}")
             if value is None:
                 yield Call([name], [*call, "--method", "DELETE", "--dangerously-skip-permissions"])  # its --yes
             else:
-                body = json.dumps({"value": value.decode()}).encode()
-                yield Call([name], [*call, "--method", "PATCH", "--input", "-"], body)
+                fields = {"value": value.decode()}
+                if row.get("type") not in ("encrypted", "sensitive"):  # it would be kept in plaintext, or as a name
+                    fields["type"] = "encrypted"
+                yield Call([name], [*call, "--method", "PATCH", "--input", "-"], json.dumps(fields).encode())
 
     def find_change_problem(self, name: str) -> str | None:
         row = self._variables.get(name)
@@ -101,27 +109,21 @@ class Vercel(Host):
             )
         return found[1], found[2]
 
-    def _pin_destination(self, project: Any) -> Destination:
-        """Choose the environment from the API's description of the project, and make later calls use both."""
+    def _read_project(self, project: Any) -> None:
+        self._project_id: str = project["id"]
+        self._team_id: str = project["accountId"]
         custom = {each["id"]: each["slug"] for each in project.get("customEnvironments") or ()}
-        self._slugs = {name: name for name in self.ENVIRONMENTS} | custom
-        wanted = self.target.environment
-        matches = [identifier for identifier, slug in self._slugs.items() if wanted in (identifier, slug)]
-        if not matches:
-            raise ArgumentValueError(
-                f"Vercel project {project['name']} has no environment {wanted}",
-                hint=f"use --environment with one of: {', '.join(self._slugs.values())}",
-            )
-        self._environment_id = matches[0]
-        self._project_id = project["id"]
-        self._team_id = project["accountId"]
-        self.environment = {"VERCEL_ORG_ID": self._team_id, "VERCEL_PROJECT_ID": self._project_id}
-        self.environment |= {
-            "NOW_ORG_ID": None,
-            "NOW_PROJECT_ID": None,
-        }  # their old names; the CLI rejects both at once
-        address = {"team": self._team_id, "project": self._project_id, "environment": self._environment_id}
-        return Destination(f"Vercel project {project['name']}, {self._slugs[self._environment_id]}", address)
+        self._slugs: dict[str, str] = {name: name for name in self.ENVIRONMENTS} | custom
+
+    def _find_environment(self, project_name: str) -> str:
+        """Return the id of the target's environment, which the user gave by its name or its id."""
+        for identifier, slug in self._slugs.items():
+            if self.target.environment in (identifier, slug):
+                return identifier
+        raise ArgumentValueError(
+            f"Vercel project {project_name} has no environment {self.target.environment}",
+            hint=f"use --environment with one of: {', '.join(self._slugs.values())}",
+        )
 
     def _build_api_call(self, path: str) -> list[str]:
         return ["api", path, *self.arguments, "--scope", self._team_id]
