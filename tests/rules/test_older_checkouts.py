@@ -126,7 +126,7 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     alice.share()
     bob.pull()
     bob.deploy()
-    assert "in your shell" in bob.report("push --yes --only API_KEY", SKIPPED, API_KEY=OLD)
+    assert "ignores API_KEY in your shell" in bob.report("push --yes --only API_KEY", 0, API_KEY=OLD)
 
     bob.do(f"set API_KEY {PRODUCTION} --yes", OLD)
     report = bob.report("push --yes", SKIPPED)

@@ -67,6 +67,7 @@ class TargetValues:
         self.variables = self._session.run(read_local_values(resolver, names, key, from_shell))
         outcomes = {name: local.outcome for name, local in self.variables.items()}
         _require_readable(resolver, {name: outcome for name, outcome in outcomes.items() if not outcome.is_protected})
+        self._warn_of_ignored_shell()
         self.older = self._find_older(self.variables)
         locked = [name for name, outcome in outcomes.items() if outcome.is_protected]
         inputs = [each for name in locked for each in collect_inputs(resolver, name)]
@@ -103,15 +104,19 @@ class TargetValues:
         return tokens
 
     def explain_step(self, step: PushStep) -> PushStep:
-        """Add what the planner cannot know: the cause of a skip with the way out, or what a value does not contain."""
-        local = self.variables.get(step.name)
-        if local is not None and step.reason in ("dotenv", "missing", "lease"):
-            return step._replace(detail=explain_obstacle(self.resolver, step, local))
-        if local is None or step.action not in ("add", "update") or step.name not in self._only:
+        """Add the detail of a skip whose cause and way out depend on the project's files."""
+        if step.reason not in ("dotenv", "missing", "lease"):
             return step
-        inputs = collect_inputs(self.resolver, step.name)
-        ignored = [name for name in find_shell_variables(self._with_shell, inputs) if name not in local.shell]
-        return step.add_detail(f"ignores {', '.join(ignored)} in your shell") if ignored else step
+        return step._replace(detail=explain_obstacle(self.resolver, step, self.variables[step.name]))
+
+    def _warn_of_ignored_shell(self) -> None:
+        """Somebody who names a secret and sets it in the shell may expect that value to be sent."""
+        for name in filter(self.variables.__contains__, self._only):
+            found = find_shell_variables(self._with_shell, collect_inputs(self.resolver, name))
+            if ignored := [each for each in found if each not in self.variables[name].shell]:
+                self._session.output.warning(
+                    f"{name} is taken from the profile, which ignores {', '.join(ignored)} in your shell"
+                )
 
     def _select_names(self) -> list[str]:
         """Return the variables to read, and fill in `omitted`."""
