@@ -47,7 +47,7 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
     for secret in local.secrets:
         subject = "it" if secret == name else secret
         if (file := resolver.dotenv.find_disabling_file(secret)) is not None:
-            advice = f"remove one #, or run `{format_project_command(resolver, 'delete', secret, '--undeclare')}`"
+            advice = f"remove one #, or {SCOPE_ADVICE}"
             return f"{subject} is commented out in {file.format_location(secret)}", advice
         if (file := find_deciding_file(resolver, secret)) is None:
             continue
