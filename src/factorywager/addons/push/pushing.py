@@ -225,21 +225,18 @@ class Push:
         """Run the calls, adding their names to ``started`` before each, and to ``sent`` after it."""
         calls = list(self.host.build_calls(changes))
         interval = len(calls) // _MAX_CHECKPOINTS + 1
+        entries: dict[str, PushedSecret] = {}
         for number, call in enumerate(calls):
             if number % interval == 0:
                 upcoming = [name for later in calls[number : number + interval] for name in later.names]
-                self._record_attempts([*started, *upcoming], sent)
+                entries |= {name: self._describe_attempt(name) for name in upcoming}
+                self._journal.save(entries)
             self._session.output.progress(f"pushing to {self.record.label}: {len(sent)} of {len(changes)}")
             started += call.names
             self._session.run(self._client.send(call, changes))
             sent.update(call.names)
-
-    def _record_attempts(self, names: Collection[str], sent: Collection[str]) -> None:
-        """Record that the host may have either value of these secrets. Without a list, an exit status confirms."""
-        entries = {name: self._describe_attempt(name) for name in names}
-        if self._listing is None:
-            entries |= {name: self._describe_write(name, None) for name in sent}
-        self._journal.save(entries)
+            if self._listing is None:  # without a list, an exit status confirms
+                entries |= {name: self._describe_write(name, None) for name in call.names}
 
     def _record_failure(self, changes: Changes, started: Sequence[str], sent: Collection[str]) -> None:
         try:
