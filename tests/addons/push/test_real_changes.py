@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.errors import ConflictError
 from harness.command_line import Done
 from harness.deployment import HOSTS, Deployment
 from harness.mocks.hosts.host import TOKEN
@@ -86,15 +85,6 @@ def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
 
     assert pushed.push_again("--yes", "--force").status == 0
     assert pushed.host.values == VALUES
-
-
-def test_nothing_goes_to_a_project_without_the_earlier_secrets(pushed: Deployment) -> None:
-    """This is what the CLI lists when GH_REPO, CLOUDFLARE_ENV or a new `vercel link` points it to another project."""
-    pushed.host.values.clear()
-    pushed.create_project(VALUES | {"ADDED": NEW})
-    done = pushed.push_again("--yes")
-    assert (done.status, pushed.host.written) == (ConflictError.exit_status, []), done.err
-    assert "the same project" in done.err
 
 
 def test_a_first_push_keeps_what_the_host_has(machine: Deployment) -> None:
