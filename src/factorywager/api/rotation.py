@@ -35,6 +35,7 @@ class RotationBase(ServiceBoundBase):
         leaked: bool = False,
         options: Mapping[str, Any] | None = None,
         ask: Callable[[str], Secret] | None = None,
+        ignore_hosts: bool = False,
     ) -> Flow[RotationInfo]:
         """Rotate a secret. If the rotation has to wait, this returns early; finish it with `resume`.
 
@@ -45,6 +46,8 @@ class RotationBase(ServiceBoundBase):
             leaked: the old value is compromised, so revoke it immediately and end its open sessions.
             options: driver options that describe the target. The error for an unknown option lists the valid ones.
             ask: a function that asks the user for the new value, for the ``by-hand`` driver. It blocks the event loop.
+            ignore_hosts: revoke a value although `fw push` has sent it to a host. Otherwise the rotation waits for the
+                next push, or raises `ConflictError` if the target cannot accept both values.
 
         Raises:
             NotFoundError: the secret does not exist.
@@ -52,36 +55,47 @@ class RotationBase(ServiceBoundBase):
             StoreError: the rotation was interrupted. Call `resume` to continue it, or `undo` to reverse it.
         """
         return self._open().rotate(
-            self._ref(name), driver, also=also, overlap=overlap, leaked=leaked, options=options, ask=ask
+            self._ref(name),
+            driver,
+            also=also,
+            overlap=overlap,
+            leaked=leaked,
+            options=options,
+            ask=ask,
+            ignore_hosts=ignore_hosts,
         )
 
     @verb
-    def resume(self, name: str, *, waits: bool = True, force: bool = False) -> Flow[RotationInfo]:
+    def resume(
+        self, name: str, *, waits: bool = True, force: bool = False, ignore_hosts: bool = False
+    ) -> Flow[RotationInfo]:
         """Continue a rotation, or an undo, that was interrupted or had to wait.
 
         Args:
             waits: keep the old value valid until the overlap has ended. With ``False``, revoke it now.
             force: overwrite the secret even if it was changed in the meantime.
+            ignore_hosts: see `rotate`.
 
         Raises:
             NotFoundError: there is no rotation to continue.
             ConflictError, StoreError: see `rotate`.
         """
-        return self._open().resume(name, waits=waits, force=force)
+        return self._open().resume(name, waits=waits, force=force, ignore_hosts=ignore_hosts)
 
     @verb
-    def undo(self, name: str, *, force: bool = False) -> Flow[None]:
+    def undo(self, name: str, *, force: bool = False, ignore_hosts: bool = False) -> Flow[None]:
         """Undo a secret's latest rotation, even a completed one, so that the target accepts the old value again.
 
         Args:
             force: overwrite the secret even if it was changed in the meantime.
+            ignore_hosts: see `rotate`.
 
         Raises:
             NotFoundError: there is no rotation to undo.
             ConflictError: the old value cannot be made valid again, or must not be (for example, it leaked).
             StoreError: the undo was interrupted. Call `resume` to continue it.
         """
-        return self._open().undo(name, force=force)
+        return self._open().undo(name, force=force, ignore_hosts=ignore_hosts)
 
     @verb
     def status(self, name: str | None = None) -> Flow[list[RotationInfo]]:

@@ -147,10 +147,9 @@ def test_it_goes_on_after_a_denied_push_and_a_kill(shop: Shop) -> None:
     host.after_write = shop.check_app
     assert b"`fw rotate --exposed`" in machine.run("fw", "status").out
 
-    # The host has a value that the push could not record, so the user has to overwrite it.
-    done = machine.run(*EXPOSED, "--yes", "--no-wait")
-    assert (done.status, b"--force" in done.out, shop.logs_in(shop.leaked)) == (22, True, True), done
-    assert shop.run(*EXPOSED, "--yes", "--force") == 22
+    # The push recorded its attempt, so the host's value is not taken for somebody else's.
+    done = machine.run(*EXPOSED, "--yes")
+    assert (done.status, b"to revoke" in done.out, shop.logs_in(shop.leaked)) == (22, True, True), done
     shop.deploy()
     assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
     shop.check_finished()
@@ -178,3 +177,26 @@ def test_one_role_is_changed_only_after_a_question(shop: Shop) -> None:
     terminal.type("y\n")
     assert terminal.end() == 0, terminal.screen
     shop.check_finished()
+
+
+@pytest.mark.parametrize("kind", ["redis", "postgresql"])
+def test_the_timer_keeps_a_host_s_password_valid(kind: str, tmp_path: Path) -> None:
+    with Deployment(tmp_path, "github") as machine:
+        shop = Shop(machine, kind)
+        deployed = machine.write_file("deployed", "")
+        machine.check("fw", "push", "github", "--forget", *PRODUCTION)
+        machine.check("fw", "push", "command", *PRODUCTION, "--yes", "--", "sh", "-c", 'cat > "$0"', deployed, "{name}")
+
+        def run(line: str) -> int:
+            done = machine.run("fw", *line.split(), *PRODUCTION, timeout=600)
+            assert shop.logs_in(deployed.read_text()), done
+            return done.status
+
+        if kind == "postgresql":  # one role
+            assert run("rotate DATABASE_URL --driver postgresql") == 22
+        assert run("rotate DATABASE_URL --overlap 1h") == 0
+        assert run("rotate DATABASE_URL --resume --no-wait") == 22
+        assert run("rotate DATABASE_URL --undo") == 0
+        assert [run(line) for line in ("rotate DATABASE_URL", "rotate --due --quiet")] == [22, 22]
+        assert [run(line) for line in ("push --yes", "rotate --due --quiet", "rotate --undo")] == [0, 0, 22]
+        assert not shop.logs_in(shop.leaked)

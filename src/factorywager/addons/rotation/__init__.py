@@ -20,6 +20,8 @@ A target accepts a value, rejects it, or fails. A failure changes nothing. Start
 `record`           the journal record of a rotation
 `state_machine`    the states above, forward and back
 `mirror`           the copies in a second store, which a rotation writes too
+`host_guard`       asks the push records before a value stops working
+`deployed_values`  which variables of a host may have an entry's old value
 `claims`           one machine at a time, where several share a store
 `rotations`        start, resume and undo one store's rotations, one process at a time
 `schedule`         the rotations that a manifest requires

@@ -1,19 +1,23 @@
-"""The rows of `fw status` for the secrets that `fw rotate --exposed` has not finished."""
+"""The rows of `fw status` for the secrets that `fw rotate --exposed` has not finished, and for waiting rotations."""
 
 from __future__ import annotations
 
+import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+from ...project.pushed_copies import locate_records
 from ...records.reader import JournalReader
+from ...stores.team.file import STORE
 from ...stores.team.profiles import find_profile
-from .record import JOURNAL_KIND
+from .record import JOURNAL_KIND, list_unfinished
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...model import Ref
     from ...operations import Operations
     from ...project.hints import HintBuilder
+    from ...project.resolver import Resolver
     from ...stores.team.admin import TeamStatus
     from .stray_values import StrayValues
 
@@ -40,6 +44,29 @@ def describe_exposed(
         report = yield from strays.find(status, held)
         found |= {ref: text for ref, text in (report.deployed | report.stored).items() if ref not in held}
     return found
+
+
+def describe_waiting(resolver: Resolver, hints: HintBuilder) -> Flow[list[str]]:
+    """Return a warning for each rotation of a pushed project whose old value is valid beyond its overlap."""
+    if not (yield from locate_records(resolver)).read():
+        return []
+    stores: dict[Operations, str | None] = {resolver.operations: None}
+    for declaration in resolver.manifest.declarations.values():
+        for source in resolver.list_stores(declaration):
+            if source.operations.name == STORE:
+                stores.setdefault(source.operations, STORE)
+    root = resolver.manifest.document["services"][0]
+    found = []
+    for operations, store in stores.items():
+        for rotated in (yield from list_unfinished(operations)):
+            if rotated.is_overdue(time.time()) and f"{rotated.service}/".startswith(f"{root}/"):
+                name = hints.find_name(rotated.ref, store)
+                resume = hints.format_entry_command("rotate", rotated.ref, "--resume")
+                found.append(
+                    f"the rotation of {name.name if name else rotated.ref} is waiting, so its old value is still "
+                    f"valid; when your hosts have the new one, run `{resume}`"
+                )
+    return list(dict.fromkeys(found))
 
 
 def describe_lost_access(status: TeamStatus, ref: Ref) -> str:

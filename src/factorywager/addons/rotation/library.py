@@ -12,8 +12,10 @@ from ...api.results import RotationInfo
 from ...errors import NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
+from ...model.settings import Settings
 from ...records.journal import Journal
 from .drivers import make
+from .host_guard import HostGuard
 from .record import RotationRecord, describe_state
 from .rotations import Rotations, RotationTask
 
@@ -40,6 +42,7 @@ class ServiceRotations:
         leaked: bool,
         options: Mapping[str, Any] | None,
         ask: Callable[[str], Secret] | None,
+        ignore_hosts: bool,
     ) -> Flow[RotationInfo]:
         here = os.getcwd()  # noqa: TID251 - commands start there
         task = RotationTask(ref, driver, options or {}, here, also, overlap, leaked)
@@ -47,24 +50,24 @@ class ServiceRotations:
         def act(rotations: Rotations) -> Flow[RotationInfo]:
             return _build_info((yield from rotations.rotate(task)))
 
-        return self._run_locked(act, ask)
+        return self._run_locked(act, ask, ignore_hosts=ignore_hosts)
 
-    def resume(self, name: str, *, waits: bool, force: bool) -> Flow[RotationInfo]:
+    def resume(self, name: str, *, waits: bool, force: bool, ignore_hosts: bool) -> Flow[RotationInfo]:
         def act(rotations: Rotations) -> Flow[RotationInfo]:
             open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.is_unfinished]
             return _build_info(
                 (yield from rotations.resume(self._require_last(open_ones, name), waits=waits, force=force))
             )
 
-        return self._run_locked(act)
+        return self._run_locked(act, ignore_hosts=ignore_hosts)
 
-    def undo(self, name: str, *, force: bool) -> Flow[None]:
+    def undo(self, name: str, *, force: bool, ignore_hosts: bool) -> Flow[None]:
         def act(rotations: Rotations) -> Flow[None]:
             yield from rotations.undo(
                 self._require_last((yield from self._list_journals(rotations, name)), name), force=force
             )
 
-        return self._run_locked(act)
+        return self._run_locked(act, ignore_hosts=ignore_hosts)
 
     def status(self, name: str | None) -> Flow[list[RotationInfo]]:
         def act(rotations: Rotations) -> Flow[list[RotationInfo]]:
@@ -72,9 +75,17 @@ class ServiceRotations:
 
         return self._run_locked(act)
 
-    def _run_locked(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
+    def _run_locked(
+        self,
+        act: Callable[[Rotations], Flow[T]],
+        ask: Callable[[str], Secret] | None = None,
+        *,
+        ignore_hosts: bool = False,
+    ) -> Flow[T]:
         """Act under the lock of the store's rotations, and release it."""
-        rotations = Rotations(self._secrets.operations, make, os.environ, int(time.time()), ask=ask)
+        operations = self._secrets.operations
+        guard = None if ignore_hosts else HostGuard([(operations, None)], Settings.current(), lambda *_: False)
+        rotations = Rotations(operations, make, os.environ, int(time.time()), ask=ask, guard=guard)
         try:
             return (yield from act(rotations))
         finally:

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import closing, suppress
 from enum import StrEnum
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...errors import ConflictError
+from ...errors import ConflictError, FactoryWagerError
 from ...model import Ref
 from ...model.ref import format_ref_arguments
 from ...model.stored_format import StoredFormat
 from ...records.journal import Codec, Journal, Stage
-from ...records.reader import JournalKind
+from ...records.reader import JournalKind, JournalReader
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...operations import Operations
 
 # The overlap of a rotation by `rotate --exposed`, which only that command ends. Earlier versions wait for 136 years.
 UNTIL_DEPLOYED: Final = 1 << 32
@@ -102,6 +107,10 @@ class RotationRecord(NamedTuple):
         duration = {RotationState.INSTALLED: self.settling, RotationState.DRAINING: self.overlap}.get(self.state)
         return None if duration is None else self.since + duration
 
+    def is_overdue(self, now: float) -> bool:
+        """Whether the entries have the new value, and the overlap is over."""
+        return self.is_stored and self.waits_until is not None and self.waits_until <= now
+
     @property
     def touched(self) -> bool:
         """Whether the target may know of the new value."""
@@ -144,3 +153,11 @@ def describe_state(journal: Journal[RotationRecord]) -> str:
     if journal.stage is Stage.DONE:
         return "done"
     return "undoing" if journal.stage is Stage.UNDOING else str(journal.items[0].state)
+
+
+def list_unfinished(operations: Operations) -> Flow[list[RotationRecord]]:
+    """Return a store's unfinished rotations; none if the user has no access to it."""
+    journals = []
+    with closing(JournalReader.from_operations(operations, JOURNAL_KIND)) as reader, suppress(FactoryWagerError):
+        journals = yield from reader.journals()
+    return [journal.items[0] for journal in journals if journal.is_unfinished]

@@ -17,9 +17,10 @@ from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals
 from ...records.writer import JournalWriter
 from .driver import Checking, Driver, Facts, Means
+from .host_guard import HostGuard, Revocation
 from .mirror import Mirror
 from .record import JOURNAL_KIND, UNTIL_DEPLOYED, RotationRecord, RotationState
-from .state_machine import RotationMachine
+from .state_machine import RotationMachine, needs_guard
 
 
 class RotationTask(NamedTuple):
@@ -72,6 +73,7 @@ class Rotations:
         now: seconds since 1970.
         ask: see `Means.ask`.
         mirror: has copies of the entries.
+        guard: is asked before a value stops working.
         is_foreign: whether a service is another repository's, whose rotations `journals` then omits.
     """
 
@@ -84,6 +86,7 @@ class Rotations:
         *,
         ask: Callable[[str], Secret] | None = None,
         mirror: Mirror | None = None,
+        guard: HostGuard | None = None,
         is_foreign: Callable[[str], bool] = lambda _: False,
     ) -> None:
         self._operations = operations
@@ -92,6 +95,7 @@ class Rotations:
         self._now = now
         self._ask = ask
         self._mirror = mirror
+        self._guard = guard
         self._is_foreign = is_foreign
         self._records: JournalReader[RotationRecord] | None = None
         self._writer: JournalWriter[RotationRecord] | None = None
@@ -107,14 +111,12 @@ class Rotations:
         """Raise the errors that `rotate` would raise, as far as that can be known; returns whether the target accepts
         the old value.
         """
-        _check_no_open_rotation((yield from self.journals()), task)
+        journals = yield from self.journals()
+        _check_no_open_rotation([each for each in journals if not (task.leaked and _only_revokes(each))], task)
         yield from (yield from self._open_reader()).check_writable()
         yield from self._prepare_mirror(task.refs)
-        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        stored = yield from self._read_values(task)
-        accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
-        yield from _check_target(driver, stored[0])
-        return accepted
+        _, _, rotated = yield from self._prepare_task(task, is_dry_run=True)
+        return not rotated.refused
 
     def read_facts(self, task: RotationTask) -> Flow[Facts]:
         """Return how a task's target behaves, after the checks of `check_writable`."""
@@ -151,6 +153,17 @@ class Rotations:
                 found.append(EntryCopy(ref, min(others) if hosts and others and hosts.isdisjoint(others) else None))
         return found
 
+    def preview_hosts(self, task: RotationTask) -> Flow[None]:
+        """Show the guard the hosts that have a task's entries, without contacting its target."""
+        if self._guard is not None:
+            yield from self._guard.allows(Revocation("plan", task.refs, {}))
+
+    def check_hosts(self, journal: Journal[RotationRecord]) -> Flow[None]:
+        """Show the guard the hosts that do not have the new value of a draining rotation. Nothing is changed."""
+        (rotated,) = journal.items
+        if self._guard is not None and not rotated.leaked:
+            yield from self._guard.allows(Revocation("revoke", rotated.refs, {}))
+
     def check_undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[None]:
         """Raise the errors that `undo` would raise, as far as that can be known."""
         machine = yield from self._machine(journal, waits=True, force=force)
@@ -172,47 +185,37 @@ class Rotations:
             StoreError: it was interrupted, and has to be resumed or undone.
         """
         writer = yield from self._open_writer()
+        if task.leaked:
+            yield from self._end_overlap(task)
         _check_no_open_rotation((yield from writer.drop_expired(self._now)), task)
         yield from self._prepare_mirror(task.refs)
-        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        stored = yield from self._read_values(task)
-        accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
-        yield from _check_target(driver, stored[0])
-        rotated = RotationRecord(
-            service=task.ref.service,
-            names=(task.ref.name, *task.also),
-            driver=task.driver,
-            options=task.options,
-            directory=task.directory,
-            settling=0 if task.leaked else driver.facts.settling,
-            overlap=_choose_overlap(task, driver.facts),
-            leaked=task.leaked,
-            refused=not accepted,
-            state=RotationState.PLANNED,
-            since=self._now,
-        )
+        driver, stored, rotated = yield from self._prepare_task(task)
         if task.leaked:
             yield from leaks.record_leaks(self._operations, {task.ref: "reported by hand"}, self._now)
         kept = {f"old/{number}": value for number, value in enumerate(stored)}
         journal = yield from writer.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
-        machine = RotationMachine(self._operations, writer, journal, driver, self._now, mirror=self._mirror)
+        machine = RotationMachine(
+            self._operations, writer, journal, driver, self._now, mirror=self._mirror, guard=self._guard
+        )
         return (yield from self._run_machine(machine, machine.run_forward()))
 
     def resume(
-        self, journal: Journal[RotationRecord], *, waits: bool = True, force: bool = False
+        self, journal: Journal[RotationRecord], *, waits: bool = True, force: bool = False, leaked: bool = False
     ) -> Flow[Journal[RotationRecord]]:
         """Resume a rotation, or its undo, from its current state.
 
         Args:
             waits: whether the old value stays valid for as long as the rotation requires.
             force: overwrite an entry that was changed in the meantime.
+            leaked: the entry has leaked since, so this waits neither for a time nor for a host.
 
         Raises:
             ConflictError, StoreError: as `rotate`.
         """
-        (rotated,) = journal.items
-        only_revokes = journal.stage is Stage.ACTING and rotated.is_stored and not rotated.is_held
-        machine = yield from self._machine(journal, waits=waits, force=force, writes=not only_revokes)
+        machine = yield from self._machine(
+            journal, waits=waits and not leaked, force=force, writes=not _only_revokes(journal), is_guarded=not leaked
+        )
+        yield from machine.check_install()
         is_undoing = machine.journal.stage is Stage.UNDOING
         return (yield from self._run_machine(machine, machine.roll_back() if is_undoing else machine.run_forward()))
 
@@ -239,6 +242,40 @@ class Rotations:
             self._writer = None
 
     # --- internals ----------------------------------------------------------------------------------
+
+    def _prepare_task(
+        self, task: RotationTask, *, is_dry_run: bool = False
+    ) -> Flow[tuple[Driver, list[Secret], RotationRecord]]:
+        """Check the target and the hosts, and return the driver, the stored values and the first record."""
+        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        stored = yield from self._read_values(task)
+        accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
+        yield from _check_target(driver, stored[0])
+        rotated = RotationRecord(
+            service=task.ref.service,
+            names=(task.ref.name, *task.also),
+            driver=task.driver,
+            options=task.options,
+            directory=task.directory,
+            settling=0 if task.leaked else driver.facts.settling,
+            overlap=_choose_overlap(task, driver.facts),
+            leaked=task.leaked,
+            refused=not accepted,
+            state=RotationState.PLANNED,
+            since=self._now,
+        )
+        facts = driver.facts
+        if self._guard is not None and needs_guard(rotated, facts) and (facts.at_once or not facts.overlap):
+            yield from self._guard.require(Revocation("replace", task.refs, dict(zip(task.refs, stored, strict=True))))
+        elif is_dry_run:
+            yield from self.preview_hosts(task)
+        return driver, stored, rotated
+
+    def _end_overlap(self, task: RotationTask) -> Flow[None]:
+        """Finish an earlier rotation of a leaked entry that only has to revoke, so that the next one can start."""
+        for journal in (yield from self.journals()):
+            if _only_revokes(journal) and not set(task.refs).isdisjoint(journal.items[0].refs):
+                yield from self.resume(journal, leaked=True)
 
     def _choose_owners(self, rotated: RotationRecord) -> Flow[dict[str, Ref]]:
         """Return the ``protected`` argument of `JournalWriter.begin`: all values or none, as they contain
@@ -269,7 +306,13 @@ class Rotations:
             yield from self._mirror.prepare(refs)
 
     def _machine(
-        self, journal: Journal[RotationRecord], *, waits: bool, force: bool, writes: bool = True
+        self,
+        journal: Journal[RotationRecord],
+        *,
+        waits: bool,
+        force: bool,
+        writes: bool = True,
+        is_guarded: bool = True,
     ) -> Flow[RotationMachine]:
         writer = yield from self._open_writer()
         now = {each.identity: each for each in (yield from writer.journals())}  # another process may have gone on
@@ -281,8 +324,17 @@ class Rotations:
         if writes:
             yield from self._prepare_mirror(rotated.refs)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
+        guard = self._guard if is_guarded else None
         return RotationMachine(
-            self._operations, writer, journal, driver, self._now, waits=waits, force=force, mirror=self._mirror
+            self._operations,
+            writer,
+            journal,
+            driver,
+            self._now,
+            waits=waits,
+            force=force,
+            mirror=self._mirror,
+            guard=guard,
         )
 
     def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
@@ -352,6 +404,11 @@ def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: R
         (rotated,) = journal.items
         if journal.is_unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
             raise rotated.make_unfinished_error()
+
+
+def _only_revokes(journal: Journal[RotationRecord]) -> bool:
+    (rotated,) = journal.items
+    return journal.stage is Stage.ACTING and rotated.is_stored and not rotated.is_held
 
 
 def _choose_overlap(task: RotationTask, facts: Facts) -> int:

@@ -14,11 +14,17 @@ from ...records.journal import Journal, Stage
 from .acceptance import check_new_values, wait_for_answer
 from .claims import RotationClaims
 from .driver import Driver, Facts
+from .host_guard import Action, HostGuard, Revocation
 from .record import RotationRecord, RotationState
 
 if TYPE_CHECKING:
     from ...records.writer import JournalWriter
     from .mirror import Mirror
+
+
+def needs_guard(rotated: RotationRecord, facts: Facts) -> bool:
+    """Whether a rotation itself ends a value, and that value has not leaked."""
+    return not rotated.leaked and rotated.driver != "generated" and (facts.answers or not facts.by_hand)
 
 
 class RotationMachine:
@@ -30,6 +36,7 @@ class RotationMachine:
             once.
         force: overwrite changes that others have made to an entry, or at the target, in the meantime.
         mirror: has copies of the entries.
+        guard: is asked before a value stops working.
 
     Attributes:
         journal: as it was last written.
@@ -48,6 +55,7 @@ class RotationMachine:
         waits: bool = True,
         force: bool = False,
         mirror: Mirror | None = None,
+        guard: HostGuard | None = None,
     ) -> None:
         self.journal = journal
         self.is_open = True
@@ -59,6 +67,7 @@ class RotationMachine:
         self._waits = waits
         self._force = force
         self._mirror = mirror
+        self._guard = guard if needs_guard(journal.items[0], driver.facts) else None
         self._claims = RotationClaims(operations, writer, journal, force=force)
 
     @property
@@ -171,6 +180,14 @@ class RotationMachine:
         new = yield from self._writer.read_saved(self.journal, "new")
         if rotated.touched and new is not None and (yield from self._find_newer_value(new)) is None:
             yield from self._plan_writes(new, back=True)
+        if self._guard is not None and rotated.published:
+            yield from self._guard.require((yield from self._describe_revocation("undo")))
+
+    def check_install(self) -> Flow[None]:
+        """Before an interrupted rotation goes on to replace the only value of its target, ask the guard again."""
+        is_pending = self.journal.stage is Stage.ACTING and not (self.rotated.touched or self.rotated.is_held)
+        if self._guard is not None and is_pending and not (self.facts.overlap or self.facts.at_once):
+            yield from self._guard.require((yield from self._describe_revocation("replace")))
 
     # --- the steps --------------------------------------------------------------------------------
 
@@ -425,10 +442,28 @@ class RotationMachine:
         is_early = self._waits and self._now < (self.rotated.waits_until or 0)
         if self.rotated.state is not RotationState.DRAINING:
             return is_early
-        if self.rotated.is_held:
-            return self._waits
-        keeps_old = self._driver.facts.overlap and self._waits and not self.rotated.leaked
-        return keeps_old and (is_early or not (yield from self._driver.drain(old)))
+        if self.rotated.is_held and self._waits:
+            return True
+        if not self.facts.overlap or self.rotated.leaked:
+            return False
+        if is_early or (self._waits and not (yield from self._driver.drain(old))):
+            return True
+        return (yield from self._waits_for_hosts(old))
+
+    def _waits_for_hosts(self, old: Secret) -> Flow[bool]:
+        if self._guard is None:
+            return False
+        revocation = yield from self._describe_revocation("revoke")
+        hosts = yield from self._guard.find_hosts(revocation)
+        if not hosts or (self.facts.answers and not (yield from self._driver.verify(old))):
+            return False
+        return not self._guard.decide(revocation, hosts)
+
+    def _describe_revocation(self, action: Action) -> Flow[Revocation]:
+        old_values = {}
+        for number, ref in enumerate(self.rotated.refs):
+            old_values[ref] = yield from self._read_old_value(number)
+        return Revocation(action, self.rotated.refs, old_values)
 
     def _read_old_value(self, number: int) -> Flow[Secret]:
         """The value that one of the entries had."""

@@ -13,15 +13,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from ...model import Ref
-from ...model.ref import variable_to_entry_name
 from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
-from ...project.local_values import list_secret_inputs
 from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
 from ...project.team_checkout import find_exposed_entries, find_exposed_values, find_replaced_values
 from ...project.team_copies import TeamCopies, read_entries, wipe_entries
 from ...records import keys
-from ...stores.team.file import STORE
+from .deployed_values import guess_entries, list_pushed_entries
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -31,7 +29,7 @@ if TYPE_CHECKING:
     from ...operations import Operations
     from ...project.hints import HintBuilder
     from ...project.resolver import Resolver
-    from ...records.pushes import PushedSecret, PushRecord
+    from ...records.pushes import PushRecord
     from ...stores.team.admin import TeamStatus
 
 
@@ -200,7 +198,7 @@ class StrayValues:
                 names = [name for name, refs in inputs.items() if not any(ref in entries for ref in refs)]
                 if not (yield from describe_variables(names)):
                     return
-                inputs = {name: inputs[name] or _guess_entries(target, name) for name in names}
+                inputs = {name: inputs[name] or guess_entries(target, name) for name in names}
                 refs = set[Ref]().union(*inputs.values())
                 exposed, harmless = yield from self._judge_known_values(target, refs)
                 once_shared = yield from find_exposed_entries(self._team, refs - {*entries})
@@ -246,25 +244,6 @@ class StrayValues:
             if key is not None:
                 key.wipe()
         return exposed, harmless
-
-
-def list_pushed_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
-    """Return the entries that a pushed variable may have been made of."""
-    manifest = resolver.manifest
-    refs = {
-        ref
-        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
-        for item in declaration.chain
-        if manifest.sources[item.source]["kind"] in ("store", STORE)
-        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
-    }
-    return {ref for ref in refs if pushed.origin != "profile" or manifest.select_service(ref.service) == ref.service}
-
-
-def _guess_entries(resolver: Resolver, name: str) -> set[Ref]:
-    """Return the usual entries of a variable that is no longer declared."""
-    spellings = (name, variable_to_entry_name(name))
-    return {Ref(service, spelling) for service in resolver.manifest.services for spelling in spellings}
 
 
 def _split_into_batches(values: Sequence[tuple[Ref, Secret | None]]) -> list[dict[Ref, Secret]]:

@@ -306,9 +306,11 @@ class OverviewBuilder:
         if resolver is None:
             return
         from ....project.pushed_copies import describe_old_copies
+        from ...rotation.exposure import describe_waiting
 
         try:
             found = yield from describe_old_copies(resolver, self._exposed)
+            found += yield from describe_waiting(resolver, self._hints)
         except (CorruptError, UnavailableError) as error:  # the records
             self.record_failure("the pushed secrets", error)
         else:

@@ -55,7 +55,7 @@ class RotationsShown(TypedDict):
     planned: Annotated[list[RotationPlanned], Schema(description="the rotation schedule (only with --plan)")]
     checklist: NotRequired[Annotated[list[ChecklistItem], Schema(description="every secret (with --all or --exposed)")]]
     problems: NotRequired[
-        Annotated[list[str], Schema(description="what keeps the checklist from being finished (only with --exposed)")]
+        Annotated[list[str], Schema(description="what keeps a rotation or the checklist from being finished")]
     ]
     timer: NotRequired[
         Annotated[

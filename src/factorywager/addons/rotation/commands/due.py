@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, cast
@@ -18,10 +19,12 @@ from ....operations.leaks import list_leaks
 from ....project.manifest.policy import has_policy
 from ....project.team_file import find_in_team_file
 from ....project.trust import Trust
-from ....records.journal import Journal
+from ....records.journal import Journal, Stage
+from ..host_guard import HostInUseError
 from ..record import RotationRecord
 from ..schedule import ScheduledRotation
 from ..schedule import plan_rotations as planned
+from .host_question import HostQuestion
 from .report import build_rotations_result, describe_rotation, warn_of_copies
 
 if TYPE_CHECKING:
@@ -88,24 +91,36 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     if dry_run:
         notes = [f"Would resume the rotation of {label_secret(session, each.items[0].ref)}." for each in unfinished]
         notes += [f"Would rotate {each.variable}." for each in wanted if each.person is None]
+        report_hosts(session, [(journal, rotations) for journal in unfinished])
+        for task in (each.task for each in wanted if each.task is not None and each.person is None):
+            session.run(rotations.preview_hosts(task))
         return build_rotations_result(
             session,
             [],
             notes or "No secrets are due for rotation; nothing would change.",
             status=_warn_needs_attention(session, wanted, skipped),
         )
-    result = resume_rotations(session, [(journal, rotations) for journal in unfinished], ended=leaked)
-    done, notes, failure = [], list(result.notes), result.failure
+    resumed, failure = _resume_each(session, [(journal, rotations) for journal in unfinished], ended=leaked)
+    notes = [describe_rotation(session, each) for each in resumed]
+    done = []
     for each in wanted:
         if each.task is None or each.person is not None:
             continue
         try:
             warn_of_copies(session, rotations, each.task)
             done.append(session.run(rotations.rotate(each.task)))
+        except HostInUseError:
+            notes.append(f"{each.variable} was not rotated.")
         except FactoryWagerError as error:
             failure = _keep_latest_error(session, failure, error)
         else:
             notes.append(describe_rotation(session, done[-1]))
+    # These may wait for open connections, and those of a host's app never end without a push.
+    overdue = [
+        each for each in (*resumed, *done) if each.stage is Stage.ACTING and each.items[0].is_overdue(time.time())
+    ]
+    report_hosts(session, [(journal, rotations) for journal in overdue])
+    done += [each for each in resumed if each.items[0].ref in session.get_cached(HostQuestion).waiting]
     status = _warn_needs_attention(session, wanted, skipped)
     return build_rotations_result(
         session, done, notes or "No secrets are due for rotation.", status=status, failure=failure
@@ -113,27 +128,43 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
 
 
 def resume_rotations(
+    session: Session, journals: Sequence[tuple[Journal[RotationRecord], Rotations]], *, waits: bool, force: bool
+) -> Result[RotationsShown]:
+    """Continue each of these rotations, even if others fail. Each comes with the rotations of its store."""
+    done, failure = _resume_each(session, journals, waits=waits, force=force)
+    return build_rotations_result(session, done, [describe_rotation(session, each) for each in done], failure=failure)
+
+
+def report_hosts(session: Session, journals: Sequence[tuple[Journal[RotationRecord], Rotations]]) -> None:
+    """Name the hosts that these rotations will wait for, also if they still wait for something else."""
+    for journal, rotations in journals:
+        if journal.items[0].is_stored and journal.items[0].ref not in session.get_cached(HostQuestion).waiting:
+            session.run(rotations.check_hosts(journal))
+
+
+def _resume_each(
     session: Session,
     journals: Sequence[tuple[Journal[RotationRecord], Rotations]],
     *,
     waits: bool = True,
     force: bool = False,
     ended: Collection[Ref] = (),
-) -> Result[RotationsShown]:
-    """Continue each of these rotations, even if others fail.
+) -> tuple[list[Journal[RotationRecord]], BaseException | None]:
+    """Return the rotations as far as they went, and the last error.
 
     Args:
-        journals: each with the rotations of its store.
         ended: entries whose rotations do not wait, because a new one has to begin.
     """
     done, failure = [], None
     for journal, rotations in journals:
         try:
-            waiting = waits and journal.items[0].ref not in ended
-            done.append(session.run(rotations.resume(journal, waits=waiting, force=force)))
+            is_leaked = journal.items[0].ref in ended
+            done.append(session.run(rotations.resume(journal, waits=waits, force=force, leaked=is_leaked)))
+        except HostInUseError:
+            done.append(journal)
         except FactoryWagerError as error:
             failure = _keep_latest_error(session, failure, error)
-    return build_rotations_result(session, done, [describe_rotation(session, each) for each in done], failure=failure)
+    return done, failure
 
 
 def _load_plans(session: Session) -> list[ScheduledRotation]:

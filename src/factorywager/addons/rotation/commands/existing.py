@@ -12,6 +12,7 @@ from ....cli.secrets.team_changes import get_team_copy_updater
 from ....errors import ConflictError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
 from ....project.manifest.compiled import DEFAULT_PROFILE
+from .host_question import HostQuestion
 from .opening import open_team_rotations
 from .report import build_rotations_result
 from .team_mirror import TeamStores, is_team_selected
@@ -33,7 +34,8 @@ def manage_existing(session: Session, options: Options, rotations: Rotations) ->
     every = [(journal, rotations) for journal in session.run(rotations.journals())]
     with ExitStack() as cleanup:
         if options.store is None and not is_team_selected(session) and get_team_copy_updater(session) is not None:
-            team = cleanup.enter_context(closing(open_team_rotations(session)))
+            guard = session.get_cached(HostQuestion).guard
+            team = cleanup.enter_context(closing(open_team_rotations(session, guard=guard)))
             with suppress(FactoryWagerError):  # a user who is no member has none there
                 every += [(journal, team) for journal in session.run(team.journals())]
         every.sort(key=lambda each: each[0].identity)
@@ -110,12 +112,13 @@ def _check_undo_target(
 def _resume(
     session: Session, options: Options, found: _Found, others: list[Journal[RotationRecord]]
 ) -> Result[RotationsShown]:
-    from .due import resume_rotations
+    from .due import report_hosts, resume_rotations
 
     notes = _point_to_others(session, others, "--resume")
     if not found:
         return build_rotations_result(session, [], notes or "No rotations to resume.")
     if options.dry_run:
+        report_hosts(session, found)
         notes.insert(0, f"Would resume {format_count(len(found), 'rotation')}.")
         return build_rotations_result(session, [journal for journal, _ in found], notes)
     result = resume_rotations(session, found, waits=not options.no_wait, force=options.force)

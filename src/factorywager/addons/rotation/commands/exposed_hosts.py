@@ -8,16 +8,14 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....cli.project import current
 from ....cli.secrets.hints import get_hint_builder
 from ....cli.secrets.naming import find_project
-from ....errors import CanceledError, FactoryWagerError, NotFoundError, UnavailableError
-from ....project.local_values import list_secret_inputs, read_local_values
-from ....project.outcome import wipe_outcomes
+from ....errors import CanceledError, FactoryWagerError, UnavailableError
+from ....project.local_values import list_secret_inputs
 from ....project.pushed_copies import locate_records, open_target_resolver
 from ....project.team_copies import TeamCopies
-from ....records import keys
 from ....stores.team.file import STORE
 from ...push.plan import PushRequest
 from ...push.sending import update_target
-from ..stray_values import list_pushed_entries
+from ..deployed_values import find_deployed_values
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -25,9 +23,8 @@ if TYPE_CHECKING:
     from ....cli.session import Session
     from ....model import Ref, Secret
     from ....operations import Operations
-    from ....project.local_values import LocalValue
     from ....project.resolver import Resolver
-    from ....records.pushes import PushedSecret, PushRecord
+    from ....records.pushes import PushRecord
     from .team_mirror import TeamStores
 
 
@@ -133,37 +130,25 @@ class RecordedHosts:
         self, target: HostTarget, resolver: Resolver, refs: Collection[Ref], old_values: Mapping[Ref, Secret]
     ) -> list[OldCopy]:
         session, record = self._session, target.record
-        if (key := session.run(keys.find(resolver.operations))) is None:
-            raise NotFoundError("the store has no fingerprint key")
-        try:
-            wanted = set(refs)
-            inputs = {
-                name: list_pushed_entries(resolver, name, record.secrets[name]) & wanted for name in record.secrets
-            }
-            values = session.run(read_local_values(resolver, [name for name in inputs if inputs[name]], key))
-            wipe_outcomes({name: each.outcome for name, each in values.items()})
-            old = {ref: key.compute_for_value(value) for ref, value in old_values.items()}
-        finally:
-            key.wipe()
-        overrides = self._find_overrides(resolver, values)
+        values = session.run(find_deployed_values(resolver, record, refs, old_values))
+        overrides = self._find_overrides(resolver, [each.name for each in values if each.local is not None])
         found = []
-        for name, pushed in record.secrets.items():
-            local = values.get(name)
-            same = {ref for ref, fingerprint in old.items() if fingerprint == pushed.fingerprint}
-            overridden = sorted(inputs[name] & overrides.keys())
-            is_changed = local is not None and local.fingerprint != pushed.fingerprint
+        for deployed in values:
+            name = deployed.name
+            entries = deployed.inputs | deployed.same
+            overridden = sorted(deployed.inputs & overrides.keys())
             if overridden:
                 advice = f"{record.label} gets your own value: {overrides[overridden[0]]}"
-                found.append(OldCopy(target, inputs[name] | same, None, advice))
-            elif is_changed and local is not None and _may_send(local, pushed):
+                found.append(OldCopy(target, entries, None, advice))
+            elif deployed.is_changed and deployed.may_send:
                 advice = f"{record.label} still has the old value of {name}; run `{self._format_push(target)}`"
-                found.append(OldCopy(target, inputs[name] | same, name, advice))
-            elif is_changed or same:
+                found.append(OldCopy(target, entries, name, advice))
+            elif deployed.is_changed or deployed.same:
                 advice = (
                     f"{record.label} may still have the old value in {name}, which no push would replace; see why "
                     f"with `{self._format_push(target, '--check')}`"
                 )
-                found.append(OldCopy(target, inputs[name] | same, None, advice))
+                found.append(OldCopy(target, entries, None, advice))
         return found
 
     def _find_overrides(self, resolver: Resolver, names: Collection[str]) -> dict[Ref, str]:
@@ -180,8 +165,3 @@ class RecordedHosts:
     def _format_push(self, target: HostTarget, *arguments: str) -> str:
         store = STORE if target.resolver.operations is self._stores.team else None
         return get_hint_builder(self._session).format_command("push", *arguments, store=store)
-
-
-def _may_send(local: LocalValue, pushed: PushedSecret) -> bool:
-    """A value from the shell is never sent, and an inherited one only if the user has sent one before."""
-    return local.fingerprint is not None and (local.origin == "profile" or local.origin == pushed.origin == "inherited")

@@ -14,6 +14,7 @@ from ....errors import FactoryWagerError
 from ....model import Ref
 from ..drivers import make
 from ..rotations import Rotations
+from .host_question import HostQuestion
 from .team_mirror import TeamMirror, TeamStores, is_team_selected
 
 if TYPE_CHECKING:
@@ -23,23 +24,31 @@ if TYPE_CHECKING:
     from ....flow import Flow
     from ....model import Secret
     from ..driver import Driver, Means
+    from ..host_guard import HostGuard
 
 
 def open_rotations(session: Session) -> Rotations:
     """Return the rotations of the command's store. The caller closes them."""
     ask = partial(read_secret, session, None)
+    guard = session.get_cached(HostQuestion).guard
     if is_team_selected(session):
-        return open_team_rotations(session, ask)
+        return open_team_rotations(session, ask, guard)
     mirror = None if get_team_copy_updater(session) is None else TeamMirror(session, in_team=False)
     now = int(time.time())
-    return Rotations(session.operations, make, os.environ, now, ask=ask, mirror=mirror, is_foreign=session.is_foreign)
+    return Rotations(
+        session.operations, make, os.environ, now, ask=ask, mirror=mirror, guard=guard, is_foreign=session.is_foreign
+    )
 
 
-def open_team_rotations(session: Session, ask: Callable[[str], Secret] | None = None) -> Rotations:
+def open_team_rotations(
+    session: Session, ask: Callable[[str], Secret] | None = None, guard: HostGuard | None = None
+) -> Rotations:
     """Return the rotations of the team file, whichever store the command has. The caller closes them."""
     stores = session.get_cached(TeamStores)
     mirror = TeamMirror(session, in_team=True)
-    return Rotations(stores.team, partial(_make_driver, stores), os.environ, int(time.time()), ask=ask, mirror=mirror)
+    return Rotations(
+        stores.team, partial(_make_driver, stores), os.environ, int(time.time()), ask=ask, mirror=mirror, guard=guard
+    )
 
 
 def _make_driver(stores: TeamStores, name: str, means: Means) -> Flow[Driver]:

@@ -11,6 +11,7 @@ from ....cli.results import Result, Table
 from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.team_changes import get_team_copy_updater
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso_seconds, format_local
 from ....errors import CorruptError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
@@ -20,6 +21,7 @@ from ....model.shell import quote_argument
 from ....records.journal import Journal, Stage
 from ..record import RotationRecord, describe_state
 from ..rotations import read_text_values
+from .host_question import HostQuestion
 
 if TYPE_CHECKING:
     from ....cli.session import Session
@@ -106,6 +108,8 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
         return f"The rotation of {name} is waiting for its deployment; {rotated.advise_finishing()}."
     until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = format_entry_command(session, "rotate", rotated.ref, "--resume")
+    if rotated.ref in session.get_cached(HostQuestion).waiting and rotated.is_stored:
+        return f"The rotation of {name} is waiting, and both values are valid. Push and deploy, then run `{resume}`."
     return f"The rotation of {name} is waiting; run `{resume}` {until} to finish it."
 
 
@@ -127,6 +131,9 @@ def build_rotations_result(
     """
     rows = [_build_row(journal, state or describe_state(journal)) for journal in journals]
     document = {"store": session.store, "rotations": rows, "planned": [], "dry_run": session.dry_run}
+    if waiting := session.get_cached(HostQuestion).waiting:
+        document["problems"] = list(waiting.values())
+        status = EXIT_NEEDS_ATTENTION
     table = Table(
         ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
         [

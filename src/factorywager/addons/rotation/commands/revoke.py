@@ -20,10 +20,15 @@ from ....cli.secrets.team_changes import choose_session, get_team_copy_updater, 
 from ....cli.session import Session
 from ....errors import FactoryWagerError, InteractionRequiredError, NotFoundError
 from ....operations import leaks
+from ..host_guard import Revocation
 from . import revoking
+from .host_question import HostQuestion
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ....model import Ref
+    from ....operations.previous_versions import PreviousVersion
     from .documents import Revoked
 
 
@@ -59,6 +64,8 @@ def run(session: Session, options: Options) -> Result[Revoked]:
         )
     if not options.dry_run and (other := get_team_copy_updater(session)) is not None:
         other.warn_if_stale(ref, deleted=not session.run(session.operations.exists(ref)))
+    if not options.by_hand:
+        _check_hosts(session, ref, old)
     notes, left, how = revoking.RevocationOutcome([], old)
     if not options.by_hand:
         notes, left, how = revoking.revoke_at_issuer(session, ref, old, options.at, yes=options.yes)
@@ -73,6 +80,14 @@ def run(session: Session, options: Options) -> Result[Revoked]:
             "revoked values)."
         )
     return _build_result(session, ref, len(old), notes)
+
+
+def _check_hosts(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
+    """Ask before a value that a host may still use is revoked, unless one has leaked."""
+    if any(each.leak is not None for each in old):
+        return
+    if not session.run(session.get_cached(HostQuestion).guard.allows(Revocation("revoke", [ref], {}))):
+        raise session.operations.error(InteractionRequiredError, "nothing was revoked", ref)
 
 
 def _has_old_values(session: Session, name: str) -> bool:

@@ -8,6 +8,9 @@ the new value. `--driver by-hand` always does: you create the value at its issue
 Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
 restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.
 
+If `fw push` has sent the value to a host, it is not revoked until that host has the new one. At a terminal you are
+asked; otherwise the rotation waits, and exits with 22. `--yes` and `--leaked` go on regardless.
+
 `--due` is meant for scheduled jobs. It resumes unfinished rotations, then rotates the secrets that are due according
 to factorywager.toml.
 
@@ -48,6 +51,7 @@ from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
 from ..drivers import DRIVERS, detect_driver
 from ..drivers import names as list_driver_names
+from ..host_guard import HostInUseError
 from ..rotations import Rotations, RotationTask
 from ..schedule import plan_rotations
 from .existing import manage_existing
@@ -93,7 +97,10 @@ class Options(DryRunOptions, ReadingOptions):
         "--exposed", help="replace, deploy and revoke the values that a removed team member or an outsider knows"
     )
     yes: bool = flag(
-        "--yes", "-y", help="with --all or --exposed: rotate the secrets that need no input without asking"
+        "--yes",
+        "-y",
+        help="go on even if a host still uses the value; "
+        "with --all or --exposed: only rotate the secrets that need no input without asking",
     )
     at: str | None = option(
         "--at", "URL", "with --leaked: URL of the self-hosted issuer that revokes the old value", read=parse_issuer_url
@@ -125,8 +132,8 @@ class Options(DryRunOptions, ReadingOptions):
             ArgumentValueError: there is one, or no entry is named.
         """
         allowed_options = {
-            "resume": ("name", "no_wait", "force", "dry_run"),
-            "undo": ("name", "force", "dry_run"),
+            "resume": ("name", "no_wait", "force", "yes", "dry_run"),
+            "undo": ("name", "force", "yes", "dry_run"),
             "status": ("name",),
             "due": ("dry_run", "profile", "reason"),
             "plan": ("profile", "reason"),
@@ -145,8 +152,6 @@ class Options(DryRunOptions, ReadingOptions):
             last = ("resume",) if self.resume else ("force",)
             self.reject_other_options("--all", allowed=("leaked", "yes", "dry_run", "profile", "reason", *last))
             return
-        if self.yes:
-            raise ArgumentValueError("--yes requires --leaked --all, or --exposed")
         for verb in _VERBS:
             if getattr(self, verb):
                 self.reject_other_options(_format_flag(verb), allowed=allowed_options[verb])
@@ -187,7 +192,10 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
     if options.name is not None:
         session = choose_session(session, options.name)
     with closing(open_rotations(session)) as rotations:
-        return _dispatch(session, options, rotations)
+        try:
+            return _dispatch(session, options, rotations)
+        except HostInUseError:
+            return build_rotations_result(session, [], "Nothing was changed.")
 
 
 def _dispatch(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:

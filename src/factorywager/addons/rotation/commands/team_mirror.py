@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
 from ....cli.secrets.hints import get_hint_builder
@@ -16,9 +16,8 @@ from ....model.operation import Verb
 from ....model.settings import Settings
 from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ....project.team_file import list_team_entries
-from ....records.reader import JournalReader
 from ....stores.team.file import STORE
-from ..record import JOURNAL_KIND, RotationRecord
+from ..record import list_unfinished
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -184,14 +183,6 @@ class TeamMirror:
         """Record that both entries are equal, which `Session.finish_changes` cannot see if one is protected."""
         yield from copies.record_copies([pair])
         self._session.get_cached(make_reported_entries).update({(copies.own.name, pair.own), (STORE, pair.team)})
-
-
-def list_unfinished(operations: Operations) -> Flow[list[RotationRecord]]:
-    """Return a store's unfinished rotations; none if the user has no access to it."""
-    journals = []
-    with closing(JournalReader.from_operations(operations, JOURNAL_KIND)) as reader, suppress(FactoryWagerError):
-        journals = yield from reader.journals()
-    return [journal.items[0] for journal in journals if journal.is_unfinished]
 
 
 def is_team_selected(session: Session) -> bool:

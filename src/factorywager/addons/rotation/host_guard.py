@@ -1,0 +1,188 @@
+"""`HostGuard`: before a value stops working, ask the records of `fw push` whether a host may still use it."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing, suppress
+from itertools import accumulate
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+
+from ...errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
+from ...model import __version__
+from ...records.pushes import UNKNOWN, PushRecords
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ...flow import Flow
+    from ...model import Ref, Secret
+    from ...model.settings import Settings
+    from ...operations import Operations
+    from ...project.resolver import Resolver
+    from ...records.pushes import PushRecord
+    from .deployed_values import DeployedValue
+
+# `revoke` ends a value that the entries no longer have, while `replace` and `undo` end the stored one, so no push can
+# come first. `plan` is any other dry run.
+Action: TypeAlias = Literal["revoke", "plan", "replace", "undo"]
+
+
+class HostInUseError(ConflictError):
+    """The stored value would stop working while a host may use it; nothing was changed."""
+
+
+class Revocation(NamedTuple):
+    """A step after which values stop working.
+
+    Attributes:
+        refs: the entries, the named one first.
+        old_values: for ``undo``, these are the values that come back.
+    """
+
+    action: Action
+    refs: Sequence[Ref]
+    old_values: Mapping[Ref, Secret]
+
+
+class AffectedHost(NamedTuple):
+    """A host that may use such a value.
+
+    Attributes:
+        label: its name, or why that is unknown.
+        advice: how to release it, as a clause.
+    """
+
+    label: str
+    advice: str
+
+
+class HostGuard:
+    """Finds the affected hosts of every project that has been pushed, from any folder.
+
+    Args:
+        stores: those from which the entries may have been pushed, each with its name for ``--store`` if it needs one.
+        decide: whether to go on although these hosts are affected.
+    """
+
+    def __init__(
+        self,
+        stores: Sequence[tuple[Operations, str | None]],
+        settings: Settings,
+        decide: Callable[[Revocation, Sequence[AffectedHost]], bool],
+    ) -> None:
+        self._stores = stores
+        self._settings = settings
+        self.decide = decide
+
+    def allows(self, revocation: Revocation) -> Flow[bool]:
+        """Whether the step may be taken now."""
+        hosts = yield from self.find_hosts(revocation)
+        return not hosts or self.decide(revocation, hosts)
+
+    def require(self, revocation: Revocation) -> Flow[None]:
+        """Like `allows`, for a step that cannot wait.
+
+        Raises:
+            HostInUseError: it may not be taken.
+        """
+        hosts = yield from self.find_hosts(revocation)
+        if hosts and not self.decide(revocation, hosts):
+            raise HostInUseError(
+                f"the stored value would stop working, and may be in use on {join_labels(hosts)}; nothing was changed",
+                hint="to accept that, pass ignore_hosts=True, and run `fw push` afterwards",
+                service=revocation.refs[0].service,
+                name=revocation.refs[0].name,
+            )
+
+    def find_hosts(self, revocation: Revocation) -> Flow[list[AffectedHost]]:
+        """Return the affected hosts. A record of the entry's own project that cannot be checked is one of them."""
+        found: list[AffectedHost] = []
+        for operations, option in self._stores:
+            with suppress(UnavailableError):  # a CI job has no store of its own
+                store = yield from operations.serving(operations.terms())
+                if PushRecords.list_all(store.name):
+                    found += yield from self._search_store(operations, store.name, option, revocation)
+        return list(dict.fromkeys(found))
+
+    def _search_store(
+        self, operations: Operations, store: str, option: str | None, revocation: Revocation
+    ) -> Flow[list[AffectedHost]]:
+        from ...project.pushed_copies import locate_records
+
+        service = revocation.refs[0].service
+        owners = set(accumulate(service.split("/"), "{}/{}".format))  # a profile's and an app's are below the root's
+        local: list[PushRecord] = []  # checked in this checkout, since the one that pushed may be gone
+        with suppress(FactoryWagerError), closing(self._open_resolver(operations, None)) as here:
+            if service in here.manifest.services:
+                owners.add(here.manifest.document["services"][0])
+            local = (yield from locate_records(here)).read()
+        found, related, others = [], [], []
+        for owner in sorted(owners):
+            try:
+                related += PushRecords.locate(store, owner).read()
+            except FactoryWagerError as error:
+                found.append(AffectedHost(f"an unknown host ({error.message})", error.hint or "repair the record"))
+        for records in PushRecords.list_all(store):  # another project may read the entry too
+            with suppress(FactoryWagerError):
+                others += [each for each in records.read() if each not in related]
+        for record in (*related, *others):
+            try:
+                with closing(self._open_resolver(operations, None if record in local else record.root)) as resolver:
+                    found += yield from self._check_target(resolver, record, option, revocation)
+            except CanceledError:
+                raise
+            except FactoryWagerError as error:
+                if record in related:
+                    advice = error.hint or "run `fw push --check` in its project"
+                    found.append(AffectedHost(f"{record.label} (not checked: {error.message})", advice))
+        return found
+
+    def _open_resolver(self, operations: Operations, directory: str | None) -> Resolver:
+        from ...project.project import load_project
+        from ...project.resolver import Resolver
+
+        project = load_project(directory, (), os.environ, __version__)
+        return Resolver(project, operations, environment=os.environ, settings=self._settings)
+
+    def _check_target(
+        self, resolver: Resolver, record: PushRecord, store: str | None, revocation: Revocation
+    ) -> Flow[list[AffectedHost]]:
+        from ...project.hints import HintBuilder
+        from ...project.pushed_copies import format_forget_command, open_target_resolver
+        from .deployed_values import find_deployed_values
+
+        with closing(open_target_resolver(resolver, record)) as target:
+            deployed = yield from find_deployed_values(target, record, revocation.refs, revocation.old_values)
+            affected = [each for each in deployed if _is_affected(each, revocation)]
+            if not affected:
+                return []
+            only = [word for each in affected for word in ("--only", each.name)]
+            hints = HintBuilder(self._settings)
+            if all(each.may_send for each in affected):
+                is_skipped = any(_needs_naming(each) for each in affected)
+                push = hints.format_command("push", *(only if is_skipped else ()), project=target.project, store=store)
+                return [AffectedHost(record.label, f"run `{push}`")]
+            forget = format_forget_command(resolver, record, *only, store=store)
+            return [AffectedHost(record.label, f"update it on the host yourself, and run `{forget}`")]
+
+
+def join_labels(hosts: Sequence[AffectedHost]) -> str:
+    return " and ".join(dict.fromkeys(host.label for host in hosts))
+
+
+def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
+    local, pushed = deployed.local, deployed.pushed
+    if deployed.same:
+        return revocation.action != "undo"
+    if local is None or pushed.fingerprint == UNKNOWN:
+        return True
+    if deployed.is_changed:
+        return pushed.origin != "environment" or local.outcome.declaration.compose is not None
+    places = (place for group in local.places.values() for place in group)
+    return revocation.action != "revoke" and any(place.is_used and place.ref in revocation.refs for place in places)
+
+
+def _needs_naming(deployed: DeployedValue) -> bool:
+    """Whether a push skips the variable without ``--only``."""
+    local = deployed.local
+    return local is not None and (local.origin != "profile" or local.outcome.declaration.file is not None)

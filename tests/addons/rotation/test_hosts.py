@@ -1,0 +1,205 @@
+"""A rotation asks the push records before a value stops working. The host and the target are folders."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
+from harness.colleagues import LIVE, Colleague
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+ROTATE = f"rotate API_KEY {PRODUCTION}"
+TIMER = f"rotate --due --quiet {PRODUCTION}"  # as `--install-timer` has always written it
+HOST = "(profile production)"
+_LIBRARY = """
+from factorywager.blocking import Rotation, Secrets
+rotation = Rotation(Secrets(service="{service}"))
+print(*(rotation.resume("{name}", waits=False, ignore_hosts=each).state for each in (False, True)))
+"""
+
+
+@pytest.fixture
+def shop(tmp_path: Path) -> Offboarding:
+    shop = Offboarding(tmp_path)
+    shop.declare_drivers()
+    shop.alice.do(f"allow {PRODUCTION}")
+    shop.push(shop.alice)
+    return shop
+
+
+def follow(user: Colleague, text: str, word: str) -> None:
+    """Run the first command of a message that has a word."""
+    user.shell(next(each for each in re.findall("`([^`]+)`", text) if word in each))
+
+
+def follow_push(user: Colleague, text: str) -> None:
+    follow(user, re.sub("(fw push[^`]*)`", r"\1 --yes`", text), "fw push")
+
+
+def make_due(shop: Offboarding) -> None:
+    with (shop.alice.directory / "factorywager.production.toml").open("a") as file:
+        file.write("expires = 2020-01-01\n")
+    shop.alice.do(f"allow {PRODUCTION}")
+
+
+def read_records(user: Colleague) -> list[Path]:
+    return [path for path in user.home.rglob("*.json") if "pushes" in path.parts]
+
+
+@pytest.mark.smoke
+def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> None:
+    alice = shop.alice
+    done = alice.fw(f"{ROTATE} --dry-run")
+    assert (done.status, HOST in done.err) == (0, True), done
+    done = alice.fw(ROTATE)
+    assert (done.status, HOST in done.err, "Rotated" in done.err) == (22, True, False), done
+    assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}").err
+    assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}").err
+    shown = json.loads(alice.fw(f"rotate --due --json {PRODUCTION}").out)
+    assert (shown["rotations"][0]["state"], HOST in shown["problems"][0]) == ("draining", True)
+    done = alice.fw(TIMER)
+    assert (done.status, shop.valid) == (22, {LIVE, read_value(alice)}), done
+    assert "API_KEY is waiting" in alice.fw("status").err
+    follow_push(alice, done.err)
+    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
+    assert "is waiting" not in alice.fw("status").err
+
+
+@pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "library"])
+def test_ways_to_go_on_without_a_push(shop: Offboarding, way: str) -> None:
+    alice = shop.alice
+    alice.do(f"{ROTATE} --overlap 1h")
+    resume = f"{ROTATE} --resume --no-wait"
+    done = alice.fw(resume)
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    if way == "hint":
+        follow(alice, done.err, "--yes")
+    elif way == "forget":
+        alice.do(f"push command --forget {PRODUCTION}")
+        alice.do(resume)
+    elif way == "terminal":
+        assert (answer(alice, resume, ("anyway?", "n"))[0], LIVE in shop.valid) == (22, True)
+        assert answer(alice, resume, ("anyway?", "y"))[0] == 0
+    elif way == "leaked":
+        alice.do(f"{ROTATE} --leaked")
+    else:
+        (row,) = json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]
+        assert alice.start(sys.executable, "-c", _LIBRARY.format(**row)).out == b"draining done\n"
+    assert shop.valid == {read_value(alice)}
+
+
+def test_yes_keeps_a_script_going(shop: Offboarding) -> None:
+    done = shop.alice.fw(f"{ROTATE} --yes")
+    assert (done.status, "may still be in use" in done.err, LIVE in shop.valid) == (0, True, False), done
+
+
+def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) -> None:
+    alice = shop.alice
+    (shop.root / "single").touch()
+    make_due(shop)
+    for line in (TIMER, ROTATE):
+        done = alice.fw(line)
+        assert (done.status, shop.valid, read_value(alice), HOST in done.err) == (22, {LIVE}, LIVE, True), done
+    assert json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"] == []
+    follow(alice, done.err, "--yes")
+    assert shop.valid == {read_value(alice)} != {LIVE}
+
+
+def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) -> None:
+    alice = shop.alice
+    for line in (f"{ROTATE} --overlap 1h", f"{ROTATE} --undo", f"{ROTATE} --overlap 1h", "push --yes"):
+        alice.do(line)
+    done = alice.fw(f"{ROTATE} --undo")
+    assert (done.status, shop.valid) == (22, {LIVE, shop.deployed}), done
+    follow(alice, done.err, "--yes")
+    follow_push(alice, done.err)
+    assert (shop.valid, shop.deployed) == ({LIVE}, LIVE)
+
+
+def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> None:
+    alice = shop.alice
+    assert alice.fw(ROTATE).status == 22
+    (shop.root / "down").touch()
+    assert alice.fw("push --yes").status != 0
+    assert alice.fw(TIMER).status == 22
+    for path in read_records(alice):
+        path.write_text("{")
+    done = alice.fw(TIMER)
+    assert (done.status, "is damaged" in done.err, LIVE in shop.valid) == (22, True, True), done
+
+
+def test_it_waits_outside_of_the_project_too(shop: Offboarding) -> None:
+    alice = shop.alice
+    (row,) = json.loads(alice.fw(f"{ROTATE} --json").out)["rotations"]
+    alice.directory = alice.home
+    timer = f"rotate --due --service {row['service']}"
+    done = alice.fw(timer)
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    follow_push(alice, done.err)
+    assert (alice.fw(timer).status, shop.valid) == (0, {shop.deployed})
+
+
+@pytest.mark.parametrize("store", ["", "--store team"], ids=["own", "team"])
+def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store: str) -> None:
+    carol = shop.carol
+    shop.alice.share()
+    carol.git("pull -q")
+    carol.do(f"allow {PRODUCTION}")
+    carol.do(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
+    done = carol.fw(ROTATE)
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    status = carol.fw(f"status {store}").err
+    assert "API_KEY is waiting" in status
+    follow_push(carol, done.err)
+    follow(carol, status, "--resume")
+    assert shop.valid == {shop.deployed}
+
+
+def test_a_protected_value_is_waited_for(shop: Offboarding) -> None:
+    alice = shop.alice
+    alice.prepare_protection()
+    alice.do(f"protect API_KEY {PRODUCTION}")
+    alice.do("push --yes")
+    assert (alice.fw(ROTATE).status, LIVE in shop.valid) == (22, True)
+    alice.do("push --yes")
+    alice.do(f"{ROTATE} --resume")
+    assert shop.valid == {shop.deployed}
+
+
+def test_an_inherited_and_a_composed_value_are_waited_for(shop: Offboarding) -> None:
+    alice = shop.alice
+    alice.do(f"push command --forget {PRODUCTION}")
+    with (alice.directory / "factorywager.toml").open("a") as file:
+        file.write('[secrets.TOKEN]\n[secrets.URL]\ncompose = "https://app:${TOKEN}@example.com"\n')
+    alice.do("set TOKEN", LIVE)
+    alice.do(f"push command {PRODUCTION} --only URL --yes -- {shop.root}/deploy {{name}}")
+    done = alice.fw(f"rotate TOKEN --driver command --with command={shop.root}/open")
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    follow_push(alice, done.err)
+    alice.do("rotate --resume")
+    (new,) = shop.valid
+    assert new in (shop.root / "host/URL").read_text()
+
+
+def test_values_that_no_host_loses_are_not_waited_for(shop: Offboarding) -> None:
+    alice = shop.alice
+    alice.do("set API_KEY --yes", "other8Zt3Wq5Ly1Mc")
+    (shop.root / "door/other8Zt3Wq5Ly1Mc").touch()
+    alice.do(f"rotate API_KEY --driver command --with command={shop.root}/open")
+    alice.do(f"{ROTATE} --driver generated")
+
+
+def test_secret_revoke_names_the_host_first(shop: Offboarding) -> None:
+    alice = shop.alice
+    alice.do(f"{ROTATE} --driver by-hand", "other8Zt3Wq5Ly1Mc")
+    revoke = f"secret revoke API_KEY {PRODUCTION}"
+    done = alice.fw(revoke)
+    assert (HOST in done.err, "nothing was revoked" in done.err) == (True, True), done
+    follow_push(alice, done.err)
+    assert "--done" in alice.fw(revoke).err
