@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 import sys
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
+from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value, run_killed
 from harness.colleagues import LIVE, Colleague
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
@@ -109,6 +110,36 @@ def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) ->
     assert json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"] == []
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}
+
+
+def test_an_interrupted_rotation_asks_before_it_replaces(shop: Offboarding) -> None:
+    alice = shop.alice
+    (shop.root / "single").touch()
+    for writes in itertools.count(1):
+        assert run_killed(alice, f"{ROTATE} --yes", writes)
+        if json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]:
+            break
+    done = alice.fw(TIMER)
+    assert (done.status, shop.valid) == (22, {LIVE}), done
+    follow(alice, done.err, "--yes")
+    assert shop.valid == {read_value(alice)} != {LIVE}
+
+
+def test_the_root_waits_for_the_host_of_an_app(shop: Offboarding) -> None:
+    alice, root = shop.alice, shop.alice.directory
+    alice.do(f"push command --forget {PRODUCTION}")
+    manifest = root / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("[project]", '[project]\nmembers = ["web"]'))
+    alice.directory = root / "web"
+    alice.directory.mkdir()
+    (alice.directory / "factorywager.toml").write_text("[secrets]\nAPI_KEY = {}\n")
+    shop.push(alice)
+    alice.directory = root
+    alice.do(f"allow {PRODUCTION}")
+    done = alice.fw(ROTATE)
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    follow_push(alice, done.err)
+    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
 
 
 def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) -> None:

@@ -9,6 +9,7 @@ from ....cli.secrets.labels import label_secret
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....errors import ConflictError
 from ....model.ref import escape_text
+from ....model.settings import Settings
 from ....stores.team.file import STORE
 from ..host_guard import HostGuard, join_labels
 from .team_mirror import TeamStores
@@ -42,7 +43,7 @@ class HostQuestion:
         self.waiting: dict[Ref, str] = {}
         stores: list[tuple[Operations, str | None]] = [(session.operations, session.options.store)]
         if get_team_copy_updater(session) is not None and (both := session.get_cached(TeamStores)).own is not None:
-            stores = [(both.own, both.own_store), (both.team, STORE)]
+            stores = [(both.own, both.own_store or Settings.current().store), (both.team, STORE)]
         self.guard = HostGuard(stores, session.settings, self._decide)
 
     def _decide(self, revocation: Revocation, hosts: Sequence[AffectedHost]) -> bool:
