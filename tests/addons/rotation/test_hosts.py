@@ -218,6 +218,18 @@ def test_an_inherited_and_a_composed_value_are_waited_for(shop: Offboarding) -> 
     assert new in (shop.root / "host/URL").read_text()
 
 
+def test_a_dotenv_line_with_the_secret_is_waited_for(shop: Offboarding) -> None:
+    alice = shop.alice
+    with (alice.directory / ".env.production").open("a") as file:
+        file.write("URL=https://app:${API_KEY}@example.com\n")
+    alice.do("push --yes")
+    assert alice.fw(ROTATE).status == 22
+    alice.do("push --only API_KEY --yes")
+    assert (alice.fw(TIMER).status, LIVE in shop.valid) == (22, True)
+    alice.do("push --yes")
+    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
+
+
 def test_values_that_no_host_loses_are_not_waited_for(shop: Offboarding) -> None:
     alice = shop.alice
     alice.do("set API_KEY --yes", "other8Zt3Wq5Ly1Mc")

@@ -102,6 +102,6 @@ def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
     assert read_steps(command, "--service", "com.factorywager.cli") == {"other": "replace"}
 
 
-@pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "NAME --yes"])
+@pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "--due --yes"])
 def test_options_that_do_not_fit_are_rejected(command: CommandLine, line: str) -> None:
     assert command("rotate", *line.split()).status == 2

@@ -9,6 +9,7 @@ from ...model import Ref
 from ...model.ref import variable_to_entry_name
 from ...project.local_values import list_secret_inputs, read_local_values
 from ...project.outcome import wipe_outcomes
+from ...project.pushed_copies import list_from_shell
 from ...records import keys
 from ...stores.team.file import STORE
 
@@ -64,7 +65,9 @@ def find_deployed_values(
     try:
         wanted = set(refs)
         inputs = {name: list_pushed_entries(resolver, name, pushed) & wanted for name, pushed in record.secrets.items()}
-        local = yield from read_local_values(resolver, [name for name in inputs if inputs[name]], key)
+        local = yield from read_local_values(
+            resolver, [name for name in inputs if inputs[name]], key, list_from_shell(record)
+        )
         wipe_outcomes({name: each.outcome for name, each in local.items()})
         fingerprints = {ref: key.compute_for_value(value) for ref, value in values.items()}
     finally:
@@ -72,7 +75,7 @@ def find_deployed_values(
     found = []
     for name, pushed in record.secrets.items():
         same = {ref for ref, fingerprint in fingerprints.items() if fingerprint == pushed.fingerprint}
-        if name not in resolver.manifest.declarations:
+        if name not in resolver.manifest.declarations and not inputs[name]:
             inputs[name] = guess_entries(resolver, name) & wanted
         if inputs[name] or same:
             found.append(DeployedValue(name, pushed, inputs[name], same, local.get(name)))
@@ -82,8 +85,6 @@ def find_deployed_values(
 def list_pushed_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
     """Return the entries that a pushed variable may have been made of."""
     manifest = resolver.manifest
-    if name not in manifest.declarations:
-        return set()
     refs = {
         ref
         for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))

@@ -98,21 +98,22 @@ class HostGuard:
         """Return the affected hosts. A record of the entry's own project that cannot be checked is one of them."""
         found: list[AffectedHost] = []
         for operations, option in self._stores:
+            settings = self._settings if option is None else self._settings.under(store=option)
             with suppress(UnavailableError):  # a CI job has no store of its own
                 store = yield from operations.serving(operations.terms())
                 if PushRecords.list_all(store.name):
-                    found += yield from self._search_store(operations, store.name, option, revocation)
+                    found += yield from self._search_store(operations, store.name, settings, revocation)
         return list(dict.fromkeys(found))
 
     def _search_store(
-        self, operations: Operations, store: str, option: str | None, revocation: Revocation
+        self, operations: Operations, store: str, settings: Settings, revocation: Revocation
     ) -> Flow[list[AffectedHost]]:
         from ...project.pushed_copies import locate_records
 
         service = revocation.refs[0].service
         owners = set(accumulate(service.split("/"), "{}/{}".format))  # a profile's and an app's are below the root's
         local: list[PushRecord] = []  # checked in this checkout, since the one that pushed may be gone
-        with suppress(FactoryWagerError), closing(self._open_resolver(operations, None)) as here:
+        with suppress(FactoryWagerError), closing(_open_resolver(operations, settings, None)) as here:
             if service in here.manifest.services:
                 owners.add(here.manifest.document["services"][0])
             local = (yield from locate_records(here)).read()
@@ -127,8 +128,10 @@ class HostGuard:
                 others += [each for each in records.read() if each not in related]
         for record in (*related, *others):
             try:
-                with closing(self._open_resolver(operations, None if record in local else record.root)) as resolver:
-                    found += yield from self._check_target(resolver, record, option, revocation)
+                with closing(
+                    _open_resolver(operations, settings, None if record in local else record.root)
+                ) as resolver:
+                    found += yield from _check_target(resolver, record, revocation)
             except CanceledError:
                 raise
             except FactoryWagerError as error:
@@ -137,37 +140,36 @@ class HostGuard:
                     found.append(AffectedHost(f"{record.label} (not checked: {error.message})", advice))
         return found
 
-    def _open_resolver(self, operations: Operations, directory: str | None) -> Resolver:
-        from ...project.project import load_project
-        from ...project.resolver import Resolver
-
-        project = load_project(directory, (), os.environ, __version__)
-        return Resolver(project, operations, environment=os.environ, settings=self._settings)
-
-    def _check_target(
-        self, resolver: Resolver, record: PushRecord, store: str | None, revocation: Revocation
-    ) -> Flow[list[AffectedHost]]:
-        from ...project.hints import HintBuilder
-        from ...project.pushed_copies import format_forget_command, open_target_resolver
-        from .deployed_values import find_deployed_values
-
-        with closing(open_target_resolver(resolver, record)) as target:
-            deployed = yield from find_deployed_values(target, record, revocation.refs, revocation.old_values)
-            affected = [each for each in deployed if _is_affected(each, revocation)]
-            if not affected:
-                return []
-            only = [word for each in affected for word in ("--only", each.name)]
-            hints = HintBuilder(self._settings)
-            if all(each.may_send for each in affected):
-                is_skipped = any(_needs_naming(each) for each in affected)
-                push = hints.format_command("push", *(only if is_skipped else ()), project=target.project, store=store)
-                return [AffectedHost(record.label, f"run `{push}`")]
-            forget = format_forget_command(resolver, record, *only, store=store)
-            return [AffectedHost(record.label, f"update it on the host yourself, and run `{forget}`")]
-
 
 def join_labels(hosts: Sequence[AffectedHost]) -> str:
     return " and ".join(dict.fromkeys(host.label for host in hosts))
+
+
+def _open_resolver(operations: Operations, settings: Settings, directory: str | None) -> Resolver:
+    from ...project.project import load_project
+    from ...project.resolver import Resolver
+
+    project = load_project(directory, (), os.environ, __version__)
+    return Resolver(project, operations, environment=os.environ, settings=settings)
+
+
+def _check_target(resolver: Resolver, record: PushRecord, revocation: Revocation) -> Flow[list[AffectedHost]]:
+    from ...project.hints import format_project_command
+    from ...project.pushed_copies import format_forget_command, open_target_resolver
+    from .deployed_values import find_deployed_values
+
+    with closing(open_target_resolver(resolver, record)) as target:
+        deployed = yield from find_deployed_values(target, record, revocation.refs, revocation.old_values)
+        affected = [each for each in deployed if _is_affected(each, revocation)]
+        if not affected:
+            return []
+        only = [word for each in affected for word in ("--only", each.name)]
+        if all(each.may_send for each in affected):
+            is_skipped = any(_needs_naming(each) for each in affected)
+            push = format_project_command(target, "push", *(only if is_skipped else ()))
+            return [AffectedHost(record.label, f"run `{push}`")]
+        forget = format_forget_command(resolver, record, *only)
+        return [AffectedHost(record.label, f"update it on the host yourself, and run `{forget}`")]
 
 
 def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
@@ -176,8 +178,8 @@ def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
         return revocation.action != "undo"
     if local is None or pushed.fingerprint == UNKNOWN:
         return True
-    if deployed.is_changed:
-        return pushed.origin != "environment" or local.outcome.declaration.compose is not None
+    if deployed.is_changed:  # a plain value from a shell would be the `same`
+        return pushed.origin != "environment" or list(local.secrets) != [deployed.name]
     places = (place for group in local.places.values() for place in group)
     return revocation.action != "revoke" and any(place.is_used and place.ref in revocation.refs for place in places)
 
