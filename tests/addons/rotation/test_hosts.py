@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import json
 import re
 import sys
@@ -10,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value, run_killed
+from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
 from harness.colleagues import LIVE, Colleague
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
@@ -115,10 +114,11 @@ def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) ->
 def test_an_interrupted_rotation_asks_before_it_replaces(shop: Offboarding) -> None:
     alice = shop.alice
     (shop.root / "single").touch()
-    for writes in itertools.count(1):
-        assert run_killed(alice, f"{ROTATE} --yes", writes)
-        if json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]:
-            break
+    door = shop.root / "open"
+    script = door.read_text().replace('["install"', '["mint", "install"') + 'elif verb == "mint":\n    MINT\n'
+    door.write_text(script.replace("MINT", "sys.exit(3)"))
+    assert alice.fw(f"{ROTATE} --yes").status != 0
+    door.write_text(script.replace("MINT", 'print("other8Zt3Wq5Ly1Mc")'))
     done = alice.fw(TIMER)
     assert (done.status, shop.valid) == (22, {LIVE}), done
     follow(alice, done.err, "--yes")
