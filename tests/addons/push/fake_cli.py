@@ -51,6 +51,7 @@ def call_vercel(given):
     name = words[1].rpartition("/")[2]
     if words[1] == "ls":
         print(f"> Environment Variables found for acme/{os.environ.get('VERCEL_PROJECT_ID', 'shop')}", file=sys.stderr)
+        print_list()  # which 1.5.0 reads
     elif words[1] == "add":
         state["environment"] = words[3]
         change_secret(words[2], given)
