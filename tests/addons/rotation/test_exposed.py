@@ -187,7 +187,7 @@ def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: boo
     team.carol.share()
     team.alice.git("pull -q")
     done = team.alice.fw(FINISH)
-    assert (done.status, FINISHED in done.err, "warning: command (production" in done.err) == (22, False, True)
+    assert (done.status, FINISHED in done.err, "(profile production" in done.err) == (22, False, True)
 
 
 def test_a_plain_rotation_that_is_waiting_is_named(team: Offboarding) -> None:

@@ -37,11 +37,13 @@ class Revocation(NamedTuple):
     Attributes:
         refs: the entries, the named one first.
         old_values: for ``undo``, these are the values that come back.
+        is_begun: whether the step belongs to a rotation that exists already.
     """
 
     action: Action
     refs: Sequence[Ref]
     old_values: Mapping[Ref, Secret]
+    is_begun: bool = False
 
 
 class AffectedHost(NamedTuple):

@@ -463,7 +463,7 @@ class RotationMachine:
         old_values = {}
         for number, ref in enumerate(self.rotated.refs):
             old_values[ref] = yield from self._read_old_value(number)
-        return Revocation(action, self.rotated.refs, old_values)
+        return Revocation(action, self.rotated.refs, old_values, is_begun=True)
 
     def _read_old_value(self, number: int) -> Flow[Secret]:
         """The value that one of the entries had."""

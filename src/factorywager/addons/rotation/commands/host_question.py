@@ -78,7 +78,7 @@ class HostQuestion:
             return format_entry_command(session, "secret revoke", ref, "--yes")
         if revocation.action == "undo":
             words = ["--undo", *options.to_arguments(("force",))]
-        elif revocation.action == "revoke" or getattr(options, "resume", False):
+        elif revocation.action == "revoke" or revocation.is_begun:
             words = ["--resume", "--no-wait"]
         else:
             given = (word for key, value in getattr(options, "given", ()) for word in ("--with", f"{key}={value}"))
