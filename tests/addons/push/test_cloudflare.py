@@ -26,6 +26,7 @@ def test_the_destination_is_the_worker_that_wrangler_uses(tmp_path, case):
         ("staging", Case("shop-staging", "--name shop-staging")),
         ("staging", Case("shop-staging", variables={"CLOUDFLARE_ENV": "staging"})),
         ("production", Case("shop-staging", "--env staging")),
+        ("staging", Case("shop-qa", "--env qa", {"wrangler.toml": 'name = "shop"'})),
         ("production", Case("europe", variables={"CLOUDFLARE_ENV": "eu"})),
     ],
 )
@@ -43,7 +44,6 @@ def test_a_clear_target_needs_no_other_option(tmp_path, profile, case):
         ("production", Case("CLOUDFLARE_ENV selects", files={".env": "CLOUDFLARE_ENV=staging"})),
         ("staging", Case("`-- --env staging`", variables={"CLOUDFLARE_ENV": "eu"})),
         ("staging", Case("no environment stagign; it has staging, eu", "--env stagign")),
-        ("staging", Case("`-- --name shop-qa`", "--env qa", {"wrangler.toml": 'name = "shop"'})),
         ("staging", Case("Pages", files={"wrangler.toml": 'name = "shop"\npages_build_output_dir = "dist"'})),
         ("staging", Case("service environments", "-e staging", {"wrangler.toml": f"legacy_env = false\n{TOML}"})),
         ("staging", Case("found no Worker's name", files={"wrangler.toml": ""})),

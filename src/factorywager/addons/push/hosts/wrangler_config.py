@@ -70,7 +70,9 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
     name = section.get("name") or _append_environment(config.get("name", ""), environment)
     plain_variables = list(section.get("vars", ()))
     if "--name" not in options:
-        _require_configured_worker(name, environment, environments, format_path(path or directory))
+        # Without any environments in the file, wrangler only appends --env to the name, and warns.
+        known = environments or [typed_environment or ""]
+        _require_configured_worker(name, environment, [*filter(None, known)], format_path(path or directory))
     elif name != (typed_name := _append_environment(options["--name"], typed_environment)):
         name = typed_name
         plain_variables = []
