@@ -153,7 +153,7 @@ def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> N
 
 def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
-    team.alice.do(f"rotate --undo {PRODUCTION}")
+    team.alice.do(f"rotate --undo --yes {PRODUCTION}")
     assert (read_value(team.alice), read_value(team.alice, IN_TEAM), team.valid) == (LIVE, LIVE, {LIVE})
     assert read_steps(team.alice) == {"production": "replace"}
 

@@ -149,7 +149,7 @@ def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) ->
     done = alice.fw(f"{ROTATE} --undo")
     assert (done.status, shop.valid) == (22, {LIVE, shop.deployed}), done
     follow(alice, done.err, "--yes")
-    follow_push(alice, done.err)
+    alice.do("push --yes")
     assert (shop.valid, shop.deployed) == ({LIVE}, LIVE)
 
 

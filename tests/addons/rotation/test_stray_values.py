@@ -176,7 +176,7 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
     team.remove_bob()
     team.push(alice)
     alice.do(FINISH)
-    done = alice.fw(f"rotate --undo {PRODUCTION}")
+    done = alice.fw(f"rotate --undo --yes {PRODUCTION}")
     assert (read_value(alice), KNOWN in done.err, "`fw push" in done.err) == (LIVE, True, False), done
     assert "`fw push" not in alice.fw("status").err
     alice.do(FINISH)

@@ -50,7 +50,9 @@ class HostQuestion:
         session, ref = self._session, revocation.refs[0]
         problem = _EFFECTS[revocation.action].format(name=label_secret(session, ref), hosts=join_labels(hosts))
         advice = ", and ".join(dict.fromkeys(host.advice for host in hosts))
-        if revocation.action != "revoke":
+        if revocation.action == "undo":  # which ends with its own advice: an exposed value must not be pushed
+            advice = "afterwards, the app needs a valid value there"
+        elif revocation.action != "revoke":
             advice = f"afterwards, {advice}"
         if session.dry_run or getattr(session.options, "yes", False):
             session.output.warning(f"{problem}; {advice}")
