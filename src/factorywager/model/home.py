@@ -99,6 +99,12 @@ def data_home(environment: Mapping[str, str] = os.environ) -> str:
     return os.path.dirname(_data_directory(environment) or "")
 
 
+def start_hooks_directory(environment: Mapping[str, str] = os.environ) -> str:
+    """Where the start hooks keep their files; empty without a home. Unless it exists, no hook gets anything."""
+    data = _data_directory(environment)
+    return os.path.join(data, "start-hooks") if data else ""
+
+
 def _data_directory(environment: Mapping[str, str]) -> str | None:
     return _directory("XDG_DATA_HOME", ".local/share", "Application Support", environment)
 

@@ -41,4 +41,5 @@ class Options(ScopedOptions):
         "--allow-disk",
         help="use private temporary files on disk if no in-memory file system is available, as on Windows",
     )
+    changes: bool = flag("--changes", help="print the variables instead of running (called by the start hooks)")
     command: tuple[str, ...] = command("COMMAND", "command and its arguments, or @NAME from factorywager.toml")

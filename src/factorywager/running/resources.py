@@ -6,6 +6,7 @@ import os
 from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
+from ..model.home import start_hooks_directory
 from ..model.named_tuple import NamedTuple
 from ..model.paths import identify_path
 from ..model.settings import is_wsl
@@ -194,6 +195,10 @@ class RunResources:
         """Write the command's files, and return the program that names them."""
         paths = self._write_files(command_input.files)
         environment = {**command_input.child_env.environment, **paths}
+        if self.broker is not None or os.path.isdir(start_hooks_directory()):
+            from ..project.start_hooks.switches import turn_off_hooks
+
+            environment = turn_off_hooks(environment)
         environment |= encode_delivery_record(environment, command_input.origins)
         if is_wsl() and not self.request.is_sandboxed:
             environment |= _share_with_windows(command_input, environment, paths)

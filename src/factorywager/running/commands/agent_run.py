@@ -24,6 +24,7 @@ class Options(RunOptions):
     sandbox = False
     no_project = False
     resolve_args = False
+    changes = False
 
     def get_equivalent_command(self) -> str:
         return "run"

@@ -67,6 +67,10 @@ def run(session: Session, options: Options) -> Result[None]:
         show_text=_show_at_console,
     )
     try:
+        if options.changes:
+            from ..changes import print_changes
+
+            return Result(status=print_changes(resources, lambda plan: _print_plan_warnings(session, plan)))
         if options.watch:
             resources.start_watch("restart", "SIGTERM")
         if options.no_project or options.resolve_args:
@@ -104,6 +108,8 @@ def _read_options(options: Options) -> RunRequest:
             "--json cannot be used with `fw run`, which leaves standard output to the command",
             hint="remove --json, or put it after the command if it is meant for the command",
         )
+    if options.changes:
+        options.reject_other_options("--changes", allowed=["command"])
     if options.give and not (options.broker or options.sandbox):
         raise ArgumentValueError(
             "--give requires --broker; without the broker, the command gets the real values anyway"

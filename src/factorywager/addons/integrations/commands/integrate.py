@@ -5,6 +5,9 @@ If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to
 profiles. Run the command again to move credentials that the tool has written since. `--undo` removes the setup and
 writes the stored credentials back, wherever the tool has none of its own.
 
+With `node` or `python`, the programs in your checkout get its secrets as they start, without `fw run`. Installers get
+none. For `python`, PLACE is a virtual environment.
+
 For a coding agent, use `fw agent install`.
 """
 
@@ -13,7 +16,7 @@ from __future__ import annotations
 import os
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....cli.options import DryRunOptions, flag, optional, remaining
 from ....cli.output import STDOUT
@@ -31,15 +34,18 @@ from ....model.suggestions import suggest_name
 from ....stores.forwarded.own_store import find_local_store
 from ....system.repositories import find_worktree_root
 from ..registry import AGENTS
+from ..start_hooks.hook import RUNTIMES, load_hook
 from ..verification_report import describe_verifications, make_unverified_prompt
 
 if TYPE_CHECKING:
     from ..setup.integrations import IntegrationOutcome, Integrations
     from .documents import Integrable, Integrated, IntegratedFile
 
+_TOOLS: Final = (*INTEGRATION_TOOLS, *RUNTIMES, *AGENTS)
+
 
 class Options(DryRunOptions):
-    tool: str | None = optional("TOOL", f"tool to configure: {', '.join(INTEGRATION_TOOLS)}")
+    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*INTEGRATION_TOOLS, *RUNTIMES))}")
     places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
     undo: bool = flag("--undo", help="remove the setup, and write the credentials back")
     list: bool = flag("--list", help="list the tools and whether each uses the store")
@@ -50,13 +56,11 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         options.reject_other_options("--list")
         return _list_tools(session)
     tool = options.tool
-    if tool not in (*INTEGRATION_TOOLS, *AGENTS):
-        near = suggest_name(tool or "", (*INTEGRATION_TOOLS, *AGENTS))
+    if tool not in _TOOLS:
+        near = suggest_name(tool or "", _TOOLS)
         raise ArgumentValueError(
             "unknown tool" if tool else "specify the tool to configure",
-            hint=f"did you mean `fw integrate {near}`?"
-            if near
-            else f"use one of: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}",
+            hint=f"did you mean `fw integrate {near}`?" if near else f"use one of: {', '.join(_TOOLS)}",
         )
     if options.service is not None:
         raise ArgumentValueError(
@@ -64,6 +68,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             hint="remove --service; to use another service, add --service to the helper command in the tool's "
             "configuration",
         )
+    if tool in RUNTIMES:
+        return _change_start_hook(session, options, tool)
     root = None
     if tool in AGENTS:
         root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
@@ -94,6 +100,25 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             f"environment"
         )
     return result
+
+
+def _change_start_hook(session: Session, options: Options, runtime: str) -> Result[Integrated | list[Integrable]]:
+    hook = load_hook(runtime)
+    change = (hook.remove_hook if options.undo else hook.install_hook)(session, options.places)
+    return Result(
+        lambda: {
+            "tool": runtime,
+            "files": [{"path": path, "difference": [line]} for path, line in change.files],
+            "stored": [],
+            "restored": [],
+            "omitted": [],
+            "asked": [],
+            "undone": options.undo,
+            "dry_run": options.dry_run,
+        },
+        text="\n".join(escape_text(line) for file in change.files for line in file) or None,
+        note=list(change.notes),
+    )
 
 
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
@@ -198,6 +223,7 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
         except FactoryWagerError as error:
             session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
+    found += [state for runtime in RUNTIMES for state in load_hook(runtime).list_states(session)]
     show = shorten_path if os.isatty(STDOUT) else str
     rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), show(each.path)) for each in found]
     return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
@@ -208,6 +234,8 @@ def _describe_state(tool: str, integrated: bool, startable: bool) -> str:
         return "no"
     if startable:
         return "yes"
+    if tool in RUNTIMES:
+        return "yes, but the hook does not work; run `fw doctor`"
     return (
         "yes, but the MCP server does not start" if tool in AGENTS else "yes, but its credential helper is not in PATH"
     )

@@ -1,0 +1,40 @@
+"""What `fw integrate` needs from the module of a start hook."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, cast
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....cli.session import Session
+    from ..setup.states import IntegrationState
+
+RUNTIMES: Final = ("node", "python")
+
+
+class HookChange(NamedTuple):
+    """What was done, or would be in a dry run.
+
+    Attributes:
+        files: the path of each changed file, with one line that starts with ``+`` or ``-``.
+        notes: sentences for the user.
+    """
+
+    files: Sequence[tuple[str, str]]
+    notes: Sequence[str]
+
+
+class StartHook(Protocol):
+    """``places`` are the arguments after the runtime's name. With `Session.dry_run`, nothing is written."""
+
+    def install_hook(self, session: Session, places: Sequence[str]) -> HookChange: ...
+
+    def remove_hook(self, session: Session, places: Sequence[str]) -> HookChange: ...
+
+    def list_states(self, session: Session) -> list[IntegrationState]: ...
+
+
+def load_hook(runtime: str) -> StartHook:
+    return cast("StartHook", import_module(f".{runtime}", __package__))
