@@ -11,7 +11,11 @@ _PACKAGE_MANAGERS: Final = (
 # They often start a package manager. The other programs below them ask for themselves.
 _LAUNCHERS: Final = ("make", "turbo", "lerna", "concurrently", "tox", "nox", "pre[-_]commit")
 # `fw` finds the secrets itself, and debugpy's launcher would put the editor's empty values over the loaded ones.
-_OTHERS: Final = ("fw", "factorywager(-plain)?", "launcher")
+# VS Code copies what printEnvVariables.py prints into its terminals.
+_OTHERS: Final = ("fw", "factorywager(-plain)?", "launcher", r"printEnvVariables(ToFile)?\.py")
 
 # It matches a whole file name, and means the same in Python and JavaScript.
 INSTALLER_PATTERN: Final = rf"({'|'.join((*_PACKAGE_MANAGERS, *_LAUNCHERS, *_OTHERS))})(\.([cm]?js|exe|cmd))?"
+
+# The values of npm_lifecycle_event during an install.
+INSTALL_EVENTS: Final = ("preinstall", "install", "postinstall", "prepublish", "preprepare", "prepare", "postprepare")

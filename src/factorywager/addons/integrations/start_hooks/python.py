@@ -1,13 +1,255 @@
-"""`fw integrate python`."""
+"""`fw integrate python`: copy `factorywager_start.py` into a virtual environment, and make Python run it."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import json
+import os
+import re
+import stat
+import sys
+from contextlib import suppress
+from importlib.resources import files
+from typing import TYPE_CHECKING, Final
+
+from ....cli.program_path import locate_program
+from ....cli.project import current
+from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, FactoryWagerError, PlatformError
+from ....flow.request import Deadline
+from ....model.home import start_hooks_directory
+from ....model.paths import format_path, get_current_directory, identify_path
+from ....project.folder_services import find_folder_service, plan_service_record
+from ....project.location import is_within
+from ....project.start_hooks.checkouts import is_own_project
+from ....project.start_hooks.python_hooks import (
+    MODULE,
+    PythonHook,
+    find_environment,
+    is_environment,
+    list_compiled_files,
+    list_hook_files,
+    list_python_hooks,
+    locate_record,
+    read_record,
+    remove_python_hook,
+    write_record,
+)
+from ....project.start_hooks.switches import MARK
+from ....system.files.private import remove
+from ....system.files.reading import read_regular_file
+from ....system.files.writing import check_can_write, write_atomically
+from ....system.processes import Command, RunProcess, find_program
+from ....system.repositories import list_search_path
+from ..setup.states import IntegrationState
+from .hook import HookChange
+from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ....cli.session import Session
-    from ..setup.states import IntegrationState
+    from ....project.project import Project
+
+_OLDEST: Final = [3, 10]  # has `sys.orig_argv`
+_START_FILES_SINCE: Final = [3, 15]  # PEP 829
+_TIMEOUT: Final = 30.0  # seconds for an interpreter to start
+_INTERPRETERS: Final = ("Scripts\\python.exe", "python.exe") if os.name == "nt" else ("bin/python",)
+_DESCRIBE: Final = "import sys, sysconfig; answer = [sys.version_info[:2], sysconfig.get_path('purelib')]"
+_CHECK: Final = f"import sys; answer = getattr(sys.modules.get('{MODULE}'), 'has_started', False)"
+
+
+def install_hook(session: Session, places: Sequence[str]) -> HookChange:
+    project = current.project(session)
+    environment = _choose_environment(project, places)
+    if not start_hooks_directory():
+        raise PlatformError("the hook needs a home directory", hint="set HOME")
+    version, site_packages = _describe_environment(environment)
+    before = None
+    with suppress(CorruptError):  # it is written again
+        before = read_record(locate_record(environment))
+    checkouts = dict.fromkeys([*(before.checkouts if before else ()), project.root])
+    hook = PythonHook(environment, site_packages, _locate_fw(), tuple(checkouts))
+    contents = {path: raw for path, raw in _build_files(hook, version).items() if not _has_contents(path, raw)}
+    for path in contents:
+        check_can_write(path)
+    is_recorded = _record_checkout(project, dry_run=session.dry_run)
+    changed = [(path, "+ the start hook") for path in contents]
+    if hook != before and not changed:
+        changed = [(locate_record(environment), f"+ {project.root}")]
+    shown = format_path(environment)
+    if session.dry_run and (changed or is_recorded):
+        return HookChange(changed, [f"Would give this project's secrets to the programs that {shown} runs in it."])
+    if not session.dry_run:
+        _write_hook(hook, contents, is_new=not (before and before.has_files))
+    if not (changed or is_recorded):
+        return HookChange([], [f"The hook is already set up in {shown}."])
+    return HookChange(changed, [f"Programs that {shown} runs in this project now get its secrets. Installers do not."])
+
+
+def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
+    roots = _list_roots(session)
+    named = [identify_path(place) for place in places]
+    found = [(hook, root) for root in roots for hook in list_python_hooks(root)]
+    found = [(hook, root) for hook, root in found if not named or hook.environment in named]
+    for environment in named or filter(None, [find_environment(get_current_directory())]):
+        if named and not is_environment(environment) and all(hook.environment != environment for hook, _ in found):
+            raise ArgumentValueError(f"{format_path(environment)} is not a virtual environment")
+        if read_record(locate_record(environment)) is None:  # it was moved or copied, or the record was deleted
+            with suppress(PlatformError):
+                hook = PythonHook(environment, _describe_environment(environment)[1], "", ())
+                found += [(hook, environment)] if list_hook_files(hook.site_packages) else []
+    changed = []
+    notes = []
+    for hook, root in found:
+        paths = list_hook_files(hook.site_packages) if len(hook.checkouts) <= 1 else []
+        changed += [(path, "- the start hook") for path in paths] or [(locate_record(hook.environment), f"- {root}")]
+        verb = "Would turn" if session.dry_run else "Turned"
+        notes.append(f"{verb} off the hook in {format_path(hook.environment)} for this project.")
+        if not session.dry_run:
+            remove_python_hook(hook, root)
+    return HookChange(changed, notes or ["The Python hook is not set up for this project."])
 
 
 def list_states(session: Session) -> list[IntegrationState]:
-    return []
+    states = [
+        IntegrationState("python", hook.path, True, hook.has_files and hook.has_program)
+        for root in _list_roots(session)
+        for hook in list_python_hooks(root)
+    ]
+    if not states and (environment := find_environment(get_current_directory())):
+        return [IntegrationState("python", environment, False, True)]
+    return states
+
+
+def check_hook(environment: str) -> str | None:
+    """Start an environment's interpreter, and return why it did not run the hook; ``None`` if it did."""
+    try:
+        has_started = _ask_interpreter(environment, _CHECK)
+    except FactoryWagerError as error:
+        return error.message
+    return None if has_started else f"the Python in {format_path(environment)} does not run {MODULE}.pth"
+
+
+def _list_roots(session: Session) -> list[str]:
+    """The hook outlasts a manifest that was deleted or is broken."""
+    with suppress(FactoryWagerError):
+        return [current.project(session).root]
+    return list_search_path(get_current_directory())
+
+
+def _choose_environment(project: Project, places: Sequence[str]) -> str:
+    if len(places) > 1:
+        raise ArgumentValueError("specify only one virtual environment", hint="run the command once for each")
+    environment = identify_path(places[0]) if places else find_environment(project.directory)
+    if environment is None:
+        raise ArgumentValueError(
+            "this project has no virtual environment",
+            hint="create or activate one, or specify its directory: `fw integrate python VENV`",
+        )
+    if not is_environment(environment):
+        raise ArgumentValueError(
+            f"{format_path(environment)} is not a virtual environment",
+            hint="specify the directory that has pyvenv.cfg, or a conda environment other than base",
+        )
+    if environment == identify_path(sys.prefix):
+        raise ArgumentValueError(
+            f"fw itself runs from {format_path(environment)}",
+            hint="install fw outside the project's environment, for example with pipx, and use that one",
+        )
+    return environment
+
+
+def _describe_environment(environment: str) -> tuple[list[int], str]:
+    """Return its Python's version, and its site-packages."""
+    answer = _ask_interpreter(environment, _DESCRIBE, "-B")
+    assert isinstance(answer, list)
+    version = answer[0]
+    site_packages = identify_path(answer[1])
+    if version < _OLDEST:
+        raise PlatformError(
+            f"the hook needs Python 3.10 or later, but {format_path(environment)} has {version[0]}.{version[1]}",
+            hint="start your programs with `fw run`",
+        )
+    if not is_within(site_packages, environment):
+        raise PlatformError(
+            f"the Python in {format_path(environment)} keeps its packages elsewhere, in {site_packages}",
+            hint="create the virtual environment again",
+        )
+    return version, site_packages
+
+
+def _ask_interpreter(environment: str, code: str, *options: str) -> object:
+    """Return the ``answer`` that some code computes in an environment's Python."""
+    paths = [os.path.join(environment, name) for name in _INTERPRETERS]
+    python = next(filter(os.path.isfile, paths), paths[0])
+    argv = [python, "-E", *options, "-c", f"{code}; import json; print(''); print(json.dumps(answer))"]
+    # The current directory is first in `sys.path`, and the project's may have a json.py.
+    result = RunProcess(Command(argv, os.environ, environment), Deadline(_TIMEOUT)).perform()
+    with suppress(ValueError, IndexError):
+        return json.loads(result.output.splitlines()[-1])
+    raise PlatformError(
+        f"{format_path(python)} does not start: {result.error_line}", hint="create the virtual environment again"
+    )
+
+
+def _locate_fw() -> str:
+    program = locate_program()
+    return program if os.path.isabs(program) else find_program(program, os.environ)
+
+
+def _record_checkout(project: Project, *, dry_run: bool) -> bool:
+    """Record the checkout as set up, and return whether it was not yet."""
+    if is_own_project(project):
+        return False
+    if (recorded := find_folder_service(project.directory, above=False)) is not None:
+        raise AccessDeniedError(
+            f"this checkout was set up for the service {recorded}, but its manifest now has {project.manifest.service}",
+            hint="review the manifest, then run `fw setup`",
+        )
+    change = plan_service_record(project.directory, project.manifest.service)
+    if change is not None and not dry_run:
+        change.write()
+    if not (dry_run or is_own_project(project)):
+        raise PlatformError("cannot record that this checkout is set up", hint="run `fw doctor`")
+    return True
+
+
+def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
+    """Return the contents of each file. The module is first, as the others need it."""
+    # The letters with which each alternative starts.
+    prefixes = re.findall(r"(?<=[(|])(?:\w(?![?*]))+", INSTALLER_PATTERN)
+    settings = {
+        "RECORD": locate_record(hook.environment),
+        "MARK": MARK,
+        "INSTALLER_PATTERN": INSTALLER_PATTERN,
+        "INSTALLER_PREFIXES": tuple(map(str.lower, prefixes) if os.name == "nt" else prefixes),
+        "INSTALL_EVENTS": tuple(INSTALL_EVENTS),
+    }
+    template = files(__package__).joinpath(f"{MODULE}.py").read_text("utf-8")
+    texts = {
+        "py": re.sub(r"(?m)^([A-Z_]+): .*", lambda line: f"{line[1]} = {settings[line[1]]!a}", template),
+        "pth": f"import {MODULE}; {MODULE}.start()\n",
+    }
+    if version >= _START_FILES_SINCE:
+        texts["start"] = f"{MODULE}:start\n"
+    return {os.path.join(hook.site_packages, f"{MODULE}.{kind}"): text.encode() for kind, text in texts.items()}
+
+
+def _has_contents(path: str, contents: bytes) -> bool:
+    try:
+        is_hidden = getattr(os.stat(path), "st_flags", 0) & stat.UF_HIDDEN  # Python skips a hidden .pth file
+        return not is_hidden and read_regular_file(path, len(contents) + 1) == contents
+    except OSError:
+        return False
+
+
+def _write_hook(hook: PythonHook, contents: dict[str, bytes], *, is_new: bool) -> None:
+    """Write the files and the record, and check that Python runs the hook. A new one that fails is removed."""
+    write_record(hook)
+    for path, raw in contents.items():
+        write_atomically(path, raw, 0o644)
+    for path in list_compiled_files(hook.site_packages):  # Python compares only the size, and the time in seconds
+        remove(path)
+    if (problem := check_hook(hook.environment)) is not None:
+        if is_new:
+            remove_python_hook(hook, hook.checkouts[-1])
+        raise PlatformError(problem, hint="check whether a security tool blocks .pth files, or use `fw run`")
