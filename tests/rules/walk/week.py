@@ -185,14 +185,21 @@ class Week:
         for line in after:
             if (line.file, line.identity) not in identities:
                 values[line.entry] = self.keys.decrypt(line)[0] or values.get(line.entry)
-        gone = [entry for entry in values if self.history.list_values(entry, person.view) == {None}]
-        values = {entry: value for entry, value in values.items() if value or entry not in gone}  # no news
+        values = {entry: value for entry, value in values.items() if value or self._is_deleted(person, entry, after)}
         lines = [line for line in after if line not in before]
         self.history.record(person.directory, values, lines, self._predict_roster(person, words))
         known = person.view if person.is_on_release else seen | person.fetched | person.view
         self.promises.note_lines(lines, known)
         self.promises.check_readers(lines)
         return values
+
+    def _is_deleted(self, person, entry, lines):
+        """Whether one of the entry's current values is on none of these lines.
+
+        A line that says "gone" may only repeat a deletion, or clear the main file of a restricted profile's old values.
+        """
+        kept = {self.keys.decrypt(line)[0] for line in lines if line.entry == entry}
+        return not self.history.list_values(entry, person.view) <= kept
 
     def _predict_roster(self, person, words):
         """The members after a command that has changed a team file; ``None`` if it is not about members."""
