@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import functools
 import random
 
 import pytest
@@ -36,13 +35,11 @@ DANGERS = (
 )
 
 
-def check_walk(folder, variant, seed, plan=walk.draw_steps, without=()):
-    plan = functools.partial(plan, without=without) if without else plan
+def check_walk(folder, variant, seed, plan=walk.draw_steps):
     release = walk.extract_release(folder) if variant == "release" else None
     week = walk.take_walk(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
     if week.findings:
         option = " --tour" if plan is walk.list_tour else ""
-        option += f" --without {' '.join(without)}" if without else ""
         repeat = f"To repeat it: PYTHONPATH=tests python -m rules.walk {variant} {seed}{option}"
         pytest.fail(f"{walk.format_transcript(week)}\n\n{walk.format_findings(week)}\n{repeat}", pytrace=False)
     return week
@@ -58,9 +55,7 @@ def test_a_week_with_the_dangerous_steps(tmp_path):
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("release", 7)])
 def test_a_longer_week(variant, seed, tmp_path):
-    # The member on 1.5.0 takes none of these steps; tests/released/test_push_records.py covers that release's pushes.
-    without = ("relink", "push_second_profile", "interrupt_pushes") if variant == "release" else ()
-    check_walk(tmp_path, variant, seed, without=without)
+    check_walk(tmp_path, variant, seed)
 
 
 @pytest.mark.release

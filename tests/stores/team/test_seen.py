@@ -32,6 +32,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.BestPractic
 
 TOKEN = Ref("com.example.shop", "token")
 OTHER = Ref("com.example.shop", "other")
+LIVE = Ref("com.example.shop/production", "token")
 Clone = Callable[[str], Member]
 
 
@@ -82,6 +83,28 @@ def test_who_has_only_read_a_removal_writes_with_no_older_key(team, tmp_path: Pa
     assert team.bob.commit() == team.first
     assert team.bob.team().exposed == [TOKEN]
     assert OLDER_CHECKOUT in team.bob.team().older
+
+
+@pytest.mark.parametrize("is_back", [False, True])
+def test_who_has_left_a_profile_writes_with_no_older_key(team, is_back: bool) -> None:
+    team.alice.restrict("production", "bob", "carol")
+    before = team.alice.commit()
+    for name in ("carol", "bob"):
+        team.alice.remove(name, "production")
+    team.carol.check_out(team.alice.commit())
+    team.carol.get(TOKEN)
+    team.carol.check_out(before)
+    with pytest.raises(ConflictError, match="could read anything"):
+        team.carol.set(LIVE, "made-up-2")  # which Bob could read
+    assert team.carol.commit() == before
+    assert team.carol.find_older(TOKEN, LIVE).keys() == {LIVE}
+    team.carol.set(TOKEN, "made-up-3")
+    if is_back:
+        team.alice.add("carol", None, "production")
+        team.carol.check_out(team.alice.commit())
+    else:
+        team.carol.trust()
+    team.carol.set(LIVE, "made-up-2")
 
 
 def test_a_running_process_learns_of_a_removal_from_another(team, tmp_path: Path) -> None:
@@ -172,6 +195,19 @@ def test_the_removal_itself_tells_teammates_what_is_exposed(team) -> None:
     team.bob.set(TOKEN, "made-up-2")
     team.bob.set(TOKEN, "made-up-1")
     assert team.bob.team().exposed == [TOKEN]
+
+
+def test_an_undo_stays_listed_after_a_removal_without_notes(team, monkeypatch: pytest.MonkeyPatch) -> None:
+    """1.5.0 writes none, and Bob has never seen the value under the old key."""
+    monkeypatch.setattr("factorywager.stores.team.membership.note_exposed_values", lambda opened, _: opened.contents)
+    team.alice.remove("carol")
+    team.bob.check_out(team.alice.commit())
+    team.bob.set(TOKEN, "made-up-2")
+    assert team.bob.team().exposed == []
+    team.bob.set(TOKEN, "made-up-1")
+    team.bob.set(OTHER, "made-up-2")
+    assert team.bob.team().exposed == [TOKEN]
+    assert b'"exposed/' in team.bob.commit()["factorywager.team"]
 
 
 def test_a_write_leaves_no_note_under_an_earlier_key(team, clone: Clone) -> None:
@@ -284,6 +320,26 @@ def test_a_removal_that_was_only_fetched_counts(team, tmp_path: Path) -> None:
 
 
 @pytest.mark.external
+@pytest.mark.parametrize("profile", [None, "production"])
+def test_a_member_s_own_removal_counts_once_it_is_fetched(team, tmp_path: Path, profile: str | None) -> None:
+    team.alice.restrict("production", "bob")
+    _git(team.alice, "init", "-qb", "main")
+    _commit_all(team.alice)
+    _enter(team.bob, tmp_path / "clone")
+    _git(team.bob, "clone", "-q", str(team.alice.place), ".")
+    team.alice.remove("bob", profile)
+    _commit_all(team.alice)
+    _git(team.bob, "fetch", "-q")
+    if profile:  # trusting the checkout that has the removal does not forget it
+        _git(team.bob, "switch", "-q", "--detach", "origin/main")
+        team.bob.trust()
+        _git(team.bob, "switch", "-q", "main")
+    with pytest.raises(ConflictError) as caught:
+        team.bob.set(LIVE if profile else TOKEN, "made-up-2")
+    assert caught.value.hint == f"{OLDER_CHECKOUT}; run `git merge origin/main`"
+
+
+@pytest.mark.external
 def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
@@ -298,10 +354,9 @@ def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
 
 @pytest.mark.external
 def test_the_advice_names_a_branch_from_before_the_restriction(team) -> None:
-    live = Ref(f"{TOKEN.service}/production", "token")
-    team.alice.set(live, "made-up-2")
+    team.alice.set(LIVE, "made-up-2")
     team.bob.check_out(team.alice.commit())
-    team.bob.set(live, "made-up-3")
+    team.bob.set(LIVE, "made-up-3")
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
     _git(team.alice, "switch", "-qc", "restricted")
@@ -310,9 +365,9 @@ def test_the_advice_names_a_branch_from_before_the_restriction(team) -> None:
     _git(team.alice, "switch", "-q", "main")
     team.alice.check_out(team.bob.commit())
     _commit_all(team.alice)
-    team.alice.get(live)
+    team.alice.get(LIVE)
     _git(team.alice, "switch", "-q", "restricted")
-    assert team.alice.find_older(live) == {live: f"{OLDER_CHECKOUT}; run `git merge main`"}
+    assert team.alice.find_older(LIVE) == {LIVE: f"{OLDER_CHECKOUT}; run `git merge main`"}
 
 
 @pytest.mark.external

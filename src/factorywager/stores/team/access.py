@@ -147,12 +147,13 @@ class TeamAccess(ABC):
         yield from self._check_origin(path, opened, terms, is_writing=True)
         yield from self.observe_fetched(terms)
         record = yield from self.load_record(terms)
-        if record.is_older(self.profile, opened.keys):
+        newer_key = record.find_newer_key(self.profile, opened.keys)
+        if newer_key is not None:
             from .advice import advise_update
 
             raise ConflictError(
                 f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
-                hint=(yield from advise_update(path, record.keys[self.profile][0], terms)),
+                hint=(yield from advise_update(path, newer_key, terms)),
                 store=STORE,
             )
         return opened
@@ -211,13 +212,19 @@ class TeamAccess(ABC):
         return versions
 
     def observe_copy(self, raw: bytes, terms: Terms) -> Flow[None]:
-        """Record a version of the file that is not in use, if it continues the known one and opens without a prompt."""
+        """Record a version of the file that is not in use, if it continues the known one.
+
+        Of one that does not open without a prompt, only the removals are recorded.
+        """
         record = yield from self.load_record(terms)
         if record.has_tried(raw) or not record.keys.get(self.profile):
             return
         copy = yield from self._unlock_copy(raw, terms)
 
         def observe(record: SeenRecord) -> None:
+            if copy is None:
+                with suppress(StoreError):
+                    record.observe_removals(self.profile, decode_team_file(raw))
             if copy is not None and record.is_related(self.profile, list(copy.keys)):
                 record.observe_file(self.profile, copy)
             else:

@@ -21,8 +21,9 @@ def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None
     for access in dict.fromkeys(files):
         opened = yield from access.read(terms)
         record = yield from access.load_record(terms)
-        if record.is_older(access.profile, opened.keys):
-            return (yield from advise_update(access.path, record.keys[access.profile][0], terms))
+        newer_key = record.find_newer_key(access.profile, opened.keys)
+        if newer_key is not None:
+            return (yield from advise_update(access.path, newer_key, terms))
     return None
 
 

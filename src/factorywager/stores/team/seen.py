@@ -7,14 +7,14 @@ The record holds IDs, names and fingerprints. These are keyed with the team's fi
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Sequence
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, CorruptError
 from ...model.named_tuple import NamedTuple
 from ...model.stored_format import StoredFormat
-from .file import STORE, LineNames, TeamLine
+from .file import STORE, LineNames, TeamFileContents, TeamLine
 from .profiles import MAIN, MARKER, find_profile, is_entry, list_notes, name_note
 
 if TYPE_CHECKING:
@@ -49,6 +49,7 @@ class SeenRecord:
 
     Attributes:
         keys: the IDs of each file's keys, the newest first. None are known if no current member vouches for a profile.
+        removals: the IDs of the keys that removals led to in files that the user could not open, the last seen first.
         members: who holds each file's newest key, with their public keys.
         lines: the versions of all entries, by ID.
         replaced: the IDs of the lines that others have replaced.
@@ -65,6 +66,7 @@ class SeenRecord:
     def reset(self) -> None:
         """Forget which keys and lines are the newest. Who could read a value stays true, so `values` is kept."""
         self.keys: dict[str, list[str]] = {}
+        self.removals: dict[str, list[str]] = {}
         self.members: dict[str, dict[str, list[str]]] = {}
         self.lines: dict[str, SeenLine] = {}
         self.replaced: set[str] = set()
@@ -82,6 +84,7 @@ class SeenRecord:
             document = json.loads(raw)
             FORMAT.check_version(document["format"], STORE)
             self.keys = {profile: [*keys] for profile, keys in document["keys"].items()}
+            self.removals = {profile: [*keys] for profile, keys in document.get("removals", {}).items()}
             self.members = {profile: {**members} for profile, members in document["members"].items()}
             self.lines = {fields[0]: SeenLine(*fields) for fields in document["lines"]}
             self.replaced = {*document["replaced"]}
@@ -96,6 +99,7 @@ class SeenRecord:
         document = {
             "format": FORMAT.number,
             "keys": self.keys,
+            "removals": self.removals,
             "members": self.members,
             "lines": list(self.lines.values()),
             "replaced": self.replaced,
@@ -123,18 +127,32 @@ class SeenRecord:
     def _add_digest(self, digest: str) -> None:
         self.digests = [digest, *self.digests][:_MAX_DIGESTS]
 
-    def is_older(self, profile: str, keys: Iterable[str]) -> bool:
+    def is_older(self, profile: str, keys: Collection[str]) -> bool:
         """Whether a file lacks a key that was seen."""
-        return not {*self.keys.get(profile, ())} <= {*keys}
+        return self.find_newer_key(profile, keys) is not None
+
+    def find_newer_key(self, profile: str, keys: Collection[str]) -> str | None:
+        """Return the ID of a key that was seen, and that is not among a file's keys."""
+        seen = (*self.removals.get(profile, ()), *self.keys.get(profile, ()))
+        return next((key for key in seen if key not in keys), None)
 
     def is_related(self, profile: str, keys: Sequence[str]) -> bool:
         """Whether a file's keys, the newest first, are those that were seen, an earlier state or a later one."""
         shorter, longer = sorted((self.keys.get(profile, []), [*keys]), key=len)
         return not shorter or longer[-len(shorter) :] == shorter
 
+    def observe_removals(self, profile: str, contents: TeamFileContents) -> None:
+        """Record the removals in a file that the user cannot open, such as their own.
+
+        Nothing proves them, so they only make a file without their keys older, and are no part of `keys`.
+        """
+        people = [lines for names, lines in contents.lines.items() if len(names) == 1]
+        keys = [line.key for lines in people for line in lines if line.gone]
+        self.removals[profile] = list(dict.fromkeys([*keys, *self.removals.get(profile, ())]))
+
     def observe_file(self, profile: str, opened: UnlockedTeamFile) -> None:
         """Record a file for which `is_related` holds."""
-        is_newest = not self.is_older(profile, opened.keys)
+        is_newest = opened.keys.keys() >= {*self.keys.get(profile, ())}
         if is_newest:
             if self.keys.get(profile) != list(opened.keys):
                 self.keys[profile] = list(opened.keys)
@@ -149,8 +167,18 @@ class SeenRecord:
                 for line in lines:
                     if not (line.gone and has_moved):  # which is no deletion
                         self._observe_line(opened, line)
+        self._observe_earlier_values(opened)
         self.noted.setdefault(profile, set()).update(*read_exposure_notes(opened).values())
         self._add_digest(_compute_digest(opened.raw))
+
+    def _observe_earlier_values(self, opened: UnlockedTeamFile) -> None:
+        """Record that the values from before the last removal were under the previous key, as 1.5.0 notes none."""
+        keys = list(opened.keys)
+        if len(keys) > 1:
+            last_removal = opened.find_last_removal()
+            lines = [line for each in opened.contents.lines.values() for line in each if line.at <= last_removal]
+            seen = [self.lines[line.identity] for line in lines if line.identity in self.lines and line.key == keys[0]]
+            self.values.setdefault(keys[1], set()).update(line.fingerprint for line in seen if line.fingerprint)
 
     def _observe_markers(self, main: UnlockedTeamFile, *, is_newest: bool) -> None:
         for profile in list_notes(main.contents, MARKER):

@@ -6,13 +6,13 @@ from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import CorruptError, StoreError
+from ...errors import StoreError
 from ...flow import Flow
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
 from .advice import advise_update
-from .file import LineNames, TeamLine
+from .file import TeamLine
 from .older import find_older_key, find_older_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile, is_entry
 
@@ -100,7 +100,7 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         path=main.path,
         me=opened.find_own_name(),
         members=sorted(opened.members(strict=False).values()),
-        former=[line for names in people for line in _list_current_lines(opened, names) if line.gone],
+        former=[line for names in people for line in opened.list_intact_lines(names) if line.gone],
         exposed=sorted(exposed),
         conflicts=sorted(conflicts),
         damaged=damaged,
@@ -131,7 +131,7 @@ def list_exposed_values(main: MainAccess, access: TeamAccess, terms: Terms) -> F
         has_leavers = yield from main.open_profile(access.profile).list_leavers(terms)
         known = record.list_fingerprints(access.profile) if has_leavers else set()
         return record.list_exposed(access.profile) | known
-    if _find_last_removal(opened) or record.is_older(MAIN, opened.keys):
+    if opened.find_last_removal() or record.is_older(MAIN, opened.keys):
         return record.list_exposed(MAIN)
     return set()  # nobody has left, or everybody is back with the same key
 
@@ -141,7 +141,7 @@ def _find_exposed_entries(
 ) -> Flow[list[Ref]]:
     opened = yield from access.read(terms)
     record = yield from access.load_record(terms)
-    last_removal = _find_last_removal(opened)  # an older release notes no values when it removes a member
+    last_removal = opened.find_last_removal()  # an older release notes no values when it removes a member
 
     def is_exposed(line: TeamLine) -> bool:
         if not opened.uses_current_key(line) or line.at <= last_removal:
@@ -164,20 +164,11 @@ def _find_exposed_elsewhere(access: TeamAccess, fingerprints: Set[str], terms: T
     return (yield from find_older_lines(access, refs, terms))
 
 
-def _find_last_removal(opened: UnlockedTeamFile) -> str:
-    """Return when a key last left the file, or nothing. Whoever came back with a new key may have lost the old one."""
-    known = {key for line in opened.members(strict=False).values() for key in line.public_keys}
-    people = [names for names in opened.contents.lines if len(names) == 1 and _list_current_lines(opened, names)]
-    removals = [line for names in people for line in opened.contents.lines[names] if line.gone]
-    lost = [line for line in removals if not (line.public_keys and known.issuperset(line.public_keys))]
-    return max((line.at for line in lost), default="")
-
-
 def _list_values(opened: UnlockedTeamFile, other_profiles: Set[str]) -> dict[Ref, list[TeamLine]]:
     """Return the current lines of a file's entries that are not deleted."""
     entries = [names for names in opened.contents.lines if is_entry(names)]
     own_entries = [names for names in entries if find_profile(names[0]) not in other_profiles]
-    lines = {names: [line for line in _list_current_lines(opened, names) if not line.gone] for names in own_entries}
+    lines = {names: [line for line in opened.list_intact_lines(names) if not line.gone] for names in own_entries}
     return {Ref(*names): each for names, each in lines.items() if each}
 
 
@@ -190,11 +181,3 @@ def _advise_if_older(
     for profile in sorted((yield from main.load_record(terms)).keys.keys() - {MAIN, *restricted}):
         return (yield from advise_update(main.path, MARKER + profile, terms))
     return None
-
-
-def _list_current_lines(opened: UnlockedTeamFile, names: LineNames) -> Sequence[TeamLine]:
-    """The lines that count; none if one is damaged, which `UnlockedTeamFile.list_damage` reports."""
-    try:
-        return opened.current_lines(names)
-    except CorruptError:
-        return ()

@@ -134,6 +134,21 @@ class UnlockedTeamFile(NamedTuple):
         members = self.members(strict=False)
         return next((name for name, line in members.items() if self.public in line.public_keys), "?")
 
+    def list_intact_lines(self, names: LineNames) -> list[TeamLine]:
+        """Like `current_lines`, but return none if one is damaged, which `list_damage` reports."""
+        try:
+            return self.current_lines(names)
+        except CorruptError:
+            return []
+
+    def find_last_removal(self) -> str:
+        """Return when a key last left the file, or nothing. Whoever is back with a new key may have lost the old."""
+        known = {key for line in self.members(strict=False).values() for key in line.public_keys}
+        people = [names for names in self.contents.lines if len(names) == 1 and self.list_intact_lines(names)]
+        removals = [line for names in people for line in self.contents.lines[names] if line.gone]
+        lost = [line for line in removals if not (line.public_keys and known.issuperset(line.public_keys))]
+        return max((line.at for line in lost), default="")
+
     def list_damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
         found = [f"line {number} of {self.contents.name} is damaged" for number in self.contents.damaged]
