@@ -125,15 +125,18 @@ def _decode_record(raw: bytes) -> str:
     return ""
 
 
-def list_folder_services() -> Iterator[tuple[str, str]]:
+def list_folder_services(within: str = "") -> Iterator[tuple[str, str]]:
     """Every folder that has a record, and its service.
+
+    Args:
+        within: limits the search to this folder and those below it.
 
     .. versionadded:: 1.4
     """
     root = _find_records_root()
     if root is None:
         return
-    for directory, _, files in os.walk(root):
+    for directory, _, files in os.walk(os.path.dirname(_locate_record(root, within))):
         if _RECORD_FILE in files:
             first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
             folder = os.sep.join((_restore_anchor(first), *others))

@@ -64,7 +64,7 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[HookScript]:
     if options.update or options.unload:
-        text, notes = _update(session, options.shell, loads=not options.unload)
+        text, notes = _update_with_node_option(session, options.shell, loads=not options.unload)
         text += HOOKS[options.shell].end
     else:
         text, notes = build_hook_script(options.shell, locate_program(), _SELECTING_VARIABLES, quiet=options.quiet), []
@@ -73,8 +73,23 @@ def run(session: Session, options: Options) -> Result[HookScript]:
     )
 
 
-def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str]]:
-    """Code for the shell, and notes for its user; a mistake in a project's file never breaks a prompt."""
+def _update_with_node_option(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str]]:
+    from .. import node_option
+
+    code = HOOKS[shell].node_options
+    if code is None:
+        return _update(session, shell, dict(os.environ), loads=loads)
+    variables = node_option.remove_start_hook(os.environ)
+    text, notes = _update(session, shell, variables, loads=loads)
+    return node_option.format_removal(code, variables) + text + node_option.format_addition(session, code, notes), notes
+
+
+def _update(session: Session, shell: str, variables: dict[str, str], *, loads: bool) -> tuple[str, list[str]]:
+    """Code for the shell, and notes for its user; a mistake in a project's file never breaks a prompt.
+
+    Args:
+        variables: the shell's. Its ``NODE_OPTIONS`` may be changed, and the code expects the new value.
+    """
     from ...project.hook_state import (
         HookState,
         encrypt_former_values,
@@ -85,6 +100,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     )
     from ...project.location import get_current_directory, is_within, may_have_project
     from ...system.files.store_changes import list_keyring_directories
+    from .. import node_option
 
     hook = HOOKS[shell]
     notes: list[str] = []
@@ -105,28 +121,27 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         if project is not None and project.root == state.root:
             return watch, notes
         project = None
-    loaded = state.list_still_set(os.environ, key)
-    digest = ""
-    if project is not None:  # the files' contents, and their last change
-        existing = [path for path in _list_sources(session, project) if os.path.exists(path)]
-        times += [os.stat(path).st_mtime_ns for path in existing]
-        selection = "\0".join(os.environ.get(name, "") if name not in loaded else "" for name in _SELECTING_VARIABLES)
-        digest = f"{project.digest} {max(times)} {len(existing)} {level} {hash_value(selection, key)}"
+    loaded = state.list_still_set(variables, key)
+    selection = "\0".join(os.environ.get(name, "") if name not in loaded else "" for name in _SELECTING_VARIABLES)
+    digest = f"{_describe_sources(session, project, times)} {level} {hash_value(selection, key)}" if project else ""
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
+    if hook.node_options and node_option.NAME in state.hashes and node_option.NAME not in loaded:
+        node_option.remove_preload(variables)
     former = state.decrypt_former_values(key)
     previous = {name: value for name, value in former.items() if name in loaded}
     text = hook.unload(loaded) + hook.restore(previous)
     if state.sealed is not None:
         text += hook.unexport(name for name in loaded if name not in previous)
     # The values from before the project was entered are remembered until it is left, also while nothing is loaded.
-    previous |= {name: value for name, value in former.items() if os.environ.get(name) == value}
-    kept = [name for name in state.hashes if name in os.environ and name not in loaded]
+    previous |= {name: value for name, value in former.items() if variables.get(name) == value}
+    kept = [name for name in state.hashes if name in variables and name not in loaded]
     previous = {name: value for name, value in previous.items() if name not in kept}
     fresh = HookState()
     if project is not None:
-        values, kept = _choose_values(session, shell, level, state, loaded, previous, notes)
-        previous = _collect_former_values(values, loaded, previous, notes, is_reload=project.root == state.root)
+        own = {name: value for name, value in variables.items() if name not in loaded}
+        values, kept = _choose_values(session, shell, level, state, own, loaded, previous, notes)
+        previous = _collect_former_values(values, own, previous, notes, is_reload=project.root == state.root)
         hashes = {name: hash_value(value, key) for name, value in values.items()}
         fresh = HookState(project.root, digest, hashes, encrypt_former_values(previous, key))
         text += hook.load(_add_delivery_record(session, values) if shell == "direnv" else values)
@@ -139,11 +154,18 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     return text + watch, notes
 
 
+def _describe_sources(session: Session, project: Project, times: list[int]) -> str:
+    """The manifests' contents, and the last change of the project's other files or at one of these times."""
+    changes = [os.stat(path).st_mtime_ns for path in _list_sources(session, project) if os.path.exists(path)]
+    return f"{project.digest} {max(times + changes)} {len(changes)}"
+
+
 def _choose_values(
     session: Session,
     shell: str,
     level: str,
     state: HookState,
+    own: Mapping[str, str],
     loaded: Collection[str],
     previous: Mapping[str, str],
     notes: list[str],
@@ -151,13 +173,14 @@ def _choose_values(
     """The variables to load, and those that keep a value that the user has set since entering the project.
 
     Args:
+        own: the shell's variables, except those in ``loaded``.
         loaded: the variables that still have the hook's values.
         previous: the values that the hook has replaced.
     """
     from ...project.delivery_record import EXTENDED_VARIABLES
 
     is_reload = current.project(session).root == state.root
-    own_variables = {name: value for name, value in os.environ.items() if name not in loaded} | dict(previous)
+    own_variables = {**own, **previous}
     replaceable = {*loaded, *previous, *EXTENDED_VARIABLES}
     try:
         environment = current.resolver(session).environment
@@ -174,13 +197,13 @@ def _choose_values(
 
 
 def _collect_former_values(
-    values: dict[str, str], loaded: Collection[str], previous: Mapping[str, str], notes: list[str], *, is_reload: bool
+    values: dict[str, str], own: Mapping[str, str], previous: Mapping[str, str], notes: list[str], *, is_reload: bool
 ) -> dict[str, str]:
     """The values to restore on leaving; a variable is removed from ``values`` if its own is too long for that."""
     from ...project.hook_state import list_oversized
 
     former = {name: value for name, value in previous.items() if name in values or is_reload}
-    former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
+    former |= {name: own[name] for name in values if name in own}
     for name in list_oversized(former):
         notes.append(f"{name} was not loaded: its current value is too long to save and restore later")
         values.pop(name, None)
@@ -199,6 +222,7 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
     """The files that the shell watches; where there is no project, those that would begin one here."""
     from ...project.location import MANIFEST_NAME, PYPROJECT, get_current_directory
     from ...project.trust import Trust
+    from ..node_option import list_switch_files
 
     try:
         project = current.project(session)
@@ -214,6 +238,8 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
         if not isinstance(error, NotFoundError):
             notes.append(_format_error(error))
         paths = [os.path.join(get_current_directory(), name) for name in (MANIFEST_NAME, PYPROJECT)]
+    if HOOKS[shell].node_options:
+        paths += list_switch_files()
     existing = [path for path in paths if path is not None and os.path.lexists(path)]
     absent = [path for path in paths if path is not None and path not in existing]
     # PowerShell and Nushell read a link's own time

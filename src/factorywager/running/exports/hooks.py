@@ -23,6 +23,7 @@ from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
 _POSIX: Final = """\
 _factorywager_changed() {
   [[ $PWD == "$_factorywager_at" && "SELECTION" == "$_factorywager_selection" ]] || return 0
+  [[ -z $_factorywager_node || $_factorywager_node == "=${NODE_OPTIONS-}" ]] || return 0
   local file
   for file in ${_factorywager_files[@]+"${_factorywager_files[@]}"}; do
     [[ -e $file && ! $file -nt $_factorywager_stamp ]] || return 0
@@ -39,7 +40,7 @@ _factorywager_hook() {
     eval "$(PROGRAM hook SHELL --unload)"
     _factorywager_asks=
   elif _factorywager_changed; then
-    _factorywager_at=$PWD _factorywager_selection="SELECTION" _factorywager_asks=1
+    _factorywager_at=$PWD _factorywager_selection="SELECTION" _factorywager_node= _factorywager_asks=1
     eval "$(PROGRAM hook SHELL --update)"
     _factorywager_asks=
   fi
@@ -47,7 +48,7 @@ _factorywager_hook() {
   return STATUS
 }
 _factorywager_asks= _factorywager_at= _factorywager_stamp= _factorywager_files=() _factorywager_absent=()
-_factorywager_selection="SELECTION"
+_factorywager_selection="SELECTION" _factorywager_node=
 """
 
 # A program's shell may have an exported PROMPT_COMMAND without the function. `&& :` passes the user's exit status on to
@@ -68,6 +69,7 @@ add-zsh-hook chpwd _factorywager_hook
 _FISH: Final = """\
 function _factorywager_changed
   test "$PWD|SELECTION" = "$_factorywager_at"; or return 0
+  contains -- "$_factorywager_node" "" "=$NODE_OPTIONS"; or return 0
   for file in $_factorywager_files
     test -e $file; and not test $file -nt $_factorywager_stamp; or return 0
   end
@@ -83,6 +85,7 @@ function _factorywager_hook --on-event fish_prompt --on-variable PWD
     set -g _factorywager_asks
   else if _factorywager_changed
     set -g _factorywager_at "$PWD|SELECTION"
+    set -g _factorywager_node
     set -g _factorywager_asks 1
     PROGRAM hook fish --update | source
     set -g _factorywager_asks
@@ -90,6 +93,7 @@ function _factorywager_hook --on-event fish_prompt --on-variable PWD
 end
 set -g _factorywager_asks
 set -g _factorywager_at
+set -g _factorywager_node
 set -g _factorywager_stamp
 set -g _factorywager_files
 set -g _factorywager_absent
@@ -165,6 +169,20 @@ class WatchedFiles(NamedTuple):
     absent: Sequence[str]
 
 
+class NodeOptionsCode(NamedTuple):
+    """The code that changes ``NODE_OPTIONS`` without saving its value.
+
+    Attributes:
+        assign: exports a value, or removes the variable.
+        prepend: puts an option before the value that the shell has by then.
+        watch: makes the hook call `fw` again when the variable has changed.
+    """
+
+    assign: Callable[[str | None], str]
+    prepend: Callable[[str], str]
+    watch: str
+
+
 class ShellHook(NamedTuple):
     """The code for one shell.
 
@@ -179,6 +197,7 @@ class ShellHook(NamedTuple):
         watch: notes the files to look at.
         state: exports the state, or removes it.
         end: a final marker, so that a shell that continues after Ctrl-C can tell that the output is complete.
+        node_options: ``None`` if the shell cannot turn on the start hook for Node.
     """
 
     script: str
@@ -190,6 +209,7 @@ class ShellHook(NamedTuple):
     watch: Callable[[WatchedFiles], str]
     state: Callable[[str | None], str]
     end: str = ""
+    node_options: NodeOptionsCode | None = None
 
 
 class _ShellTemplates(NamedTuple):
@@ -198,6 +218,7 @@ class _ShellTemplates(NamedTuple):
     Attributes:
         separator: stands between the files of a list.
         state, no_state: as ``load`` and ``unload``, for a variable that only this program sets.
+        prepend_node, watch_node: see `NodeOptionsCode`.
     """
 
     quote: Callable[[str], str]
@@ -209,6 +230,8 @@ class _ShellTemplates(NamedTuple):
     watch: str
     state: str
     no_state: str
+    prepend_node: str
+    watch_node: str
 
 
 _BASH_TEMPLATES: Final = _ShellTemplates(
@@ -226,12 +249,15 @@ _factorywager_absent=(%(absent)s)
 """,
     state="export %(name)s=%(value)s\n",
     no_state="unset %(name)s\n",
+    prepend_node='export NODE_OPTIONS=%(value)s"${NODE_OPTIONS+ $NODE_OPTIONS}"\n',
+    watch_node='_factorywager_node="=${NODE_OPTIONS-}"\n',
 )
 
 # with `typeset -g`, as zsh warns of a function that makes a global variable (`warn_create_global`); bash 3.2 lacks it
 _ZSH_TEMPLATES: Final = _BASH_TEMPLATES._replace(
     load=_BASH_TEMPLATES.load.replace("|| _factory", "|| typeset -g _factory"),
     unexport="[[ -z ${%(name)s+x} ]] || typeset -g +x %(name)s",
+    watch_node=f"typeset -g {_BASH_TEMPLATES.watch_node}",
 )
 
 _FISH_TEMPLATES: Final = _ShellTemplates(
@@ -249,6 +275,8 @@ set -g _factorywager_absent %(absent)s
 """,
     state="set -gx %(name)s %(value)s\n",
     no_state="set -e %(name)s\n",
+    prepend_node="set -gx NODE_OPTIONS (string join -- ' ' %(value)s $NODE_OPTIONS | string collect)\n",
+    watch_node='set -g _factorywager_node "=$NODE_OPTIONS"\n',
 )
 
 _POWERSHELL_TEMPLATES: Final = _ShellTemplates(
@@ -270,6 +298,8 @@ $global:_factorywager_absent = @(%(absent)s)
 """,
     state="$env:%(name)s = %(value)s\n",
     no_state="$env:%(name)s = $null\n",
+    prepend_node='$env:NODE_OPTIONS = %(value)s + $(if ($env:NODE_OPTIONS) { " $env:NODE_OPTIONS" })\n',
+    watch_node='$global:_factorywager_node = "=$env:NODE_OPTIONS"\n',
 )
 
 
@@ -283,6 +313,11 @@ def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
     def files(paths: Sequence[str]) -> str:
         return templates.separator.join(map(quote, paths))
 
+    def assign(name: str, value: str | None) -> str:
+        if value is None:
+            return templates.no_state % {"name": name}
+        return templates.state % {"name": name, "value": quote(value)}
+
     return ShellHook(
         script,
         quote,
@@ -294,10 +329,11 @@ def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
             templates.watch
             % {"stamp": quote(watched.stamp), "files": files(watched.files), "absent": files(watched.absent)}
         ),
-        state=lambda text: (
-            templates.no_state % {"name": HOOK_STATE}
-            if text is None
-            else templates.state % {"name": HOOK_STATE, "value": quote(text)}
+        state=lambda text: assign(HOOK_STATE, text),
+        node_options=NodeOptionsCode(
+            assign=lambda value: assign("NODE_OPTIONS", value),
+            prepend=lambda option: templates.prepend_node % {"value": quote(option)},
+            watch=templates.watch_node,
         ),
     )
 

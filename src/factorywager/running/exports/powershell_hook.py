@@ -18,6 +18,7 @@ function global:_factorywager_changed {
     return $true
   }
   if ("SELECTION" -cne $global:_factorywager_selection) { return $true }
+  if ($global:_factorywager_node -and "=$env:NODE_OPTIONS" -cne $global:_factorywager_node) { return $true }
   foreach ($file in $global:_factorywager_files) {
     $found = Get-Item -LiteralPath "FileSystem::$file" -Force -ErrorAction Ignore
     if ($null -eq $found -or $found.LastWriteTimeUtc -gt $global:_factorywager_since) { return $true }
@@ -44,6 +45,7 @@ function global:_factorywager_hook {
   if (-not (_factorywager_changed)) { return }
   $global:_factorywager_at = $ExecutionContext.SessionState.Path.CurrentFileSystemLocation.ProviderPath
   $global:_factorywager_selection = "SELECTION"
+  $global:_factorywager_node = ''
   $global:_factorywager_files = $global:_factorywager_absent = @()
   $finished = $false
   try {
@@ -63,6 +65,7 @@ function global:_factorywager_hook {
 _STATE: Final = """\
 $global:_factorywager_at = ''
 $global:_factorywager_selection = ''
+$global:_factorywager_node = ''
 $global:_factorywager_since = [DateTime]::MinValue
 $global:_factorywager_files = @()
 $global:_factorywager_absent = @()

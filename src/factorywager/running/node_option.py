@@ -1,0 +1,88 @@
+"""The shell hook's part in `fw integrate node`: it keeps the start hook in ``NODE_OPTIONS`` inside a checkout.
+
+Each update removes the option first and adds it last. So the code that saves and restores variables for
+`fw allow --shell` never sees it, and cannot bring it back outside the checkout.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
+
+from ..cli.output import is_new_notice
+from ..cli.project import current
+from ..errors import FactoryWagerError
+from ..model.home import shorten_path
+from ..model.settings import is_behind_broker
+from ..project.start_hooks.switches import (
+    MARK,
+    OFF,
+    format_node_option,
+    is_node_hook_on,
+    locate_node_hook,
+    remove_node_option,
+)
+
+if TYPE_CHECKING:
+    from ..cli.session import Session
+    from .exports.hooks import NodeOptionsCode
+
+NAME: Final = "NODE_OPTIONS"
+
+
+def list_switch_files() -> list[str]:
+    """Return the file that `fw integrate node` and its undo write; none without a home."""
+    return [path] if os.path.isabs(path := locate_node_hook()) else []
+
+
+def remove_start_hook(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the shell's variables as they were before the option was added."""
+    variables = dict(environment)
+    if variables.get(NAME) == format_node_option():
+        del variables[NAME]
+    elif NAME in variables:
+        variables[NAME] = remove_node_option(variables[NAME])
+    return variables
+
+
+def remove_preload(variables: dict[str, str]) -> None:
+    """Take the option of `fw allow --shell` out of a value that the user has edited, and that is not restored."""
+    from ..project.dotenv.preload import build_node_options
+
+    option = build_node_options({})
+    if option in variables.get(NAME, ""):
+        variables[NAME] = variables[NAME].replace(f"{option} ", "").replace(f" {option}", "")
+
+
+def format_removal(code: NodeOptionsCode, variables: Mapping[str, str]) -> str:
+    """Return the code that gives the shell the ``NODE_OPTIONS`` of ``variables``."""
+    return "" if variables.get(NAME) == os.environ.get(NAME) else code.assign(variables.get(NAME))
+
+
+def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -> str:
+    """Return the code that adds the option inside a checkout, and makes the shell notice a change of the variable."""
+    if not is_node_hook_on() or os.environ.get(MARK) == OFF or is_behind_broker():
+        return ""
+    from ..project.location import get_current_directory
+    from ..project.start_hooks.checkouts import is_in_own_checkout
+
+    try:
+        if is_in_own_checkout(get_current_directory()):
+            return code.prepend(format_node_option()) + code.watch
+    except FactoryWagerError as error:
+        notes.append(str(error))
+    else:
+        _mention_setup(session)
+    return code.watch
+
+
+def _mention_setup(session: Session) -> None:
+    """Say once for each project that its checkout is not on record."""
+    try:
+        root = current.project(session).root
+    except FactoryWagerError:
+        return  # there is no project, or the hook has reported its mistake
+    text = f"Node programs in {shorten_path(root)} get no secrets until you review its manifest and run `fw setup`"
+    if is_new_notice(text, mark_seen=not session.output.quiet):
+        session.output.warning(text)
