@@ -1,0 +1,191 @@
+// FactoryWager's start hook for Node. `fw integrate node` writes it, and the shell hook adds it to NODE_OPTIONS inside
+// a checkout. A program of that checkout gets its secrets as it starts, unless it is an installer.
+// To turn it off, run `fw integrate node --undo`. Do not delete it: Node fails while NODE_OPTIONS names a missing file.
+"use strict";
+
+const SETTINGS = {};
+
+const fs = require("fs");
+const path = require("path");
+
+const MARK = SETTINGS.mark; // "off", or the names of the variables that a hook has loaded
+const INSTALLER = new RegExp(`^(?:${SETTINGS.installers})$`, process.platform === "win32" ? "i" : "");
+const INSTALL_EVENT = /^(?:(?:pre|post)?(?:install|uninstall|prepare|dependencies)|prepublish|pnpm:.*)$/;
+// The caches of npx, pnpm dlx, yarn dlx and bunx, which a project may keep in its checkout.
+const DOWNLOAD = /[\\/](?:(?:_npx|dlx)[\\/][0-9a-z]{16,}|dlx-\d+|bunx-\d+-[^\\/]+)[\\/]/;
+const INLINE_CODE = /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/;
+const PRELOAD = /--require (?:"([^"]*\/project\/dotenv\/preload\.cjs)"|(\S*\/project\/dotenv\/preload\.cjs))/;
+// What shows that a folder may have a project. On an older branch, only the imported dotenv file does.
+const PROJECT_FILES = [
+  ["factorywager.toml", /^/],
+  ["factorywager.local.toml", /^/],
+  ["pyproject.toml", /tool\.factorywager/],
+  [".env", /\$\{(?:TURBO_)?FW_/],
+  [".env.local", /\$\{(?:TURBO_)?FW_/],
+];
+
+function start() {
+  const { env } = process;
+  if (env[MARK] === "off") return;
+  // A worker thread has the variables that its program gave it.
+  if (require("worker_threads").isMainThread) {
+    const mainPaths = listMainPaths();
+    const installing = isInstalling();
+    if (installing || mainPaths.some(isInstallerOrDownload)) {
+      for (const name of env[MARK]?.split(",") ?? []) delete env[name];
+      if (installing) env[MARK] = "off";
+      return;
+    }
+    const folder = env[MARK] ? undefined : chooseFolder(mainPaths);
+    if (folder) loadSecrets(folder);
+  }
+  if (env[MARK] && env[MARK] !== "off") guardChildren();
+}
+
+// The main file as it was named, and without links. A package in node_modules may be a link to a shared store.
+function listMainPaths() {
+  if (process.execArgv.some((option) => INLINE_CODE.test(option))) return [];
+  if (process.execArgv.includes("--test")) return [path.resolve("test")];
+  const main = process.argv[1] ?? "";
+  if (!path.isAbsolute(main)) return []; // the REPL, or standard input
+  try {
+    return [main, require.resolve(main)];
+  } catch {
+    return [main]; // in one of Yarn's archives
+  }
+}
+
+function isInstalling() {
+  const { npm_lifecycle_event: event = "", PIP_BUILD_TRACKER: pip } = process.env;
+  return INSTALL_EVENT.test(event) || Boolean(pip) || process.cwd().split(path.sep).includes("node_modules");
+}
+
+function isInstallerOrDownload(file) {
+  const packageName = /.*[\\/]node_modules[\\/]([^\\/]+)/.exec(file)?.[1] ?? "";
+  return INSTALLER.test(path.basename(file)) || INSTALLER.test(packageName) || DOWNLOAD.test(file);
+}
+
+// Where to ask: here, as `fw run` would, if the main file is in this checkout; else in that file's own project.
+function chooseFolder(mainPaths) {
+  if (mainPaths.length === 0) return undefined;
+  const here = findProject(process.cwd());
+  if (here && mainPaths.some((file) => isInside(file, here.checkout))) return process.cwd();
+  const [outsidePackages] = path.dirname(mainPaths.at(-1)).split(`${path.sep}node_modules`);
+  return findProject(outsidePackages)?.folder;
+}
+
+// The nearest folder with a project, and its repository. A home directory that is in git is not one checkout.
+function findProject(from) {
+  const home = require("os").homedir();
+  let folder;
+  for (let current = from; ; current = path.dirname(current)) {
+    folder ??= PROJECT_FILES.some(([name, text]) => hasText(path.join(current, name), text)) ? current : undefined;
+    if (current === home || current === path.dirname(current)) return folder && { folder, checkout: folder };
+    if (fs.existsSync(path.join(current, ".git"))) return folder && { folder, checkout: current };
+  }
+}
+
+function hasText(file, pattern) {
+  // Reading a named pipe would block.
+  return fs.existsSync(file) && fs.statSync(file).isFile() && pattern.test(fs.readFileSync(file, "latin1"));
+}
+
+function isInside(file, folder) {
+  const relative = path.relative(folder, file);
+  return !path.isAbsolute(relative) && relative.split(path.sep)[0] !== "..";
+}
+
+function loadSecrets(folder) {
+  const { env } = process;
+  env[MARK] = "off"; // for the programs that fw starts and, if it fails, for this one's children
+  const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const answer = require("child_process").spawnSync(SETTINGS.program, ["run", "--changes", "--", ...words], {
+    cwd: folder,
+    stdio: ["ignore", "pipe", "inherit"],
+    timeout: SETTINGS.seconds * 1000,
+    killSignal: "SIGKILL",
+    maxBuffer: Infinity,
+    windowsHide: true,
+  });
+  if (answer.error?.code === "ENOENT") {
+    warn(`${SETTINGS.program} is gone; run \`fw integrate node\` again, or open a new terminal if you removed fw`);
+  } else if (answer.error || answer.signal) {
+    warn(`fw did not answer (${answer.error?.code ?? answer.signal}); start it with \`fw run\``);
+  } else if (answer.status === 0) {
+    applyChanges(answer.stdout.toString().split("\0").slice(0, -1));
+  }
+}
+
+function warn(reason) {
+  fs.writeSync(2, `warning: the program starts without this project's secrets: ${reason}\n`);
+}
+
+function applyChanges(entries) {
+  for (const entry of entries) {
+    const [name, value] = entry.split(/=(.*)/s);
+    if (value === undefined) delete process.env[name];
+    else process.env[name] = value;
+  }
+  const preload = PRELOAD.exec(process.env.NODE_OPTIONS ?? "");
+  if (preload) {
+    const file = require.resolve(preload[1] ?? preload[2]);
+    delete require.cache[file]; // below a launcher, it has already run without the values
+    require(file);
+  }
+}
+
+// Keep the loaded variables from every child whose command line names an installer.
+function guardChildren() {
+  const children = require("child_process");
+  const loaded = new Map(process.env[MARK].split(",").map((name) => [name, process.env[name]]));
+  // spawn, exec, execFile and fork all end here.
+  wrap(children.ChildProcess.prototype, "spawn", ([options]) => {
+    const variables = options.envPairs.map((pair) => pair.split(/=(.*)/s, 2));
+    const kept = filterVariables(variables, options.args, loaded);
+    return [{ ...options, envPairs: kept.map((pair) => pair.join("=")) }];
+  });
+  for (const method of ["spawnSync", "execFileSync", "execSync"]) {
+    wrap(children, method, (given) => {
+      const hasWords = method !== "execSync" && (Array.isArray(given[1]) || given[1] == null);
+      const position = hasWords ? 2 : 1;
+      const options = given[position] === undefined ? {} : given[position];
+      if (typeof options !== "object" || Array.isArray(options)) return given; // for Node to reject
+      const source = options?.env || process.env;
+      const variables = [];
+      for (const name in source) variables.push([name, source[name]]); // Node passes inherited properties too
+      const kept = filterVariables(variables, given.slice(0, position).flat(), loaded);
+      return Object.assign([...given], { [position]: { ...options, env: Object.fromEntries(kept) } });
+    });
+  }
+  require("module").syncBuiltinESMExports();
+}
+
+// A proxy keeps the function's name, length and properties.
+function wrap(owner, name, changeArguments) {
+  owner[name] = new Proxy(owner[name], { apply: (call, self, given) => Reflect.apply(call, self, changeArguments(given)) });
+}
+
+// A value that the program has set itself stays. Otherwise `npx prisma migrate reset`, given a test database, would
+// lose it and ask for the real one.
+function filterVariables(variables, words, loaded) {
+  const own = variables.filter(([name, value]) => name !== MARK && (loaded.get(name) ?? value) !== value);
+  const names = [...loaded.keys()].filter((name) => !own.some(([ownName]) => ownName === name));
+  const programs = words.join(" ").split(/[\s"'`;&|()<>]+/);
+  if (programs.some((word) => INSTALLER.test(path.basename(word)))) {
+    return variables.filter(([name, value]) => !names.includes(name) || (name === MARK && value === "off"));
+  }
+  return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? names.join(",") : value]);
+}
+
+module.exports = { loadSecrets }; // for the check in `fw integrate node`
+
+try {
+  start();
+} catch (error) {
+  // Nothing here may stop a program. A deleted working directory is in no checkout.
+  try {
+    if (error.syscall !== "uv_cwd") warn(`the hook failed (${error.code ?? error.name}); start it with \`fw run\``);
+  } catch {
+    // standard error is closed
+  }
+}
