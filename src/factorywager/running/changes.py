@@ -9,24 +9,29 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ..cli.output import STDOUT
+from ..cli.output import STDOUT, describe_error
 from ..cli.project import current
 from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError
 from ..model.home import start_hooks_directory
-from ..model.settings import PREFIX, is_behind_broker
-from ..project.delivery_record import EXTENDED_VARIABLES, encode_delivery_record
+from ..model.settings import BROKER, BROKER_ENV, PREFIX, is_behind_broker
+from ..project.delivery_record import KIND_SETTING, encode_delivery_record
 from ..project.start_hooks.checkouts import is_own_project
-from ..project.start_hooks.switches import MARK
+from ..project.start_hooks.switches import MARK, OFF
+from ..system.proc_stat import read_proc_stat
 from .environment import read_own_environment
 from .plan import build_plan
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ..cli.session import Session
     from .plan import RunPlan
     from .resources import RunResources
 
 EXIT_NOT_LOADED: Final = 1
+
+_MAX_PROBLEMS: Final = 3  # lines of an error, which every linter and git hook shows too
+_OFF_ENTRIES: Final = (f"\0{MARK}={OFF}\0".encode(), f"\0{BROKER}=".encode(), f"\0{BROKER_ENV}=".encode())
 
 
 def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) -> int:
@@ -38,38 +43,59 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
     session = resources.session
     if os.isatty(STDOUT):
         raise ArgumentValueError("--changes is for the start hooks, and prints secrets", hint="remove --changes")
-    if is_behind_broker() or not os.path.isdir(start_hooks_directory()):
+    if is_behind_broker() or not os.path.isdir(start_hooks_directory()) or _is_below_run(session.parent_pid):
         return EXIT_NOT_LOADED
-    session.disable_prompts()
+    session.settings = session.settings.under(interactive="0")
+    session.interactive = False
     try:
-        plan = _plan_hooked_start(resources)
+        if current.manifest(session) is None:
+            return EXIT_NOT_LOADED
+        if not is_own_project(current.project(session)):
+            raise AccessDeniedError(
+                "you have not imported or set up this checkout", hint="review it, then run `fw setup`"
+            )
+        plan = build_plan(resources)
     except FactoryWagerError as error:
-        session.output.error(error)
-        session.output.warning("the program starts without this project's secrets; start it with `fw run`")
+        _print_error(session, error)
         return EXIT_NOT_LOADED
-    report(plan)
+    report(plan._replace(is_empty=False, advice=(), one_time_notices=[*plan.one_time_notices, *plan.advice]))
     session.output.write(b"".join(entry + b"\0" for entry in _list_changes(plan)))
     return 0
 
 
-def _plan_hooked_start(resources: RunResources) -> RunPlan:
-    project = current.project(resources.session)
-    if not is_own_project(project):
-        raise AccessDeniedError("you have not imported or set up this checkout", hint="review it, then run `fw setup`")
-    plan = build_plan(resources)
-    if plan.command_input.files:
-        names = ", ".join(file.variable for file, _ in plan.command_input.files)
-        raise ArgumentValueError(f"{names} must be passed as a file")
-    return plan
+def _is_below_run(pid: int) -> bool:
+    """Whether a process or an ancestor was started with the hooks off. An agent may hide that from its children."""
+    while pid > 0:
+        try:
+            with open(f"/proc/{pid}/environ", "rb") as file:
+                variables = b"\0" + file.read()
+        except OSError:  # it is private, as that of sudo
+            variables = b""
+        if any(entry in variables for entry in _OFF_ENTRIES):
+            return True
+        try:
+            pid = read_proc_stat(pid).parent
+        except OSError:  # not Linux, or it has ended
+            break
+    return False
+
+
+def _print_error(session: Session, error: FactoryWagerError) -> None:
+    summary, *problems = describe_error(error).split("\n  ")
+    if len(problems) > _MAX_PROBLEMS:
+        problems[_MAX_PROBLEMS - 1 :] = [f"and {len(problems) - _MAX_PROBLEMS + 1} more"]
+    session.output.write_error_text("\n  ".join([summary, *problems]), error.hint)
+    session.output.warning("the program starts without this project's secrets; start it with `fw run`")
 
 
 def _list_changes(plan: RunPlan) -> list[bytes]:
     parent = read_own_environment()
+    origins = plan.command_input.origins
     child = dict(plan.command_input.child_env.environment)
-    child |= encode_delivery_record(child, plan.command_input.origins)
+    child |= encode_delivery_record(child, origins)
     changed = {name: value for name, value in child.items() if parent.get(name) != value}
     # The program may use the library, which needs the caller's own settings.
     removed = [name for name in parent if name not in child and not name.startswith(PREFIX.encode())]
-    loaded = [name for name in changed if os.fsdecode(name) not in EXTENDED_VARIABLES]
-    changed[MARK.encode()] = b",".join([*loaded, MARK.encode()])
+    secrets = {name for name, (kind, *_) in origins.items() if kind != KIND_SETTING} | {*plan.loader_secrets}
+    changed[MARK.encode()] = b",".join([*sorted(secrets), MARK.encode()])
     return [*removed, *(b"%b=%b" % entry for entry in changed.items())]

@@ -6,16 +6,16 @@ import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import ConflictError, FallbackWarning, warn
+from ..errors import ArgumentValueError, ConflictError, FallbackWarning, warn
 from ..flow import Flow
 from ..model.named_tuple import NamedTuple
 from ..project.delivery import list_deliverable, list_withheld
 from ..project.manifest.conversion import get_required_newline
-from ..project.outcome import ValueOutcome, wipe_outcomes
+from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .environment import encode_name
 
 if TYPE_CHECKING:
-    from ..project.dotenv.delivery import DeliveryRequest
+    from ..project.dotenv.delivery import DeliveryRequest, DotenvDelivery
     from ..project.manifest.compiled import DeliveryFile, Manifest
     from ..project.resolver import Resolver
 
@@ -35,6 +35,7 @@ class DeclaredValues(NamedTuple):
         spellings: the names as the project has them; see `respell_names`.
         choice, services: for the delivery record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
         stale_names: inherited variables that an earlier `fw` set, and that must be removed.
+        loader_secrets: for a start hook, the variables that the program's own loader may give a secret.
     """
 
     values: Mapping[bytes, bytes]
@@ -49,6 +50,7 @@ class DeclaredValues(NamedTuple):
     choice: str = ""
     services: Mapping[str, str] = {}
     stale_names: Sequence[str] = ()
+    loader_secrets: Collection[bytes] = ()
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
@@ -98,19 +100,27 @@ def resolve_declared(
     ask: bool,
     imported: DeliveryRequest | None = None,
     shown: Callable[[ValueOutcome], ValueOutcome] = lambda outcome: outcome,
+    is_for_hook: bool = False,
 ) -> Flow[DeclaredValues]:
     """Find the values.
 
     Args:
         imported: how imported secrets are delivered; ``None`` if the project has none.
         shown: what the program gets of each, if that is not the value.
+        is_for_hook: whether a start hook asks, which can keep no file or lease for its program.
 
     Raises:
         NotFoundError, CorruptError, StoreError: a value is missing, wrong, or cannot be had; see `Resolver.require`.
     """
     manifest = resolver.manifest
-    delivery = None
-    if imported is not None:
+    delivery: DotenvDelivery | None = None
+    loader_secrets: Collection[str] = ()
+    if imported is not None and is_for_hook:
+        from ..project.dotenv.hook_delivery import StartHookDelivery
+
+        delivery = StartHookDelivery(resolver, imported)
+        loader_secrets = delivery.loader_secrets
+    elif imported is not None:
         from ..project.dotenv.delivery import DotenvDelivery
 
         delivery = DotenvDelivery(resolver, imported)
@@ -123,6 +133,8 @@ def resolve_declared(
     files, secret, spellings = [], {}, list[str]()
     known = {*map(encode_name, names)}
     try:
+        if is_for_hook:
+            _reject_supervised(outcomes.values())
         resolver.require(outcomes if delivery is None else delivery.relax_requirements(outcomes))
         for name, outcome in outcomes.items():
             if outcome.value is None:
@@ -172,7 +184,17 @@ def resolve_declared(
         choice=resolver.describe_choice(delivery.modes),
         services=delivery.services,
         stale_names=replaced,
+        loader_secrets=[*map(encode_name, loader_secrets)],
     )
+
+
+def _reject_supervised(outcomes: Iterable[ValueOutcome]) -> None:
+    """Reject the values that need `fw` to keep running beside the program."""
+    for outcome in outcomes:
+        if outcome.status is ValueStatus.WOULD_LEASE:
+            raise ArgumentValueError(f"{outcome.name} is leased for each run")
+        if outcome.value is not None and outcome.declaration.file is not None:
+            raise ArgumentValueError(f"{outcome.name} is passed as a file")
 
 
 def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..cli.project import current
@@ -55,6 +56,7 @@ class RunPlan(NamedTuple):
         dotenv_overrides: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about dotenv files, shown on every run at a terminal, and otherwise once per directory.
         one_time_notices: notices that are shown once per directory.
+        loader_secrets: see `DeclaredValues`.
     """
 
     command_input: CommandInput
@@ -65,6 +67,7 @@ class RunPlan(NamedTuple):
     warnings: Sequence[str]
     advice: Sequence[str]
     one_time_notices: Sequence[str] = ()
+    loader_secrets: Collection[bytes] = ()
 
     def __repr__(self) -> str:
         return f"RunPlan({self.command_input!r})"
@@ -132,6 +135,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         warnings,
         advice,
         mentions,
+        () if declared is None else declared.loader_secrets,
     )
 
 
@@ -173,7 +177,11 @@ def _find_command(resources: RunResources) -> _ResolvedCommand:
         if not may_have_project(get_current_directory()):
             return _ResolvedCommand(words)
     try:
-        project = current.load_project(session, session.settings.profiles)
+        project = (
+            current.project(session)
+            if request.is_for_hook
+            else current.load_project(session, session.settings.profiles)
+        )
     except NotFoundError:
         if needed:
             raise
@@ -243,7 +251,8 @@ def _find_declared(
     names = select_declared(manifest, command.scope, only, excluded_names, "run" if broker is None else "broker")
     if broker is not None:
         names = broker.select_variables(project, names)
-    resources.open_for_declarations(manifest, names)
+    if not request.is_for_hook:
+        resources.open_for_declarations(manifest, names)
     leases = None if resources.leases is None else resources.leases.leases
     resolver = current.create_resolver(session, project, resources.ask, leases)
     imported = None
@@ -262,11 +271,12 @@ def _find_declared(
             callers_first=not request.no_inherit,
             advise=advice.append,
             mention=mentions.append,
-            may_edit=broker is None,  # a placeholder does not show whether a reference can deliver the value
+            # a placeholder does not show whether a reference can deliver the value
+            may_edit=broker is None and not request.is_for_hook,
         )
     try:
         may_ask = resources.has_answers or (session.can_prompt_at_terminal and manifest.may_prompt)
-        find = resolve_declared if broker is None else broker.resolve_declared
+        find = partial(resolve_declared, is_for_hook=request.is_for_hook) if broker is None else broker.resolve_declared
         found = session.run(find(resolver, names, ask=may_ask, imported=imported))
         if found.files:
             resources.open_folder([file.variable for file, _ in found.files])

@@ -49,6 +49,7 @@ class RunRequest(NamedTuple):
     mask_report: bool
     is_sandboxed: bool
     file_backing: str
+    is_for_hook: bool = False
 
 
 class RunBroker(Protocol):

@@ -40,9 +40,10 @@ from ..resources import RunRequest, RunResources
 def run(session: Session, options: Options) -> Result[None]:
     request = _read_options(options)
     passed = dict(read_own_environment()) if options.no_project else {}
-    _restore_filtered(session)
     session.purpose = os.path.basename(options.command[0])
-    session.allow_protected(program=options.command)
+    if not options.changes:
+        _restore_filtered(session)
+        session.allow_protected(program=options.command)
     if sys.platform == "win32":
         from ...system.supervision.windows_folder import delete_leftovers
 
@@ -129,6 +130,7 @@ def _read_options(options: Options) -> RunRequest:
         options.mask_report,
         options.contain or options.sandbox,
         options.files,
+        options.changes,
     )
 
 
