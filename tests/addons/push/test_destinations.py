@@ -161,3 +161,17 @@ def test_an_earlier_record_survives_a_teammates_push(pushed):
         pushed.set_on_host(name, "theirs")
     pushed.fw("push --yes --force")
     assert pushed.values == PRODUCTION
+
+
+def test_another_spelling_warns_of_the_scope_that_it_lacks(empty):
+    empty.write_manifest('[secrets.KEY]\n[secrets.OTHER]\n[scopes]\nci = ["KEY"]\n', KEY=MAIL, OTHER=LIVE)
+    empty.fw("push github --profile default --scope ci --yes")
+    assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop")
+
+
+def test_pruning_the_last_secret_says_that_the_target_is_gone(empty):
+    empty.write_manifest("[secrets.KEY]\n", KEY=MAIL)
+    empty.fw("push github --profile default --yes")
+    empty.write_manifest("")
+    assert "no longer a target" in empty.fw("push --prune --yes")
+    empty.fw("push --check", 3)

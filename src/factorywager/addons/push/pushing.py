@@ -52,6 +52,12 @@ class Push:
         """Whether the plan covers only secrets that the user has named, now or in earlier pushes."""
         return bool(self._request.only) or not self.record.is_complete
 
+    @property
+    def is_emptied(self) -> bool:
+        """Whether the push has deleted the target's last secret, which ends its record."""
+        deleted = {step.name for step in self.steps if step.action == "delete"}
+        return bool(deleted) and set(self.done) == deleted == self.record.secrets.keys()
+
     def close(self) -> None:
         if self._is_open:
             self._values.close()
@@ -139,11 +145,11 @@ class Push:
                 others.append(known)
         try:
             destination = self._destination = self._session.run(self.host.find_destination(self._client, project))
-        except ArgumentValueError as error:
+        except (ArgumentValueError, PlatformError) as error:
             if not record.secrets:
                 raise
-            advice = f"other options make a new target, so first run `{self._format_forget_command(record)}`"
-            raise ArgumentValueError(error.message, hint=f"{error.hint}; {advice}") from None
+            advice = f"if you change the options after --, first run `{self._format_forget_command(record)}`"
+            raise type(error)(error.message, hint=f"{error.hint}; {advice}") from None
         destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
         self._listing = self._list_secrets()
         self._require_own_destination(others)
@@ -155,6 +161,9 @@ class Push:
         self.record = record
         same = [other for other in others if destination.is_same(other.destination)]
         siblings = [other for other in same if not destinations.is_rival(record.target, other.target)]
+        for sibling in siblings if record.is_complete and not record.scope else ():
+            if sibling.scope and sibling.target.folder == record.target.folder:
+                self._show_warning(f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`")
         self._journal = PushJournal(records, record, siblings)
 
     def _require_own_destination(self, others: Sequence[PushRecord]) -> None:
@@ -163,7 +172,8 @@ class Push:
                 continue
             problem = destinations.describe_rival(self.record, other, self._destination)
             forget_command = self._format_forget_command(other)
-            hint = f"name another destination after --; or if it should get this profile, run `{forget_command}` first"
+            option = "with --environment" if self.record.target.environment else "after --"
+            hint = f"name another destination {option}; or if it should get this profile, run `{forget_command}` first"
             if self._listing is None and self._request.is_named:
                 # A variable in the user's shell may tell two runs of one command apart.
                 self._show_warning(f"{problem}, in an earlier push; {hint}")

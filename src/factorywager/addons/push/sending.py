@@ -60,7 +60,7 @@ def push_targets(
                 push.make_plan(records, unlock=not is_read_only)
             finally:
                 session.output.progress(None)
-            _show_plan(session, push)
+            _show_plan(session, push, has_others=len(pushes) > 1)
             if not is_read_only:
                 _apply_plan(session, push, yes=yes)
             elif changes := _count_changes(push):
@@ -69,7 +69,7 @@ def push_targets(
             errors[push] = error
 
 
-def _show_plan(session: Session, push: Push) -> None:
+def _show_plan(session: Session, push: Push, *, has_others: bool) -> None:
     output, label = session.output, push.record.label
     rows = [
         (step.name, f"{step.action}: {step.detail}" if step.detail else step.action)
@@ -86,6 +86,8 @@ def _show_plan(session: Session, push: Push) -> None:
         for name, change in rows:
             output.note(f"{name}  {change}")
     elif rows:
+        if output.quiet and has_others:
+            output.write_line(f"{label}:")
         output.write_table(("NAME", "CHANGE"), rows)
 
 
@@ -109,6 +111,8 @@ def _report_push(session: Session, push: Push) -> None:
     if push.done:
         sentences = [text.format(format_count(count, "secret"), label) for text, count in counts.items() if count]
         session.output.note(" ".join([*sentences, push.host.afterwards]).rstrip())
+    if push.is_emptied:
+        session.output.note("That was its last pushed secret, so it is no longer a target.")
     if left := [step.name for step in push.steps if step.is_change and step.name not in push.done]:
         session.output.warning(f"not confirmed on {label}: {', '.join(left)}")
 

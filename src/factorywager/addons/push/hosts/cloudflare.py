@@ -86,7 +86,7 @@ def _require_clear_environment(worker: Worker, profile: str, profiles: Sequence[
     if worker.environment:
         is_clear = not normalize_modes([worker.environment]) <= normalize_modes(profiles)
         problem = f"{ENVIRONMENT_VARIABLE} selects the environment {worker.environment}"
-        alternative = f"`-- --env {worker.environment}` for Worker {worker.name}"
+        alternative = f"{ENVIRONMENT_VARIABLE} unset"
     else:
         is_clear = modes <= {"production", DEFAULT_PROFILE}
         problem = f"wrangler's configuration has environments ({', '.join(worker.environments)}), and none is selected"
