@@ -59,7 +59,7 @@ ALLOWED_COMMANDS: Final = {
     "revoke": "NAME --done --undo --yes",
     # Projects. `run`, `hook`, `mcp` and `helper` pass on placeholders.
     "run": "COMMAND --reason --scope --only --except --no-inherit --env-file --no-project --resolve-args --mask "
-    "--mask-with --mask-report --watch --broker --give --contain --sandbox --files --allow-disk",
+    "--mask-with --mask-report --watch --broker --give --contain --sandbox --files --allow-disk --changes",
     "hook": "SHELL --update --unload",
     "mcp": "DIRECTORY --reason",
     "helper": "TOOL WORD --cargo-plugin",
