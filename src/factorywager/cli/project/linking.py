@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from ...model.plurals import join_first
+from ...project.dotenv.guards import GUARD_EFFECT
 from ...project.dotenv.hiding import find_hiding_line
+from ...project.dotenv.lines import GUARD
 from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links, plan_references
 from ...project.outcome import reveal_and_wipe
 
@@ -61,6 +63,8 @@ def link_variables(
             session.output.note(
                 f"Updated {format_path(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
             )
+            if GUARD.encode() in (change.after or b"") and GUARD.encode() not in (change.before or b""):
+                session.output.note(f"A Compose file has a default for a secret, so {GUARD_EFFECT}.")
             has_linked = True
             if files[0].mode is not None:
                 _relink_base_files(session, resolver, names)

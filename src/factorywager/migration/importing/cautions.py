@@ -14,6 +14,7 @@ from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import SHELL_WINS, list_needing_preload
+from ...project.dotenv.guards import GUARD_EFFECT, describe_misread_guards, find_names_to_guard, list_guarded
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
 from ...project.location import is_within
@@ -48,9 +49,13 @@ def list_cautions(
     files = [file for _, layout in changed for file in list_moved_secrets(layout, run_command, profile)]
     yield from describe_broken_starts(survey, files)
     for plan, layout in changed:
+        guarded = {file.path: list_guarded(file) for file in layout.imported}
         for file in list_moved_secrets(layout):
             values = {move.found.key: move.delivered_value for move in plan.moves if move.file.path == file.path}
-            yield from describe_compose_defaults(survey, file, values)
+            if names := guarded[file.path]:
+                yield f"a Compose file has a default for {join_names(names)}, so {GUARD_EFFECT}"
+            else:
+                yield from describe_compose_defaults(survey, file, values)
         yield from _list_folder_cautions(plan, layout, survey, root)
 
 
@@ -129,6 +134,20 @@ def list_reader_warnings(
         if survey.is_partial:
             warnings.append("the repository is too large to search all of it for programs that read your dotenv files")
     return list(dict.fromkeys(warnings))
+
+
+def list_guard_warnings(layout: DotenvLayout, survey: RepositorySurvey) -> Iterator[str]:
+    """A sentence for each file in which another import would add a guard for Compose, or has to remove one."""
+    for file in layout.imported:
+        loaders = [*layout.table.loaders, *(each.loader for each in survey.find_readers(file.path))]
+        if warning := describe_misread_guards(file, loaders):
+            yield warning
+        wanted = set() if list_guarded(file) else find_names_to_guard(file.path, loaders)
+        if names := [name for name, line in file.lines.items() if name in wanted and line.form != "value"]:
+            yield (
+                f"without `fw run`, Compose will not get {join_names(names)} from {format_path(file.path)}, and may "
+                "silently use its file's default; run `fw import` to make it stop instead"
+            )
 
 
 def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.settings import describe_own_settings
-from .cautions import list_reader_warnings
+from .cautions import list_guard_warnings, list_reader_warnings
 from .plaintext import list_plaintext_warnings
 from .readers import RepositorySurvey
 from .start_warnings import describe_broken_starts, list_moved_secrets
@@ -41,6 +41,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                     survey(layout.search_root), list_moved_secrets(layout), is_repeat=True
                 )
                 warnings += list_reader_warnings(layout, survey(layout.search_root))
+                warnings += list_guard_warnings(layout, survey(layout.search_root))
         finally:
             if each is not resolver:
                 each.close()

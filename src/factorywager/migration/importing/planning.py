@@ -13,8 +13,9 @@ from ...model.reference import format_reference, is_reference
 from ...project.dotenv.defaults import find_files_with_defaults
 from ...project.dotenv.file_names import is_example, parse_mode
 from ...project.dotenv.forms import FormChoice, choose_form
+from ...project.dotenv.guards import find_names_to_guard
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
-from ...project.dotenv.lines import get_shadowed_entry_name, is_turbo_reference, make_reference
+from ...project.dotenv.lines import get_reference_variable, get_shadowed_entry_name, is_turbo_reference, make_reference
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.rewriting import replace_lines
@@ -67,6 +68,11 @@ class SecretMove(NamedTuple):
     def is_reference(self) -> bool:
         """Whether its line becomes a reference now."""
         return self.replacement.startswith("$")
+
+    @property
+    def variable(self) -> str:
+        """The variable in which `run` passes the value to its new line."""
+        return get_reference_variable(self.replacement) if self.is_reference else self.found.key
 
 
 class FolderPlan(NamedTuple):
@@ -163,6 +169,10 @@ class _FolderPlanner:
         self._parts = {part for reading in self._readings.values() for part in reading.used_variables}
         self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}
         self._entries = EntryNamer(context.operations, target)
+        self._guarded = {
+            file.path: find_names_to_guard(file.path, [*self._table.loaders, *(each.loader for each in file.readers)])
+            for file in files
+        }
 
     def plan_file(self, file: ImportFile) -> Flow[None]:
         """Plan the values of one file, and the lines that an earlier import left in it."""
@@ -295,7 +305,7 @@ class _FolderPlanner:
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)
         entry = get_shadowed_entry_name(entry) if is_shadowed else entry
-        text = self._format_line_text(choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
+        text = self._format_line_text(file, choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
         self._moves[file.path, name] = SecretMove(
             file, found, entry, text, value, True, is_shadowed, candidate.secret_reason
         )
@@ -328,10 +338,11 @@ class _FolderPlanner:
             )
         is_reference_ = line.form == "reference"
         is_outdated = is_reference_ and TURBO in self._table.loaders and not is_turbo_reference(line.text)
+        is_outdated = is_outdated or line.is_guarded != (name in self._guarded[file.path])
         is_shadowed, text = line.is_shadowed or is_displaced, ""
         if is_displaced or is_outdated or (choice.form == "reference" and not is_reference_):
-            form = "reference" if is_reference_ else choice.form
-            text = self._format_line_text(form, name, Ref(service, entry), is_shadowed=is_shadowed)
+            form = "reference" if is_reference_ and not line.is_guarded else choice.form
+            text = self._format_line_text(file, form, name, Ref(service, entry), is_shadowed=is_shadowed)
         self._moves[file.path, name] = SecretMove(
             file, found, entry, text, found.value, False, is_shadowed, is_displaced=is_displaced
         )
@@ -357,10 +368,11 @@ class _FolderPlanner:
         self._table, self._layout = table, layout
         return forced._replace(reason=f"the stored value now overrides {', '.join(other_files)}")
 
-    def _format_line_text(self, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
-        if form == "comment":
+    def _format_line_text(self, file: ImportFile, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
+        is_guarded = name in self._guarded[file.path]
+        if form == "comment" and not is_guarded:
             return format_reference(ref, self._context.provider)
-        return make_reference(name, turbo=TURBO in self._table.loaders, shadowed=is_shadowed)
+        return make_reference(name, turbo=TURBO in self._table.loaders, shadowed=is_shadowed, guarded=is_guarded)
 
 
 def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[ImportFile]) -> DotenvTable:

@@ -46,7 +46,7 @@ def check_contents(plan: FolderPlan) -> None:
         if b"${" in file.source.raw:  # those values were read with this process's variables
             before |= dotenv.read_values(file.source.raw, file.display_path, environment)
         for move in moves:
-            environment[move.replacement[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
+            environment[move.variable] = before[move.found.key]
         actual = {**environment, **dotenv.read_values(after, file.display_path, environment)}
         if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
@@ -167,6 +167,6 @@ def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str])
         return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
         loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
-        return variables.get(move.replacement[2:-1]) == encode_value(loaders, move.delivered_value, preload=False)
+        return variables.get(move.variable) == encode_value(loaders, move.delivered_value, preload=False)
     is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.skipped)
     return move.is_shadowed or is_overridden or variables.get(name) == move.delivered_value

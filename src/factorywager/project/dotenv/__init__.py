@@ -11,6 +11,7 @@
     modes.py      the mode (test, production) that a command evidently runs in
     mode_files.py whether code or scripts may load a file such as .env.production
     forms.py      whether a secret's line is a comment or a reference
+    guards.py     which references stop Compose without `run`
     routing.py    whether a program gets the plain variable
     profiles.py   the selected profile's own entries, and its values that cannot reach the program
     settings.py   the variables that an imported file sets and the manifest does not declare

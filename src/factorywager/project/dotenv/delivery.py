@@ -17,6 +17,7 @@ from ...model.ref import variable_to_entry_name
 from ...model.reference import SCHEME, format_reference
 from ..outcome import ValueOutcome, ValueStatus
 from .forms import encode_value, find_reference_obstacle, list_needing_preload
+from .guards import lift_guards
 from .line_reader import LineReader, read_first
 from .loaders import TOX, TURBO
 from .preload import add_preloads
@@ -328,9 +329,9 @@ class DotenvDelivery:
             unread = [each for each in lines if each.name not in found or self._is_set_by_caller(resolver, each.name)]
             found |= yield from self._reader.read_lines(resolver, layout, file, unread)
             for line in lines:
-                if self._is_chosen_by_outer_run(line):
-                    continue
-                self._set_reference(layout, file, line, found.get(line.name), plain)
+                if not self._is_chosen_by_outer_run(line):
+                    self._set_reference(layout, file, line, found.get(line.name), plain)
+        self.variables |= lift_guards(layout, self._request, self.variables)
 
     def _mention_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
         """Name the stored values that have come after their lines, as with `git pull`."""

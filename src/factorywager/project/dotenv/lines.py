@@ -5,6 +5,8 @@
     # API_KEY=fw://com.example.shop/api-key      a comment: `run` sets API_KEY
     API_KEY=${FW_API_KEY_7F3A9C1E}               a reference: `run` sets that variable, and the loader expands it
 
+A reference may end in `GUARD`; see `guards`.
+
 Every `run` reads the index, so it uses one regular expression.  `formats.dotenv` is the full parser.
 """
 
@@ -15,6 +17,9 @@ import re
 from typing import Final, Literal
 
 from ...model.named_tuple import NamedTuple
+
+GUARD_VARIABLE: Final = "FW_RUN"
+GUARD: Final = f"${{{GUARD_VARIABLE}?start with fw run}}"
 
 _PREFIX: Final = "FW_"
 _TURBO_PREFIX: Final = "TURBO_FW_"  # Turborepo's strict mode passes TURBO_* on to its tasks
@@ -39,6 +44,7 @@ class DotenvLine(NamedTuple):
         span: the characters from the line's first word to the end of the value.
         exported: whether the line has ``export``.
         is_bare: whether it is the only line, and just ``NAME=value``; loaders differ on spaces, comments and repeats.
+        is_guarded: whether it is a reference that ends in `GUARD`.
     """
 
     name: str
@@ -47,6 +53,7 @@ class DotenvLine(NamedTuple):
     span: tuple[int, int]
     exported: bool = False
     is_bare: bool = False
+    is_guarded: bool = False
 
     def __repr__(self) -> str:
         return f"DotenvLine({self.name!r}, {self.form!r})"
@@ -86,7 +93,10 @@ def index_lines(text: str) -> dict[str, DotenvLine]:
         variable = _parse_reference(name, value)
         is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in "\r\n"
         is_bare = is_bare and name not in lines and "\n" not in value
-        lines[name] = DotenvLine(name, "reference" if variable else "value", variable or value, span, exported, is_bare)
+        if variable is None:
+            lines[name] = DotenvLine(name, "value", value, span, exported, is_bare)
+        else:
+            lines[name] = DotenvLine(name, "reference", variable, span, exported, is_bare, GUARD in value)
     return lines
 
 
@@ -103,18 +113,26 @@ def list_disabled(text: str) -> dict[str, int]:
     return found
 
 
-def make_reference(name: str, *, turbo: bool, shadowed: bool = False) -> str:
+def make_reference(name: str, *, turbo: bool, shadowed: bool = False, guarded: bool = False) -> str:
     """A new reference for a variable's line.
 
     The random suffix keeps apps with the same variable apart, and makes an unexpanded reference hard to guess.
     The name is in capitals, because Viper expands no others.
     """
     prefix = _TURBO_PREFIX if turbo else _PREFIX
-    return f"${{{prefix}{name.upper()}{_SHADOWED if shadowed else ''}_{os.urandom(4).hex().upper()}}}"
+    variable = f"{prefix}{name.upper()}{_SHADOWED if shadowed else ''}_{os.urandom(4).hex().upper()}"
+    return f"${{{variable}}}{GUARD if guarded else ''}"
+
+
+def get_reference_variable(reference: str) -> str:
+    """The variable that holds the value, in a text from `make_reference`."""
+    return reference.removesuffix(GUARD)[2:-1]
 
 
 def is_reference_variable(name: str) -> bool:
-    """Whether a variable of the environment is that of a reference."""
+    """Whether a variable of the environment is that of a reference, or of its guard."""
+    if name == GUARD_VARIABLE:
+        return True
     return name.startswith((_PREFIX, _TURBO_PREFIX)) and name[-9:-8] == "_" and _HEX.issuperset(name[-8:])
 
 
@@ -133,6 +151,7 @@ def _parse_reference(name: str, value: str) -> str | None:
     if "FW_" not in value:
         return None
     text = value[1:-1] if value[0] == value[-1] == '"' else value
+    text = text.removesuffix(GUARD)
     stem, suffix = text[2:-10], text[-9:-1]
     if (text[:2], text[-10:-9], text[-1:]) != ("${", "_", "}") or not _HEX.issuperset(suffix):
         return None

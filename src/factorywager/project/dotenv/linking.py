@@ -17,6 +17,7 @@ from ..manifest_file import ManifestChange
 from ..value_files import CREDENTIALS_FILE
 from .file_names import LOCAL_SUFFIX, parse_mode
 from .forms import choose_form
+from .guards import find_names_to_guard
 from .header import HEADER
 from .layout import DotenvFile
 from .lines import make_reference
@@ -111,6 +112,7 @@ def plan_links(
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
     owners = {name: file for file in reversed(editable) for name in (*file.disabled, *file.lines)}
     fallback = next((file for file in editable if os.path.exists(file.path)), editable[0])
+    guarded = {file.path: find_names_to_guard(file.path, layout.table.loaders) for file in editable}
     texts: dict[str, dict[str, str]] = {}
     for name, value in stored.items():
         is_off = name in owners and (not replaces_samples or name not in owners[name].lines)
@@ -118,7 +120,9 @@ def plan_links(
             continue
         file = owners.get(name, fallback)
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
-        if choice.form == "reference":
+        if name in guarded[file.path]:
+            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=False, guarded=True)
+        elif choice.form == "reference":
             texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
         elif os.path.exists(file.path) or any(name in each.lines for each in files):
             ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)

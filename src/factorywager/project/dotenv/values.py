@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...model.reference import SCHEME
 from ..location import is_within
 from .layout import DotenvFile, DotenvLayout
+from .lines import GUARD
 from .loaders import is_expanded_again
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str,
     if line is None or line.form == "comment":
         return value
     if line.form == "reference":
-        return None if value in ("", f"${{{line.text}}}") else value
+        return None if value.removesuffix(GUARD) in ("", f"${{{line.text}}}") else value
     if "$" in line.text:
         without_secrets = DotenvExpander(layout.deselect_profiles(), {}, lambda _: "").read(name)
         if value in (unquote_template(line.text), without_secrets):

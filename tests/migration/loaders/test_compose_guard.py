@@ -1,0 +1,195 @@
+"""Without `fw run`, Compose stops instead of using its file's default for a secret."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from formats.compose import INSTALL, PROGRAM
+from harness.imported import make_secret
+from rules.user import User
+
+pytestmark = pytest.mark.long
+
+KEY, TOKEN, OTHER = map(make_secret, ("SESSION_SECRET", "API_TOKEN", "OTHER"))
+DOTENV = f"SESSION_SECRET={KEY} # signs cookies\nAPI_TOKEN={TOKEN}\nPORT=3000\n"
+SERVICE = "services:\n  app:\n    image: app\n    environment:\n      TOKEN: ${API_TOKEN}\n"
+COMPOSE = SERVICE + "      KEY: ${SESSION_SECRET:-changeme}\n      PORT: ${PORT:-80}\n"
+ENV_FILE = "    env_file: .env\n"
+CONFIG = f"{PROGRAM} config --format json"
+NODE_APP = '{"dependencies": {"dotenv": "16"}}'
+MESSAGE = "start with fw run"
+EFFECT = "every Compose command now needs `fw run`"
+
+
+@pytest.fixture
+def user(tmp_path: Path) -> User:
+    if not PROGRAM.exists():
+        pytest.skip(f"needs docker compose: run `{INSTALL}`")
+    user = User(tmp_path / "ada")
+    user.directory = user.home / "shop"
+    user.directory.mkdir()
+    user.shell("git init -q; echo '.env*' > .gitignore")
+    write(user, ".env", DOTENV)
+    write(user, "compose.yaml", COMPOSE)
+    return user
+
+
+def write(user: User, name: str, text: str) -> None:
+    (user.directory / name).write_text(text)
+
+
+def read_dotenv(user: User) -> str:
+    return (user.directory / ".env").read_text()
+
+
+def list_guarded(user: User) -> list[str]:
+    return re.findall(rf"(?m)^(\w+)=.*{MESSAGE}", read_dotenv(user))
+
+
+def read_service(user: User, prefix: str = "run") -> dict[str, str]:
+    return json.loads(user.do(f"{prefix} -- {CONFIG}"))["services"]["app"]["environment"]
+
+
+def read_output(user: User, line: str, stdin: str = "") -> str:
+    done = user.fw(line, stdin)
+    assert done.status == 0, done.err
+    return done.out.decode() + done.err
+
+
+def is_stopped(user: User) -> bool:
+    done = user.start(*CONFIG.split())
+    return done.status != 0 and MESSAGE in done.err
+
+
+@pytest.mark.parametrize(
+    "compose", [COMPOSE, COMPOSE + ENV_FILE, COMPOSE.replace(":-", "-")], ids=["colon", "env_file", "no colon"]
+)
+def test_compose_stops_without_run(user: User, compose: str) -> None:
+    write(user, "compose.yaml", compose)
+    before = json.loads(user.shell(CONFIG))["services"]["app"]["environment"]
+    output = read_output(user, "import")
+    assert (EFFECT in output, "silently" in output) == (True, False)
+    assert (list_guarded(user), is_stopped(user)) == (["SESSION_SECRET"], True)
+    assert read_service(user) == before
+    assert "warning" not in read_output(user, "check")
+    imported = read_dotenv(user)
+    user.do("import")
+    assert read_dotenv(user) == imported
+    user.do("import --undo")
+    assert read_dotenv(user) == DOTENV
+
+
+@pytest.mark.parametrize(
+    ("prefix", "key"),
+    [
+        ("run --except SESSION_SECRET", "changeme"),
+        ("run --only API_TOKEN", "changeme"),
+        ("run --scope api", "changeme"),
+        ("run --no-inherit", KEY),
+        ("run --profile staging", OTHER),
+        ("run -- fw run", KEY),
+        ("agent run", "changeme"),
+        ("agent run --give SESSION_SECRET", KEY),
+    ],
+)
+def test_compose_never_stops_under_run(user: User, prefix: str, key: str) -> None:
+    user.do("import")
+    user.shell("""printf '[profiles.staging]\n[scopes]\napi = ["API_TOKEN"]\n' >> factorywager.toml""")
+    for name in ("SESSION_SECRET", "API_TOKEN"):
+        user.do(f"set {name} --profile staging", OTHER)
+    assert read_service(user, prefix)["KEY"] == key
+
+
+@pytest.mark.parametrize(("line", "key"), [("SESSION_SECRET=mine", "mine"), ("SESSION_SECRET=", "changeme")])
+def test_a_later_line_overrides_the_reference(user: User, line: str, key: str) -> None:
+    user.do("import")
+    write(user, ".env", f"{read_dotenv(user)}{line}\n")
+    assert read_service(user)["KEY"] == key
+
+
+def test_python_dotenv_gets_the_value_from_a_guarded_line(user: User) -> None:
+    """podman-compose and docker-compose 1 read the file with this call."""
+    user.do("import")
+    code = "import dotenv; print(dotenv.dotenv_values('.env')['SESSION_SECRET'])"
+    assert user.do(["run", "--", sys.executable, "-c", code]) == f"{KEY}\n"
+
+
+def test_a_shell_with_the_secrets_starts_compose(user: User) -> None:
+    user.do("import")
+    assert KEY in user.shell(f'eval "$(fw export --secrets)"; {CONFIG}')
+    assert "FW_RUN" not in user.shell('eval "$(fw export --secrets)"; eval "$(fw export --unset)"; env')
+    user.do("allow --shell")
+    hooked = f'eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; {CONFIG}'
+    assert KEY in user.shell(hooked)
+    user.prepare_protection()
+    user.do("protect SESSION_SECRET")
+    assert MESSAGE in user.start("bash", "-c", hooked).err
+    assert read_service(user)["KEY"] == KEY
+
+
+def test_an_unexpanded_line_in_the_environment_is_ignored(user: User) -> None:
+    user.do("import")
+    [text] = re.findall(r"SESSION_SECRET=(.*) #", read_dotenv(user))
+    assert KEY in user.do(f"run -- {CONFIG}", SESSION_SECRET=text)
+
+
+def test_another_loader_prevents_the_guard(user: User) -> None:
+    write(user, "package.json", NODE_APP)
+    assert "silently use the file's default" in read_output(user, "import")
+    assert list_guarded(user) == []
+    assert "default" not in read_output(user, "check")
+
+
+def test_the_guard_goes_when_another_loader_appears(user: User) -> None:
+    user.do("import")
+    guarded = read_dotenv(user)
+    write(user, "package.json", NODE_APP)
+    assert "SESSION_SECRET in a form that is only for Compose" in read_output(user, "check")
+    user.do("import")
+    assert "# SESSION_SECRET=fw://" in read_dotenv(user)
+    assert "Compose" not in read_output(user, "check")
+    assert read_service(user)["KEY"] == KEY
+    write(user, ".env", guarded)  # a teammate's file, after pulling the manifest
+    assert "only for Compose" in read_output(user, "run -- true")
+
+
+@pytest.mark.parametrize("env_file", ["", ENV_FILE], ids=["comment", "reference"])
+def test_check_names_a_default_until_the_next_import(user: User, env_file: str) -> None:
+    write(user, "compose.yaml", SERVICE + env_file)
+    user.do("import")
+    unguarded = read_dotenv(user)
+    write(user, "compose.yaml", COMPOSE + env_file)
+    assert "Compose will not get SESSION_SECRET" in read_output(user, "check")
+    assert (read_service(user)["KEY"], read_dotenv(user)) == (KEY, unguarded)
+    assert EFFECT in read_output(user, "import")
+    assert (is_stopped(user), read_service(user)["KEY"]) == (True, KEY)
+    assert "warning" not in read_output(user, "check")
+    write(user, "compose.yaml", SERVICE + env_file)
+    user.do("import")
+    assert not is_stopped(user)
+    user.do("import --undo --all")
+    assert read_dotenv(user) == DOTENV
+
+
+def test_set_and_setup_write_the_guard(user: User) -> None:
+    write(user, ".env", f"API_TOKEN={TOKEN}\n")
+    user.do("import")
+    assert EFFECT in read_output(user, "set SESSION_SECRET", KEY)
+    assert (list_guarded(user), read_service(user)["KEY"]) == (["SESSION_SECRET"], KEY)
+    (user.directory / ".env").unlink()
+    assert EFFECT in read_output(user, "setup")
+    assert (is_stopped(user), read_service(user)["KEY"]) == (True, KEY)
+
+
+def test_the_library_and_scan_know_the_guard(user: User) -> None:
+    user.do("import")
+    code = "import os, factorywager; factorywager.load(); print(os.environ['SESSION_SECRET'])"
+    assert user.start(sys.executable, "-c", code).out.decode() == f"{KEY}\n"
+    user.do("scan .env")
+    user.do("import --undo --all")
+    assert read_dotenv(user) == DOTENV
