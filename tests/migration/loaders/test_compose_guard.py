@@ -186,6 +186,13 @@ def test_set_and_setup_write_the_guard(user: User) -> None:
     assert (is_stopped(user), read_service(user)["KEY"]) == (True, KEY)
 
 
+def test_a_renamed_secret_keeps_its_guard(user: User) -> None:
+    user.do("import")
+    user.do("secret rename SESSION_SECRET COOKIE_SECRET")
+    write(user, "compose.yaml", COMPOSE.replace("SESSION", "COOKIE"))
+    assert (list_guarded(user), read_service(user)["KEY"]) == (["COOKIE_SECRET"], KEY)
+
+
 def test_the_library_and_scan_know_the_guard(user: User) -> None:
     user.do("import")
     code = "import os, factorywager; factorywager.load(); print(os.environ['SESSION_SECRET'])"
