@@ -7,6 +7,7 @@ After each step, the app gets the same values in both, or `fw` has named the var
 from __future__ import annotations
 
 import random
+from itertools import islice
 
 import pytest
 
@@ -37,6 +38,12 @@ def test_a_walk_that_starts_with_production(tmp_path):
     project = check_walk(tmp_path, "python", 3)
     assert "add production" not in project.steps
     assert apps.PRODUCTION in project.founder.environments
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("app", ["python-hook", "node-hook"])
+def test_a_short_walk_through_each_start_hook(app, tmp_path):
+    check_walk(tmp_path, app, 3, lambda project: islice(walk.draw_intentions(project), 3))
 
 
 @pytest.mark.release

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import shlex
+import sysconfig
+import venv
 from typing import NamedTuple
 
 from harness.loaders import HOME, MODULES, find_node
@@ -28,6 +30,7 @@ class App(NamedTuple):
         names_production: whether the code itself names ``.env.production``. If not, a profile replaces that command.
         expands: whether the loader expands ``${NAME}``, so that people build values from others.
         is_container: whether the app gets only what the files say, and not the environment of its command.
+        hook: the start hook that gives it its secrets in place of `fw run`.
     """
 
     files: dict[str, str]
@@ -36,6 +39,7 @@ class App(NamedTuple):
     names_production: bool = False
     expands: bool = True
     is_container: bool = False
+    hook: str | None = None
 
 
 _PRINT_PYTHON = "print(json.dumps(dict(os.environ)))\n"
@@ -78,6 +82,7 @@ APPS = {
         is_container=True,
     ),
 }
+APPS |= {f"{runtime}-hook": APPS[runtime]._replace(hook=runtime) for runtime in ("python", "node")}
 
 
 def install_programs(app, user):
@@ -85,6 +90,11 @@ def install_programs(app, user):
     if "package.json" in app.files:
         user.env["PATH"] = f"{find_node().parent}:{user.env['PATH']}"
         user.env["NODE_PATH"] = str(MODULES)
+    if app.hook == "python" and not (user.home / "venv").exists():
+        venv.create(user.home / "venv", symlinks=True)
+        (site_packages,) = user.home.glob("venv/lib/*/site-packages")
+        (site_packages / "packages.pth").write_text(sysconfig.get_path("purelib"))
+        user.env["PATH"] = f"{user.home}/venv/bin:{user.env['PATH']}"
     if app.is_container:
         user.env["PATH"] = f"{HOME.parent}/compose/compose:{user.env['PATH']}"
 
@@ -112,6 +122,18 @@ def start_without_fw(checkout, environment, variables):
 def start_with_run(checkout, environment, variables):
     command = choose_command(checkout.app, environment)
     return checkout.try_fw(["run", *environment.options, "--", *command], variables=variables)
+
+
+def start_with_hook(checkout, environment, variables):
+    """An app that its hook has given nothing counts as not started, as under `fw run`."""
+    if checkout.app.hook == "node":  # as the shell hook does
+        script = checkout.user.home / ".local/share/factorywager/start-hooks/start.cjs"
+        variables = variables | {"NODE_OPTIONS": f'--require "{script}"'}
+    if environment is PRODUCTION:
+        variables = variables | {"FACTORYWAGER_PROFILE": "production"}
+    done = checkout.start(choose_command(checkout.app, environment), variables)
+    checkout.record_messages(done.err)
+    return done._replace(status=1) if "starts without this project's secrets" in done.err else done
 
 
 def start_after_export(checkout, environment, variables):

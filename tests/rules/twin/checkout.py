@@ -54,14 +54,25 @@ class Checkout:
     def record(self, line):
         self.script.append(f"{self.name}$ {line}")
 
+    def record_messages(self, stderr):
+        self.script += [f"    #> {line}" for line in stderr.splitlines()]
+        self.messages.append(parse_messages(stderr))
+
+    def choose_start(self):
+        """Turn the app's hook on, if it has one, after an import or a setup."""
+        self.start_app = apps.start_with_run
+        if self.app.hook is not None:
+            places = [str(self.user.home / "venv")] if self.app.hook == "python" else []
+            self.fw("integrate", self.app.hook, *places)
+            self.start_app = apps.start_with_hook
+
     def try_fw(self, words, stdin="", variables=None):
         variables = variables or {}
         pipe = f"printf {shlex.quote(stdin)} | " if stdin else ""
         self.record(f"{pipe}{_format_variables(variables)}fw {shlex.join(words)}")
         self.user.directory = self.folder
         done = self.user.fw(words, stdin, **variables)
-        self.script += [f"    #> {line}" for line in done.err.splitlines()]
-        self.messages.append(parse_messages(done.err))
+        self.record_messages(done.err)
         if done.status == 70 or "Traceback" in done.err:
             raise CommandFailedError(f"`fw {shlex.join(words)}` crashed")
         return done

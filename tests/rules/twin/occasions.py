@@ -23,6 +23,7 @@ def import_project(project):
         if project.toss(0.3):
             _write_production(project)
         _import_files(founder, founder.environments)
+        founder.choose_start()
         founder.shell("git init -qb main --bare ../../origin.git; git remote add origin ../../origin.git")
         founder.shell("git add -A; git commit -qm Import; git push -qu origin main")
 
@@ -167,8 +168,8 @@ def leave_and_return(project, person, _environment):
         return
     _leave(project, person)
     with project.step("import again", *project.people):
-        person.start_app = apps.start_with_run
         _import_files(person, person.environments, "--force")
+        person.choose_start()
         project.publish(person)
 
 
@@ -190,6 +191,9 @@ def _add_worktree(project):
     with project.step("add a worktree", worktree):
         founder.shell("git worktree add -q ../../worktree/shop; cp .env ../../worktree/shop")
         worktree.edit_twin(DEVELOPMENT, lambda _: founder.read_twin(DEVELOPMENT))
+        if project.app.hook is not None:
+            worktree.try_fw(["setup"])
+            worktree.choose_start()
     return worktree
 
 

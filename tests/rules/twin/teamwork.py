@@ -44,6 +44,7 @@ def add_teammate(project, person, environment):
             project.founder.fw("team", "add", mate.name, "../../bob.pub")
             project.publish(project.founder)
         mate.try_fw(["setup"])  # without a terminal, it fails if values are missing
+        mate.choose_start()
         for name in project.list_stored_keys(DEVELOPMENT):
             if project.is_shared(DEVELOPMENT, name):
                 mate.edit_twin(DEVELOPMENT, files.assign, name, project.shared[DEVELOPMENT, name])
