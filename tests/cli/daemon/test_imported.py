@@ -73,3 +73,14 @@ def test_a_reference_that_is_removed(shop: Ready) -> None:
     done = shop.refused("run", "--", "env")  # `run` has a note to print
     assert "DATABASE_URL" in done.err
     assert _URL not in _parse(done).values()
+
+
+def test_a_start_hook_is_answered_unless_it_is_below_a_run(shop: Ready) -> None:
+    (shop.home / ".local/share/factorywager/start-hooks").mkdir(0o700)
+    words = ("run", "--changes", "--", "node", "app.js")
+    stale = {"DATABASE_URL": ""}
+    done = shop.served(*words, env=stale)
+    assert f"DATABASE_URL={_URL}\0".encode() in done.out
+    assert done == shop.plain(*words, env=stale)
+    outer = ("env", "TURBO_FW_STARTED=off", "sh", "-c", 'env -u TURBO_FW_STARTED "$@"; exit $?', "sh")
+    assert shop.served(*words, inside=outer) == (1, b"", "")

@@ -50,7 +50,7 @@ _TIMEOUT: Final = 5  # seconds; SIGALRM ends what takes longer
 _FRAME_HEADER: Final = struct.Struct("@II")  # kind, and size or exit status
 _STATUS, _ARGUMENTS, _VARIABLES = 0, 3, 4
 
-_ALLOWED_AUDIT_EVENTS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
+_ALLOWED_AUDIT_EVENTS: Final = ("os.listdir", "os.scandir", "os.walk", "os.putenv", "os.unsetenv", "os.getxattr")
 _PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
 
 
