@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+import json
+import re
+
 import pytest
 
-from rules.user import User
+from harness.mocks.prompter import Prompter
+from rules.user import User, parse_environment
 
-pytestmark = pytest.mark.external
+pytestmark = pytest.mark.long
 
 MARK = "TURBO_FW_STARTED"
-PASSWORD, KEY, TEST_KEY = "Pw7Qx2Lm9RtZk4Vb8", "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1", "t3Gh8Yp1Ws6Ke9Uj4Bn7Fa2"
+PASSWORD = "Pw7Qx2Lm9RtZk4Vb8"
+KEY = "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1"
+OTHER_KEY = "t3Gh8Yp1Ws6Ke9Uj4Bn7Fa2"
 URL = f"postgres://app:{PASSWORD}@db/app"
+ASK = "run --changes -- python app.py"
 SHOP = {
     "requirements.txt": "python-dotenv\n",
     "app.py": "from dotenv import load_dotenv\nload_dotenv()\n",
     ".env": f"DB_PASSWORD={PASSWORD}\nDATABASE_URL=postgres://app:${{DB_PASSWORD}}@db/app\nAPI_KEY={KEY}\nPORT=3000\n",
-    ".env.test": f"API_KEY={TEST_KEY}\nPORT=3001\n",
+    ".env.test": f"API_KEY={OTHER_KEY}\nPORT=3001\n",
 }
 
 
@@ -25,25 +32,187 @@ def write(user, files):
         (user.directory / name).write_text(text)
 
 
-def import_project(user, files, name="shop"):
-    user.directory = user.home / name
-    write(user, {".git/HEAD": "ref: refs/heads/main\n", **files})
-    user.do("import --yes")
-    (user.home / ".local/share/factorywager/start-hooks").mkdir(0o700, parents=True, exist_ok=True)
+def append(user, name, text):
+    write(user, {name: (user.directory / name).read_text() + text})
+
+
+def import_project(user, files, *words):
+    user.directory = user.home / "shop"
+    write(user, files)
+    user.shell("git init -q")
+    user.do(["import", "--yes", *words])
+    return user
+
+
+def turn_on_hooks(user):
+    (user.home / ".local/share/factorywager/start-hooks").mkdir(0o700, parents=True)
     return user
 
 
 @pytest.fixture
-def shop(tmp_path):
-    return import_project(User(tmp_path / "ada"), SHOP)
+def user(tmp_path):
+    return User(tmp_path / "ada")
 
 
-def ask(user, command="python app.py", **variables):
+@pytest.fixture
+def shop(user):
+    return turn_on_hooks(import_project(user, SHOP))
+
+
+def ask(user, line=ASK, **variables):
     """Return the variables that a hook would set."""
-    entries = user.do(f"run --changes -- {command}", **variables).split("\0")
+    entries = user.do(line, **variables).split("\0")
     return dict(entry.split("=", 1) for entry in entries if "=" in entry)
 
 
+def read_reference(user, name, file=".env"):
+    return re.search(rf"(?m)^{name}=(\$.*)", (user.directory / file).read_text())[1]
+
+
+def check_nothing_is_loaded(user, reason):
+    done = user.fw(ASK)
+    assert (done.status, done.out) == (1, b"")
+    assert reason in done.err
+    assert done.err.endswith("start it with `fw run`\n")
+    assert len(done.err.splitlines()) <= 6
+
+
+@pytest.mark.smoke
+def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
+    import_project(user, SHOP)
+    assert user.fw(ASK) == (1, b"", "")
+    before = parse_environment(user.do("run -- env -0"))
+    assert MARK not in before
+    turn_on_hooks(user)
+    assert parse_environment(user.do("run -- env -0")) == before | {MARK: "off"}
+    given = ask(user)
+    assert list(given)[-1] == MARK
+    del given[MARK]
+    assert user.env | given == {name: value for name, value in before.items() if name != "LC_CTYPE"}
+
+
+@pytest.mark.smoke
 def test_a_variable_made_of_a_reference_gets_its_value(shop):
-    given = ask(shop, API_KEY="", DB_PASSWORD="", DATABASE_URL="postgres://app:@db/app")
-    assert (given["API_KEY"], given["DATABASE_URL"]) == (KEY, URL)
+    append(shop, ".env", "REPLICA_URL=postgres://app:${DB_PASSWORD}@replica/app\n")
+    references = {name: read_reference(shop, name) for name in ("API_KEY", "DB_PASSWORD")}
+    for password, stale in (("", dict.fromkeys(references, "")), ("${DB_PASSWORD}", references)):  # uv, and Node
+        urls = {"DATABASE_URL": URL, "REPLICA_URL": URL.replace("@db", "@replica")}
+        given = ask(shop, **stale, **{name: url.replace(PASSWORD, password) for name, url in urls.items()})
+        assert given.items() >= {"API_KEY": KEY, "DB_PASSWORD": PASSWORD, **urls}.items()
+    assert "API_KEY" not in ask(shop, API_KEY="mine")
+
+
+def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
+    turn_on_hooks(import_project(user, SHOP, ".env", ".env.test"))
+    assert ask(user, API_KEY=read_reference(user, "API_KEY", ".env.test"))["API_KEY"] == OTHER_KEY
+    assert ask(user, API_KEY="", PORT="3001")["API_KEY"] == OTHER_KEY
+    assert ask(user, API_KEY="", PORT="3000")["API_KEY"] == KEY
+    assert ask(user, API_KEY="")["API_KEY"] == KEY
+
+
+def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
+    append(shop, ".env", "REPLICA_URL=${DATABASE_URL}-replica\n")
+    given = ask(shop)
+    listed = given[MARK].split(",")
+    assert "API_KEY" not in given
+    assert {"API_KEY", "REPLICA_URL", MARK} <= {*listed}
+    assert {name for name, value in given.items() if PASSWORD in value or KEY in value} <= {*listed}
+    assert "PORT" not in listed
+    assert "API_KEY" not in ask(shop, API_KEY="mine")[MARK].split(",")
+
+
+def test_the_root_of_a_monorepo_answers_for_its_apps(user):
+    files = {"package.json": json.dumps({"workspaces": ["apps/*"]})}
+    for app, key in (("api", KEY), ("web", OTHER_KEY)):
+        files[f"apps/{app}/package.json"] = json.dumps({"dependencies": {"next": "15"}})
+        files[f"apps/{app}/.env"] = f"API_KEY={key}\n{app.upper()}_URL=https://${{API_KEY}}@example.com\n"
+    turn_on_hooks(import_project(user, files))
+    assert {"API_KEY", "API_URL", "WEB_URL"} <= {*ask(user)[MARK].split(",")}
+    assert ask(user, API_KEY=read_reference(user, "API_KEY", "apps/web/.env"))["API_KEY"] == OTHER_KEY
+    assert "API_KEY" not in ask(user, API_KEY="")
+
+
+def test_many_missing_values_make_a_short_error(shop):
+    append(shop, "factorywager.toml", "".join(f"TOKEN_{number} = {{ required = true }}\n" for number in range(9)))
+    check_nothing_is_loaded(shop, "9 variables are missing")
+
+
+def test_a_protected_value_brings_up_no_prompt(shop):
+    shop.prepare_protection()
+    shop.do("protect API_KEY")
+    check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected")
+
+
+def test_no_lease_is_requested_even_for_an_optional_value(shop):
+    lease = '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n'
+    append(shop, "factorywager.toml", f'TOKEN = {{ chain = ["lender"], required = false }}\n{lease}')
+    shop.do("allow")
+    check_nothing_is_loaded(shop, "TOKEN is leased")
+    assert not (shop.directory / "asked").exists()
+
+
+def test_a_file_is_an_error_once_it_has_a_value(shop):
+    append(shop, "factorywager.toml", 'TLS_KEY = { as = { file = "key.pem" }, required = false }\n')
+    assert ask(shop)["DATABASE_URL"] == URL
+    shop.do("set TLS_KEY", OTHER_KEY)
+    check_nothing_is_loaded(shop, "TLS_KEY is passed as a file")
+
+
+def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
+    user = User(tmp_path / "ada", keyring.start().bus)
+    user.env |= {"FACTORYWAGER_STORE": "secret-service", "FACTORYWAGER_INTERACTIVE": "1", "DISPLAY": ":made-up"}
+    turn_on_hooks(import_project(user, SHOP))
+    keyring.lock()
+    prompter = Prompter(keyring.bus, "cancel")
+    try:
+        check_nothing_is_loaded(user, "locked")
+        assert prompter.prompts_after(keyring) == []
+    finally:
+        prompter.stop()
+
+
+def test_only_a_checkout_on_record_is_answered(shop):
+    shop.shell("cp -r . ../copy")
+    shop.directory = shop.home / "copy"
+    check_nothing_is_loaded(shop, "run `fw setup`")
+    shop.directory = shop.home
+    assert shop.fw(ASK) == (1, b"", "")
+
+
+def test_a_start_edits_no_file_and_gives_advice_once(user):
+    turn_on_hooks(import_project(user, {**SHOP, ".env": f"SESSION_SECRET={KEY}\n"}))
+    before = (user.directory / ".env").read_text()
+    append(user, ".env.test", "SESSION_SECRET=test\n")
+    user.do(ASK)
+    assert (user.directory / ".env").read_text() == before
+    assert user.fw(ASK).err == ""
+    assert ".env was updated" in user.fw("run -- true").err
+
+
+def test_the_audit_log_records_a_start_like_a_run(shop):
+    shop.do("audit on")
+    shop.do("run -- true")
+    shop.do("run --changes -- true")
+    records = json.loads(shop.do("audit show --json"))
+    run, start = ((each["operation"], each["names"], each["purpose"]) for each in records if each["command"] == "run")
+    assert start == run
+
+
+@pytest.mark.parametrize("outer", ["run --except API_KEY", "agent run"])
+def test_nothing_is_answered_below_a_run_that_hides_the_mark(shop, outer):
+    hidden = f"-u {MARK} -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
+    script = f"env {hidden} sh -c 'fw {ASK} 2>&1; echo $?'; true"
+    assert shop.do([*outer.split(), "--", "sh", "-c", script]) == "1\n"
+
+
+def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
+    outer = parse_environment(shop.do("run -- env -0"))
+    given = ask(shop)
+    shop.do("set DB_PASSWORD", OTHER_KEY)
+    for options in ("", "--except DB_PASSWORD", "--only API_KEY"):
+        below_run, below_hook = (
+            parse_environment(shop.do(f"run {options} -- env -0 -u FACTORYWAGER_DELIVERED", **variables))
+            for variables in (outer, given)
+        )
+        assert below_hook == below_run
+        assert PASSWORD not in str(below_hook)
