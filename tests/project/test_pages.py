@@ -82,6 +82,7 @@ def _create_next_app(shop: Path) -> None:
 
 
 def test_import(shell: Shell, shop: Path) -> None:
+    require("node")  # the guide shows the offer of its hook
     _create_next_app(shop)
     original = (shop / ".env").read_text()
     follow((GUIDES / "import.md").read_text(), shell, edit=_skip_block)
@@ -126,6 +127,7 @@ def test_profiles(shell: Shell, shop: Path) -> None:
 
 
 def test_monorepos(shell: Shell, shop: Path) -> None:
+    require("node")  # the guide shows the offer of its hook
     page = (GUIDES / "monorepos.md").read_text()
     _write_files(page, shop)
     (shop / "apps/web").mkdir()

@@ -17,6 +17,7 @@ from factorywager.migration.importing.start_warnings import (
     describe_compose_defaults,
 )
 from harness.command_line import CommandLine
+from harness.parts import require
 from harness.shell import Question, Shell
 
 from .test_readers import CONFIG, package, write_files
@@ -202,8 +203,9 @@ def test_the_warning_needs_no_question(command: CommandLine, option: str) -> Non
 
 @pytest.mark.long
 def test_the_warning_comes_once_and_before_the_question(command: CommandLine) -> None:
+    require("node")  # for the last question
     write(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT})
-    questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "*")]
+    questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "*"), Question("[y/N]: ", "n")]
     with closing(Shell(command.env, command.directory)) as shell:
         shown = shell.type(f"{sys.executable} -m factorywager import", questions).text
     before, _, after = shown.partition("[Y/n/choose]")

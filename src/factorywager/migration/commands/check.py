@@ -8,6 +8,8 @@ In a project set up by `fw import`, it also warns about secrets in plaintext, li
 that a stored value would override, and programs that read a dotenv file but do not get its secrets. Warnings do not
 change the exit status. A value that `fw run` cannot deliver is an error.
 
+After `fw integrate node` or `fw integrate python`, it warns if that hook no longer gives your programs the secrets.
+
 With a profile, it names the secrets that have no value of their own there, and so use an inherited one.
 
 With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
@@ -28,6 +30,7 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.terminal.progress import make_scan_progress
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...model.home import start_hooks_directory
 from ...model.paths import format_path
 from ...model.plurals import format_count
 from ...model.ref import escape_text
@@ -110,6 +113,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         from .check_files import collect_warnings
 
         warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
+    warnings += _check_start_hooks(session, offline=options.offline)
     for warning in warnings:
         session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
@@ -130,6 +134,14 @@ def run(session: Session, options: Options) -> Result[Checked]:
         note=[*_describe_inherited(inherited), *(() if failure is not None else (f"{summary}.",))],
         failure=failure,
     )
+
+
+def _check_start_hooks(session: Session, *, offline: bool) -> list[str]:
+    if not os.path.isdir(start_hooks_directory()):
+        return []
+    from ..hook_problems import find_hook_warnings
+
+    return session.run(find_hook_warnings(current.resolver(session), offline=offline))
 
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
@@ -276,7 +288,7 @@ class _CheckReport:
         usage: ``None`` if the source code was not read.
         base: the directory from which its places are named.
         differing: the variables whose value is not the team's; the resolver has warned of each.
-        warnings: about the dotenv files; they were printed already.
+        warnings: about the dotenv files and the start hooks; they were printed already.
     """
 
     def __init__(

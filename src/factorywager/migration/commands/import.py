@@ -5,7 +5,8 @@ So do values that are committed to git, unless you specify their file. At the ro
 
 Afterwards, start your app with `fw run -- COMMAND`. `import` checks that the dotenv loaders that it finds get the same
 values as before, in every mode (such as development, test and production). If a secret cannot be moved safely, it stays
-in its file, and the command explains why and exits with status 20.
+in its file, and the command explains why and exits with status 20. In a Node or Python project, the first import offers
+`fw integrate node` or `fw integrate python`, after which your usual commands work without `fw run`.
 
 A file that is encrypted with sops is decrypted with `sops`, and stays unchanged. 1Password references (`op://…`) are
 read with `op`, after you confirm them.
@@ -25,7 +26,7 @@ from __future__ import annotations
 import os
 import time
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
@@ -40,6 +41,7 @@ from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
 from ...project.manifest.compiled import DEFAULT_PROFILE
+from ...project.start_hooks.checkouts import is_in_own_checkout
 from ...system.files.reading import STDIN
 from ..importing.batch import ImportBatch, plan_batch, run_batch
 from ..importing.choosing import ImportSelection
@@ -78,10 +80,11 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns | UndoneImport]:
     if options.undo:
+        from .undo_hooks import remove_unneeded_hooks
         from .undo_import import undo_import
 
         with ownership.release_undone_services(session):
-            return cast("Result[Any]", undo_import(session, options))
+            return remove_unneeded_hooks(session, options.files, lambda: undo_import(session, options))
     _recover(session, options, {identify_path(file) for file in options.files if os.path.isfile(file)})
     deadline = Deadline(options.timeout)
     if any(map(is_mcp_file, options.files)):
@@ -168,7 +171,10 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
 
     report = ImportReport(session, options, gathered, plan(context), profile=context.profile)
     report.print_findings()
-    if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
+    # Only a first import that asks anyway gets another question, on which a script could wait.
+    is_asked = may_ask and not (options.all or options.only)
+    may_offer = is_asked and not is_in_own_checkout(gathered.root.folder)
+    if is_asked and (chosen := ask_to_move(session, report.batch)) is not None:
         context = context._replace(selection=context.selection._replace(only=chosen))
         known = report.printed_warnings
         report = ImportReport(session, options, gathered, plan(context), profile=context.profile, is_answered=True)
@@ -190,7 +196,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         if all(job_progress.plan is None for job_progress in report.job_progresses):
             raise
         return report.build_result(error)  # Ctrl-C too: the report must say what was written
-    return report.build_result()
+    return report.build_result(may_offer=may_offer)
 
 
 def _import_encrypted(

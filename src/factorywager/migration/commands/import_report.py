@@ -38,6 +38,7 @@ from ..selection import STRAY_SECRET, find_secret_reason
 from ..start_command import find_start_command
 from ..transaction import MigrationProgress
 from ..unparsed import find_unparsed_secrets
+from .hook_offer import HookOffer
 from .labels import describe_skip
 from .migrated_document import build_migration_document, describe_step
 
@@ -103,6 +104,7 @@ class ImportReport:
         ]
         self._left = [each for each in left if each.file.is_selected and each.found.value]
         encrypted = (each.file.display_path for each in self._left if each.skip_reason == DOTENVX_ENCRYPTED)
+        self._offer = HookOffer(session)
         self._dotenvx_files = list(dict.fromkeys(encrypted))
         self._unmovable = [each for each in self._left if self._is_unmovable(each)]
 
@@ -153,11 +155,15 @@ class ImportReport:
             self.batch.plans, self._gathered.survey, self.batch.root.folder, run_command, self._profile
         )
 
-    def build_result(self, failure: BaseException | None = None) -> Result[Any]:
-        """The result, after a success or a failure."""
+    def build_result(self, failure: BaseException | None = None, *, may_offer: bool = False) -> Result[Any]:
+        """The result, after a success or a failure.
+
+        Args:
+            may_offer: whether to ask about a start hook that fits; the summary is then printed first.
+        """
         done = sum(job_progress.journal is not None for job_progress in self.job_progresses)
         if failure is None:
-            lines = [*self._summarize(), *self._list_next_steps()]
+            lines = [*self._offer_hooks(list(self._summarize()), may_ask=may_offer), *self._list_next_steps()]
         else:
             lines = (
                 [
@@ -168,8 +174,19 @@ class ImportReport:
                 else []
             )
         status = EXIT_FOUND if self._unmovable else 0
-        text = adapt_program_name("\n".join(map(escape_text, lines)))
-        return Result(self._build_document, text=text or None, failure=failure, status=status)
+        return Result(self._build_document, text=_join_lines(lines) or None, failure=failure, status=status)
+
+    def _offer_hooks(self, summary: list[str], *, may_ask: bool) -> list[str]:
+        """Return the lines of the summary that are still to be printed."""
+        if not self.batch.jobs or self._dry_run or self._session.options.json:
+            return summary
+        self._offer.examine_project(self.batch.root.folder)
+        if may_ask and not self._unmovable and self._offer.has_question:
+            self._session.output.write_line(_join_lines(summary))
+            summary = []
+            self._offer.ask_user()
+        self._offer.warn_of_scripts()
+        return summary
 
     def _list_samples(self) -> list[ImportCandidate]:
         """The values that stay only because a committed example has them."""
@@ -285,6 +302,8 @@ class ImportReport:
                 command = f"fw set NAME{self._session.store_option}"
                 yield f"Add a secret:        {chain_commands(command, directory=app and quote_argument(app))}"
             yield from self._list_start_lines("Start your app:")
+            if integrate := self._offer.format_command():
+                yield f"To skip the prefix:  {integrate}"
             if deployed := self._find_production_files():
                 yield "Deploy:              fw push (see the Deploy guide)"
                 yield f"                     Do not upload {join_names(deployed)} to a host."
@@ -316,6 +335,8 @@ class ImportReport:
         if not where and folder != os.curdir:
             start = find_start_command(identify_path(os.curdir))
         run = add_profile_option(format_run(self._session, apps), profile)
+        if start is not None and run == "fw run" and self._offer.covers_command(start):
+            return chain_commands(start, directory=where)
         return chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
 
     def _find_production_files(self) -> list[str]:
@@ -359,6 +380,10 @@ class ImportReport:
                 for each in self._left
             ],
         )
+
+
+def _join_lines(lines: Iterable[str]) -> str:
+    return adapt_program_name("\n".join(map(escape_text, lines)))
 
 
 def describe_replaced(

@@ -9,6 +9,9 @@ replace one. With a single name and no terminal, the value is read from standard
 In a project set up by `fw import`, a missing `.env` is first created from `.env.example`, and only secrets are
 prompted for. Your app runs without a secret that you skip, unless `.env` refers to it. New variables in
 `.env.example` are listed.
+
+In a new checkout of a Node or Python project, it offers `fw integrate node` or `fw integrate python`. It also puts the
+Python hook back into a virtual environment that was created again.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ from ...project.hints import format_project_command
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.requirement import describe_place
+from ...project.start_hooks.checkouts import is_in_own_checkout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -55,6 +59,7 @@ class Options(DryRunOptions, ReadingOptions):
 
 def run(session: Session, options: Options) -> Result[SetUp]:
     resolver = current.resolver(session)
+    is_first = not is_in_own_checkout(resolver.project.directory)
     setups = [_set_up(session, options, resolver)]
     with ExitStack() as stack:
         for member in () if options.names else resolver.open_members():
@@ -79,6 +84,12 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     elif not (skipped or stored or example_only) and failure is None:
         is_edited = any(setup.has_edited_files for setup in setups)
         note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
+    if failure is None and not options.names:
+        from .hook_offer import set_up_hooks
+
+        if note:
+            session.output.note(note)  # before any question
+        note = set_up_hooks(session, resolver.project, is_first=is_first)
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
 
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...errors import FactoryWagerError
 from ...model.home import shorten_path
 from ...model.paths import format_path, get_current_directory
 from ...model.plurals import join_first
@@ -13,6 +15,8 @@ from ...model.shell import quote_argument
 from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.loaders import LOADERS
 from ...project.location import is_within
+from ...project.start_hooks.python_hooks import list_python_hooks
+from ...system.repositories import list_search_path
 
 if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvLayout
@@ -124,6 +128,8 @@ def _list_problems(
     survey: RepositorySurvey, start: BrokenStart, file: MovedSecrets, *, is_repeat: bool
 ) -> Iterator[tuple[str, Sequence[str]]]:
     """The text of each problem that a start has, and the secrets that it concerns."""
+    if start.is_python and _has_python_hook(file.folder):
+        return
     missing = [name for name in file.names if name not in start.passed]
     # Whoever passes some of the secrets may have chosen them, and nothing would end a warning about the others.
     is_untouched = len(missing) == len(file.names)
@@ -133,6 +139,12 @@ def _list_problems(
     if reader is not None and not is_repeat:
         code = format_path(reader.evidence).replace("{", "{{").replace("}", "}}")
         yield _PREFERS_FILE.replace("LOADER", LOADERS[reader.loader].title).replace("CODE", code), list(file.references)
+
+
+def _has_python_hook(folder: str) -> bool:
+    with suppress(FactoryWagerError):  # `check` reports a damaged record
+        return any(hook.has_files for root in list_search_path(folder) for hook in list_python_hooks(root))
+    return False
 
 
 def _format_place(path: str, top: str) -> str:

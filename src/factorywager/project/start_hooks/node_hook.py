@@ -1,4 +1,4 @@
-"""The settings that `fw integrate node` records in its hook."""
+"""The settings that `fw integrate node` records in its hook, and whether a shell can use it."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ import os
 import re
 from collections.abc import Mapping
 
-from .switches import is_node_hook_on, locate_node_hook
+from ...model.home import state_directory
+from .switches import format_node_option, is_node_hook_on, locate_node_hook
 
 
 def format_settings_line(settings: Mapping[str, object]) -> str:
@@ -32,3 +33,9 @@ def is_node_hook_broken() -> bool:
         return line is None or not os.access(json.loads(line[1])["program"], os.X_OK)
     except (ValueError, KeyError, TypeError):
         return True
+
+
+def has_shell_hook(shell_pid: int) -> bool:
+    """PowerShell's hook deletes its stamp, so there only the option shows it."""
+    stamp = os.path.join(state_directory() or "", "hook", f"stamp-{shell_pid}")
+    return os.path.exists(stamp) or format_node_option() in os.environ.get("NODE_OPTIONS", "")

@@ -1,6 +1,7 @@
 """Diagnose problems with your setup and suggest fixes.
 
 Checks the system and every store. The current store is tested by writing, reading and deleting a temporary secret.
+If you use the start hooks, it starts Node and this project's Python to test them.
 Use `--all` to also see the checks that passed, your settings, and which store `auto` selects.
 
 Exits with 0 if the current store works, with the status of its error if it does not, or with 14 if stored data is
@@ -23,6 +24,7 @@ from ....model.ref import describe_store, escape_text
 from ....stores.abilities import Diagnosis
 from ...scan.hook import find_hook_warnings
 from .. import doctor
+from ..start_hooks import check_start_hooks
 
 if TYPE_CHECKING:
     from .documents import Examination
@@ -57,6 +59,8 @@ def run(session: Session, options: Options) -> Result[Examination]:
             )
     for detail, hint in session.run(find_hook_warnings()):
         report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
+    if findings := check_start_hooks():
+        report.sections["start hooks"] = findings
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status

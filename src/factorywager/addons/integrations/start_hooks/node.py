@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Final
 from ....cli.program_path import locate_program
 from ....errors import ArgumentValueError, DeadlineError, PlatformError, UnavailableError
 from ....flow.request import Deadline
-from ....model.home import start_hooks_directory, state_directory
+from ....model.home import start_hooks_directory
 from ....model.paths import get_current_directory
 from ....model.ref import escape_text
 from ....project.location import may_have_project
 from ....project.start_hooks.checkouts import is_in_own_checkout
-from ....project.start_hooks.node_hook import format_settings_line, is_node_hook_broken, read_node_hook
+from ....project.start_hooks.node_hook import format_settings_line, has_shell_hook, is_node_hook_broken, read_node_hook
 from ....project.start_hooks.switches import MARK, format_node_option, is_node_hook_on, locate_node_hook
 from ....system.files.private import make_private_directory
 from ....system.files.store_changes import mark_change
@@ -131,7 +131,7 @@ def _write_hook(script: str) -> None:
 
 def _list_missing_steps(session: Session) -> list[str]:
     steps = []
-    if not _has_shell_hook(session):
+    if not has_shell_hook(session.parent_pid):
         shell = os.path.basename(os.environ.get("SHELL", "pwsh" if sys.platform == "win32" else ""))
         if shell in _SHELL_LINES:
             file, line = _SHELL_LINES[shell]
@@ -142,12 +142,6 @@ def _list_missing_steps(session: Session) -> list[str]:
     if may_have_project(directory) and not is_in_own_checkout(directory):
         steps.append("This checkout gets no secrets until you run `fw setup` in it.")
     return steps
-
-
-def _has_shell_hook(session: Session) -> bool:
-    """PowerShell's hook deletes its stamp, so there only the option shows it."""
-    stamp = os.path.join(state_directory() or "", "hook", f"stamp-{session.parent_pid}")
-    return os.path.exists(stamp) or format_node_option() in os.environ.get("NODE_OPTIONS", "")
 
 
 def _is_node_working() -> bool:

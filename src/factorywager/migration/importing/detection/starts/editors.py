@@ -19,6 +19,7 @@ _EDITOR: Final = (
     "an app that the editor starts will not get {names}; start it with `{run}` and attach the debugger, as the "
     "Editors guide explains"
 )
+_PYTHON_EDITOR: Final = f"{_EDITOR}, or run `fw integrate python`"
 _DEV_CONTAINER: Final = (
     'the dev container will not get {names}; add each one to `remoteEnv` as in "{name}": "${{localEnv:{name}}}", '
     "and start the editor with `{run} --only {name} -- code .`"
@@ -31,6 +32,7 @@ _RUNS_FW: Final = re.compile(r"""["/>](?:fw|factorywager)(?:\.exe)?["< ]""")
 _JETBRAINS_FOLDERS: Final = (".run", os.path.join(".idea", "runConfigurations"))
 _JETBRAINS_CONFIGURATION: Final = re.compile(r"(?s)<configuration\b[^>]*(?<!/)>.*?</configuration>")
 _JETBRAINS_NOT_THE_APP: Final = re.compile(r'(?i)default="true"|type="[^"]*(?:remote|chromium|javascriptdebug|docker)')
+_JETBRAINS_PYTHON: Final = re.compile(r'type="(?:Python|tests")')
 
 
 def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
@@ -61,8 +63,9 @@ def find_jetbrains_starts(tree: RepositoryTree, project: str) -> Iterator[Broken
         for text in _JETBRAINS_CONFIGURATION.findall(tree.read_text(path)):
             if not _JETBRAINS_NOT_THE_APP.search(text.partition(">")[0]) and not _RUNS_FW.search(text):
                 words = re.findall(r'"([^"]*\.env[^"]*)"', text.replace("$PROJECT_DIR$/", ""))
-                yield BrokenStart(_EDITOR, path, locate_dotenv_files(tree, [project], words))
-                yield BrokenStart(_EDITOR, path, list_files_below(tree, project), needs_loader=True)
+                start = _describe_start(path, is_python=bool(_JETBRAINS_PYTHON.search(text.partition(">")[0])))
+                yield start._replace(paths=locate_dotenv_files(tree, [project], words))
+                yield start._replace(paths=list_files_below(tree, project), needs_loader=True)
 
 
 def find_zed_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
@@ -82,12 +85,17 @@ def _find_launch_starts(
     words = ENV_FILE_OPTION.findall(json.dumps(configuration))
     if "envFile" in configuration:
         words += re.findall(r'"([^"]+)"', json.dumps(configuration["envFile"]))
+    start = _describe_start(path, is_python=kind in ("python", "debugpy") or configuration.get("adapter") == "Debugpy")
     if words:
-        yield BrokenStart(_EDITOR, path, locate_dotenv_files(tree, [workspace], words), is_repeated=True)
+        yield start._replace(paths=locate_dotenv_files(tree, [workspace], words), is_repeated=True)
     elif not _PROGRAM_KEYS.isdisjoint(configuration):
-        yield BrokenStart(_EDITOR, path, list_files_below(tree, workspace), needs_loader=True)
+        yield start._replace(paths=list_files_below(tree, workspace), needs_loader=True)
         if kind in ("python", "debugpy"):  # the Python extension loads .env by default
-            yield BrokenStart(_EDITOR, path, join_paths(workspace, [".env"]))
+            yield start._replace(paths=join_paths(workspace, [".env"]))
+
+
+def _describe_start(path: str, *, is_python: bool) -> BrokenStart:
+    return BrokenStart(_PYTHON_EDITOR if is_python else _EDITOR, path, (), is_python=is_python)
 
 
 def _list_objects(array: object) -> list[dict[str, Any]]:

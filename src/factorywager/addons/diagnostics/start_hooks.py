@@ -1,0 +1,49 @@
+"""The checks of `fw doctor` for the start hooks. Unlike `fw check`, it starts Node and the project's Python."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...migration.checkout import load_project
+from ...migration.hook_problems import format_python_command, list_project_problems, uses_hooks
+from ...model.home import start_hooks_directory
+from ...model.paths import format_path, get_current_directory
+from ...model.settings import is_behind_broker
+from ...project.start_hooks.python_hooks import list_python_hooks
+from ...project.start_hooks.switches import is_node_hook_on
+from ...stores.abilities import Diagnosis
+from ..integrations.start_hooks import node, python
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+def check_start_hooks() -> list[Diagnosis]:
+    """Return nothing for a user who has no hooks."""
+    if is_behind_broker():
+        return []
+    found = [Diagnosis("problem", "node", *problem) for problem in node.check_hook()]
+    if is_node_hook_on() and not found:
+        found.append(Diagnosis("ok", "node", "the hook is on"))
+    try:
+        found += _check_project() if os.path.isdir(start_hooks_directory()) else ()
+    except FactoryWagerError as error:
+        found.append(Diagnosis("problem", "project", error.message, error.hint))
+    return found
+
+
+def _check_project() -> Iterator[Diagnosis]:
+    project = load_project(get_current_directory())
+    if project is None or not uses_hooks(project):
+        return
+    yield from (Diagnosis("problem", "project", *problem) for problem in list_project_problems(project))
+    for hook in list_python_hooks(project.root):
+        if not (hook.has_files and hook.has_program):
+            continue
+        if failure := python.check_hook(hook.environment):
+            command = format_python_command(project, hook.environment)
+            yield Diagnosis("problem", "python", failure, f"run `{command}`, or start your programs with `fw run`")
+        else:
+            yield Diagnosis("ok", "python", f"{format_path(hook.environment)} runs the hook")

@@ -1,0 +1,185 @@
+"""Offer the start hooks after `import` and `setup`. Nothing here makes those commands fail."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+from contextlib import closing, contextmanager, suppress
+from typing import TYPE_CHECKING, Final
+
+from ...cli import registry
+from ...cli.command_session import CommandSession
+from ...cli.output import STDOUT
+from ...cli.project import current
+from ...cli.reader import parse_options
+from ...errors import FactoryWagerError
+from ...model.home import start_hooks_directory
+from ...model.paths import format_path, identify_path
+from ...model.ref import escape_text
+from ...model.settings import is_behind_broker
+from ...model.shell import chain_commands
+from ...project.location import is_within
+from ...project.start_hooks.checkouts import is_own_project
+from ...project.start_hooks.node_hook import has_shell_hook, is_node_hook_broken
+from ...project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
+from ...project.start_hooks.switches import is_node_hook_on
+from ..hook_fit import (
+    NODE,
+    PYTHON,
+    describe_overwritten_options,
+    find_start_runtime,
+    find_unloadable,
+    list_app_folders,
+    map_runtimes,
+)
+from ..hook_problems import format_python_command
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from ...cli.session import Session
+    from ...project.project import Project
+
+_INTEGRATE: Final = "integrate"
+
+
+class HookOffer:
+    """The hooks that fit the current directory's project. Until `examine_project` finds any, it offers nothing."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._project: Project | None = None
+        self._fits_node = False
+        self._environments: list[str] = []
+        self._is_every_loader_covered = False
+
+    def examine_project(self, folder: str) -> None:
+        """Find the hooks that would give this folder's programs their secrets."""
+        session = self._session
+        has_options = session.store_override or session.options.profile or session.has_named_service
+        if has_options or is_behind_broker() or not _can_integrate():  # a hook would not have those options
+            return
+        with suppress(FactoryWagerError):  # `check` and `run` report it
+            project = current.load_project(session, session.settings.profiles)
+            with closing(current.create_resolver(session, project)) as resolver:
+                folders = map_runtimes(resolver)
+                fits_node = NODE in folders and shutil.which(NODE) is not None
+                found = [find_environment(each) for each in folders.get(PYTHON, ())]
+                usable = [each for each in found if each is not None and each != identify_path(sys.prefix)]
+                if not (fits_node or usable) or not is_within(folder, project.root) or not is_own_project(project):
+                    return
+                if session.run(find_unloadable(resolver)):
+                    return
+            list_python_hooks(project.root)  # raises if a record is damaged
+            self._project = project
+            self._fits_node = fits_node
+            self._environments = list(dict.fromkeys(usable))
+            self._is_every_loader_covered = None not in folders and usable == found and fits_node == (NODE in folders)
+
+    @property
+    def has_question(self) -> bool:
+        """Whether a hook that fits is off, and somebody would see the question and what it is about."""
+        session = self._session
+        is_watched = session.can_prompt_at_terminal and os.isatty(STDOUT)
+        return is_watched and not (session.options.quiet or session.options.json) and self.format_command() is not None
+
+    def ask_user(self) -> None:
+        """Ask about each hook that fits and is off, and turn on those that the user wants."""
+        confirm = self._session.prompts.confirm
+        with suppress(FactoryWagerError, KeyboardInterrupt):  # no answer means no
+            for environment in self._list_unhooked():
+                place = escape_text(format_path(environment))
+                if confirm(f"Let the Python in {place} get the secrets without `fw run`?"):
+                    integrate_runtime(self._session, PYTHON, environment)
+            question = "Let Node get the secrets without `fw run`, in all your checkouts?"
+            if self._needs_node_hook() and confirm(question):
+                integrate_runtime(self._session, NODE)
+
+    def warn_of_scripts(self) -> None:
+        """Name the scripts that the Node hook cannot reach, if it is on."""
+        for text in self._describe_scripts():
+            self._session.output.warning(text)
+
+    def format_command(self) -> str | None:
+        """The command line that turns on the hooks that fit; ``None`` if all are on."""
+        if self._project is None:
+            return None
+        commands = [format_python_command(self._project, each) for each in self._list_unhooked()]
+        commands += ["fw integrate node"] if self._needs_node_hook() else []
+        return chain_commands(*commands) if commands else None
+
+    def covers_command(self, command: str) -> bool:
+        """Whether a start command needs no `fw run`."""
+        if self._project is None or not self._is_every_loader_covered or self.format_command() is not None:
+            return False
+        if self._fits_node and (not has_shell_hook(self._session.parent_pid) or self._describe_scripts()):
+            return False
+        runtime = find_start_runtime(command)
+        if runtime == PYTHON and command.split()[1] == "run":  # uv and its like ignore an environment elsewhere
+            return any(is_within(each, self._project.root) for each in self._environments)
+        return bool(self._environments) if runtime == PYTHON else runtime == NODE and self._fits_node
+
+    def _needs_node_hook(self) -> bool:
+        return self._fits_node and (not is_node_hook_on() or is_node_hook_broken())
+
+    def _list_unhooked(self) -> list[str]:
+        hooks = [] if self._project is None else list_python_hooks(self._project.root)
+        hooked = {hook.environment for hook in hooks if hook.has_files and hook.has_program}
+        return [each for each in self._environments if each not in hooked]
+
+    def _describe_scripts(self) -> list[str]:
+        if self._project is None or not is_node_hook_on():
+            return []
+        return list(describe_overwritten_options(list_app_folders(self._project)))
+
+
+def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str | tuple[()]:
+    """The last step of `setup`: put the Python hook back, or offer the hooks. Returns the note to end with.
+
+    Args:
+        is_first: whether the checkout was new, so that the user has not been asked yet.
+    """
+    if os.path.isdir(start_hooks_directory()) and not is_behind_broker():
+        with _warn_of_failure(session, "cannot put the Python hook back"):
+            for hook in list_python_hooks(project.root) if _can_integrate() else ():
+                if is_environment(hook.environment) and not hook.has_files:
+                    integrate_runtime(session, PYTHON, hook.environment)
+    if session.dry_run or session.options.json:
+        return ()
+    offer = HookOffer(session)
+    offer.examine_project(project.directory)
+    if is_first and offer.has_question:
+        offer.ask_user()
+    command = offer.format_command()
+    return () if command is None else f"To start your programs without `fw run`, run `{command}`."
+
+
+def integrate_runtime(session: Session, runtime: str, *places: str) -> None:
+    """Run `fw integrate`, and show its notes. A failure is only a warning."""
+    command = registry.load(_INTEGRATE)
+    arguments = [runtime, *places, *(["--dry-run"] if session.dry_run else [])]
+    options = parse_options(command.Options, arguments, f"fw {_INTEGRATE}", 0)
+    with (
+        _warn_of_failure(session, f"the {runtime.capitalize()} hook is not on"),
+        closing(CommandSession(_INTEGRATE, options, session.output)) as inner,
+    ):
+        for note in command.run(inner, options).notes:
+            session.output.note(note)
+
+
+@contextmanager
+def _warn_of_failure(session: Session, result: str) -> Iterator[None]:
+    try:
+        yield
+    except FactoryWagerError as error:
+        session.output.warning(f"{result}: {error.message}{f'; {error.hint}' if error.hint else ''}")
+
+
+def _can_integrate() -> bool:
+    """The core works without the add-ons."""
+    try:
+        registry.load(_INTEGRATE)
+    except ModuleNotFoundError:
+        return False
+    return True

@@ -1,0 +1,50 @@
+"""Turn off a project's Python start hook when `import --undo` has restored its last imported file."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any
+
+from ...errors import FactoryWagerError
+from ...model.home import start_hooks_directory
+from ...model.paths import format_path, get_current_directory, identify_path
+from ...project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
+from ..checkout import find_checkout, load_project
+from ..undo_files import read_files
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ...cli.results import Result
+    from ...cli.session import Session
+
+
+def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable[[], Result[Any]]) -> Result[Any]:
+    """Run an undo, and return its result with a note for each hook that it has made unnecessary."""
+    start = os.path.dirname(identify_path(files[0])) if files else get_current_directory()
+    project = load_project(start) if os.path.isdir(start_hooks_directory()) else None
+    if project is None:
+        return undo()
+    root = project.root
+    was_imported = _has_imported_file(root)
+    result = undo()
+    if result.failure is not None or result.status:
+        return result
+    try:
+        if session.dry_run and was_imported:
+            places = [format_path(hook.environment) for hook in list_python_hooks(root)]
+            notes = [f"Would turn off the Python hook in {each}, if no imported file is left." for each in places]
+        elif load_project(root) is None or (was_imported and not _has_imported_file(root)):
+            places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
+            notes = [f"Turned off the Python hook in {each}." for each in places]
+        else:
+            return result
+    except FactoryWagerError as error:
+        session.output.warning(f"the Python hook is still on: {error.message}; run `fw integrate python --undo`")
+        return result
+    result.notes = [*result.notes, *notes]
+    return result
+
+
+def _has_imported_file(root: str) -> bool:
+    return any(file.is_dotenv and file.placeholders for file in read_files(find_checkout(root), (), {}))

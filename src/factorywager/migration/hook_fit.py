@@ -1,0 +1,115 @@
+"""Which start hooks suit a project, and what would keep them from giving it its secrets."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import closing
+from typing import TYPE_CHECKING, Final
+
+from ..model.paths import format_path
+from ..model.plurals import join_first
+from ..project.delivery import list_deliverable
+from ..project.dotenv.loaders import RUNNERS
+from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from .starting.folder import ProjectFolder
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from ..flow import Flow
+    from ..project.project import Project
+    from ..project.resolver import Resolver
+
+NODE: Final = "node"
+PYTHON: Final = "python"
+
+_LOADERS: Final = {
+    NODE: "dotenv dotenv-override dotenv-parse dotenv-flow env-cmd node wrangler dotenv-expand dotenv-cli dotenvx "
+    "next vite",
+    PYTHON: "python-dotenv python-dotenv-override dotenv-values pydantic-settings django-environ python-decouple "
+    "starlette uv",
+}
+_RUNTIME_OF_LOADER: Final = {loader: runtime for runtime, names in _LOADERS.items() for loader in names.split()}
+# The first words of the commands of `find_start_command`.
+_RUNTIME_OF_PROGRAM: Final = {
+    **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
+    **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
+}
+_SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=((?:"[^"]*"|'[^']*'|[^\s"';&|])*)""")
+_MAX_NAMES: Final = 4  # names in a warning
+
+
+def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
+    """The folders of a project and its apps, by the hook that their loaders need; ``None`` if no hook covers one."""
+    tables = list(resolver.manifest.dotenvs)
+    for member in resolver.open_members():
+        with closing(member):
+            tables.append(member.manifest.dotenvs[-1])
+    folders: dict[str | None, list[str]] = {}
+    for table in tables:
+        for runtime in {_RUNTIME_OF_LOADER.get(loader) for loader in table.loaders if loader not in RUNNERS}:
+            folders.setdefault(runtime, []).append(table.directory)
+    return folders
+
+
+def list_app_folders(project: Project) -> list[str]:
+    """The folders of a project, its monorepo and its apps."""
+    return list(dict.fromkeys([project.root, project.directory, *project.list_member_folders()]))
+
+
+def find_start_runtime(command: str) -> str | None:
+    """The hook that gives a start command its secrets; ``None`` if that is not certain, as for `make dev`."""
+    return _RUNTIME_OF_PROGRAM.get(command.partition(" ")[0])
+
+
+def find_unloadable(resolver: Resolver) -> Flow[dict[str, str]]:
+    """The variables of a project and its apps that only `fw run` can deliver, each with the reason. It never asks."""
+    outcomes = yield from _resolve_deliverable(resolver)
+    for member in resolver.open_members():
+        with closing(member):
+            outcomes += yield from _resolve_deliverable(member)
+    return {each.name: reason for each in outcomes if (reason := _explain_unloadable(each))}
+
+
+def _resolve_deliverable(resolver: Resolver) -> Flow[list[ValueOutcome]]:
+    outcomes = yield from resolver.resolve_all(
+        list_deliverable(resolver.manifest, "run"), unlock=False, files_first=True
+    )
+    wipe_outcomes(outcomes)
+    return list(outcomes.values())
+
+
+def _explain_unloadable(outcome: ValueOutcome) -> str | None:
+    if outcome.is_protected:
+        return "protected"
+    if outcome.status is ValueStatus.WOULD_LEASE:
+        return "leased"
+    if outcome.status is ValueStatus.WOULD_ASK:
+        return "prompted for"
+    return "passed as a file" if outcome.is_present and outcome.declaration.file is not None else None
+
+
+def describe_unloadable(reasons: Mapping[str, str], run_command: str) -> str:
+    """The warning for the result of `find_unloadable`."""
+    clauses = [f"{name} is {reason}" for name, reason in reasons.items()]
+    return (
+        f"the start hooks load nothing in this project, because {join_first(clauses, _MAX_NAMES)}; "
+        f"start your programs with `{run_command}`"
+    )
+
+
+def describe_overwritten_options(folders: Iterable[str]) -> Iterator[str]:
+    """A warning for each package.json with scripts that drop the Node hook."""
+    for folder in folders:
+        scripts = ProjectFolder(folder).read_scripts()
+        if names := [name for name, script in scripts.items() if _overwrites_options(str(script))]:
+            yield (
+                f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
+                f"{join_first(names, _MAX_NAMES)}, so the Node hook gives no secrets there; "
+                f'write NODE_OPTIONS="$NODE_OPTIONS …" instead, or use `fw run`'
+            )
+
+
+def _overwrites_options(script: str) -> bool:
+    return any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(script))

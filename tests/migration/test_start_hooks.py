@@ -1,0 +1,287 @@
+"""`import` and `setup` offer the start hooks, and `check` and `doctor` say when one has stopped working."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import sys
+import venv
+from pathlib import Path
+
+import pytest
+
+from harness.default_store import remember_vault
+from harness.parts import require
+from harness.shell import Question, Shell
+from rules.user import User
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+SECRET = "k3Jd8sLq0Zx7Vb2Nm5Tg"
+ENV = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n", ".gitignore": ".env\n.venv\n"}
+NODE = {
+    "package.json": json.dumps({"scripts": {"dev": "node --env-file=.env app.js"}}),
+    "app.js": "console.log(`got ${process.env.API_TOKEN}`)\n",
+}
+PYTHON = {
+    "requirements.txt": "python-dotenv\n",
+    "settings.py": "from dotenv import load_dotenv\n\nload_dotenv()\n",
+    "main.py": "import os\n\nprint('got', os.environ.get('API_TOKEN'))\n",
+}
+COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
+OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
+MOVE = Question("[Y/n/choose]: ", "")
+YES = Question("[y/N]: ", "y")
+
+
+@pytest.fixture
+def user(tmp_path):
+    require("node", "npm", "git")
+    user = User(tmp_path / "ada")
+    user.env |= {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "npm_config_update_notifier": "false"}
+    user.directory = user.home / "shop"
+    user.directory.mkdir()
+    remember_vault(user.home / ".local/share/factorywager")
+    user.shell("git init -q")
+    return user
+
+
+@pytest.fixture
+def shell(user):
+    shell = Shell({**user.env, "LANG": "C.UTF-8", "SHELL": "/bin/bash", "FACTORYWAGER_READY": "0"}, user.directory)
+    yield shell
+    shell.close()
+
+
+def write(user, *groups):
+    for name, text in (item for files in groups for item in files.items()):
+        (user.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (user.directory / name).write_text(text)
+
+
+def create_environment(user, name=".venv"):
+    venv.create(user.directory / name, clear=True, symlinks=True)
+
+
+def set_up_python(user, *groups):
+    write(user, ENV, PYTHON, *groups)
+    create_environment(user)
+    user.do("import")
+    user.do("integrate python")
+
+
+def gets_secret(user, python=".venv/bin/python"):
+    return user.shell(f"{python} main.py") == f"got {SECRET}\n"
+
+
+def find_start(text):
+    return re.search(r"Start your app: +(.*)", text)[1]
+
+
+def list_warnings(user):
+    return json.loads(user.do("check --json"))["warnings"]
+
+
+def follow_hint(user, warning):
+    user.shell(re.findall(r"run `(fw [^`]+)`", warning)[-1])
+
+
+def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
+    write(user, ENV, PYTHON)
+    create_environment(user)
+    shell.type("VIRTUAL_ENV_DISABLE_PROMPT=1 . .venv/bin/activate")
+    imported = shell.type("fw import", [MOVE, YES])
+    assert (imported.status, find_start(imported.text)) == (0, "python main.py")
+    assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]")
+    assert shell.type("python main.py").text == f"got {SECRET}\n"
+    assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
+    assert gets_secret(user)
+    assert "Turned off the Python hook in .venv." in shell.type("fw import --undo").text
+    assert not list(user.directory.rglob("factorywager_start*"))
+
+
+@pytest.mark.parametrize(
+    ("has_shell_hook", "files", "start"),
+    [
+        (True, {}, "npm run dev"),
+        (False, {}, "fw run -- npm run dev"),
+        (True, COMPOSE, "fw run -- npm run dev"),
+        (True, {"package.json": json.dumps({"scripts": OVERWRITING})}, "fw run -- npm run dev"),
+    ],
+    ids=["covered", "no shell hook", "another loader", "overwritten options"],
+)
+def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hook, files, start):
+    write(user, ENV, NODE, files)
+    if has_shell_hook:
+        shell.type('eval "$(fw hook bash)"')
+    imported = shell.type("fw import", [MOVE, YES])
+    assert (imported.status, find_start(imported.text)) == (0, start)
+    assert ("overwrites NODE_OPTIONS" in " ".join(imported.text.split())) == ("package.json" in files)
+    assert f"got {SECRET}" in shell.type(start).text
+
+
+@pytest.mark.parametrize("answer", ["", "\x03"], ids=["Enter", "Ctrl-C"])
+def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
+    write(user, ENV, NODE)
+    imported = shell.type("fw import", [MOVE, Question("[y/N]: ", answer)])
+    assert (imported.status, find_start(imported.text)) == (0, "fw run -- npm run dev")
+    assert not list(user.home.rglob("start.cjs"))
+    if not answer:
+        write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
+        assert "fw integrate node" in shell.type("fw import", [MOVE]).text
+        assert "fw integrate node" in shell.type("fw setup").text
+
+
+@pytest.mark.parametrize("line", ["fw import --yes", "fw import --only API_TOKEN", "fw import </dev/null"])
+def test_an_import_without_questions_only_prints_the_command(user, shell, line):
+    write(user, ENV, NODE, PYTHON)
+    create_environment(user)
+    text = shell.type(line).text
+    assert "To skip the prefix:  fw integrate python && fw integrate node\n" in text
+    assert find_start(text).startswith("fw run -- ")
+
+
+def test_nothing_is_offered_without_an_environment_or_to_an_agent(user):
+    write(user, ENV, PYTHON)
+    assert "integrate" not in user.do("import")
+    create_environment(user)
+    assert "fw integrate python" in user.fw("setup").err
+    done = user.fw("agent run -- fw setup")
+    assert "Nothing to set up" in done.err
+    assert "integrate" not in done.err
+
+
+def test_a_failing_integration_leaves_the_import_successful(user, shell):
+    write(user, ENV, PYTHON, {".venv/pyvenv.cfg": "home = /nowhere\n"})
+    imported = shell.type("fw import", [MOVE, YES])
+    assert (imported.status, find_start(imported.text)) == (0, "fw run -- python main.py")
+    assert "warning: the Python hook is not on" in imported.text
+
+
+def test_setup_offers_the_hook_in_a_new_clone(user, shell):
+    write(user, ENV, PYTHON)
+    user.do("import")
+    user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
+    user.directory = user.home / "other"
+    create_environment(user)
+    assert shell.type("cd ../other && fw setup", [YES]).status == 0
+    assert gets_secret(user)
+
+
+def test_setup_puts_the_hook_back_into_a_new_environment(user):
+    set_up_python(user)
+    create_environment(user)
+    user.do("setup --dry-run")
+    assert not gets_secret(user)
+    user.do("setup")
+    assert gets_secret(user)
+
+
+def test_the_hook_stays_while_another_file_is_imported(user):
+    set_up_python(user)
+    write(user, {".env.production": f"API_TOKEN={SECRET[::-1]}\n"})
+    user.do("import .env.production")
+    user.do("import --undo")
+    assert gets_secret(user)
+    user.shell("git add factorywager.toml && git commit -qm a")
+    user.do("import --undo --all")
+    assert (user.directory / "factorywager.toml").exists()
+    assert not list(user.directory.rglob("factorywager_start*"))
+
+
+@pytest.mark.parametrize("name", [".venv", "venv"])
+def test_check_names_a_new_environment(user, name):
+    set_up_python(user)
+    assert list_warnings(user) == []
+    shutil.rmtree(user.directory / ".venv")
+    create_environment(user, name)
+    (warning,) = list_warnings(user)
+    assert "have the Python hook" in warning or "has the Python hook" in warning
+    follow_hint(user, warning)
+    assert (list_warnings(user), gets_secret(user, f"{name}/bin/python")) == ([], True)
+
+
+@pytest.mark.parametrize("runtime", ["python", "node"])
+def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
+    write(user, ENV, PYTHON, NODE)
+    create_environment(user)
+    user.do("import")
+    old = user.home / "old"
+    old.mkdir()
+    for name in ("fw", "factorywager"):
+        (old / name).write_text(
+            f"#!{sys.executable}\nimport runpy\nrunpy.run_module('factorywager', {{}}, '__main__')\n"
+        )
+        (old / name).chmod(0o755)
+    user.shell(f"PATH={old}:$PATH fw integrate {runtime}")
+    shutil.rmtree(old)
+    (warning,) = list_warnings(user)
+    assert "a copy of fw that no longer exists" in warning
+    assert "a copy of fw that no longer exists" in user.do("doctor")
+    follow_hint(user, warning)
+    assert list_warnings(user) == []
+    assert "start hooks" not in user.do("doctor")
+
+
+def test_check_names_a_checkout_without_a_record(user):
+    write(user, ENV, NODE)
+    user.do("import")
+    user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
+    user.directory = user.home / "other"
+    assert list_warnings(user) == []
+    user.do("integrate node")
+    (warning,) = list_warnings(user)
+    follow_hint(user, warning)
+    assert list_warnings(user) == []
+
+
+def test_check_names_a_script_that_overwrites_the_options(user):
+    write(user, ENV, NODE, {"package.json": json.dumps({"scripts": OVERWRITING})})
+    user.do("import")
+    assert list_warnings(user) == []
+    user.do("integrate node")
+    (warning,) = list_warnings(user)
+    assert warning.startswith("package.json overwrites NODE_OPTIONS in dev,")
+    kept = OVERWRITING["dev"].replace("--no-warnings", '"$NODE_OPTIONS --no-warnings"')
+    write(user, {"package.json": json.dumps({"scripts": {"dev": kept}})})
+    assert list_warnings(user) == []
+
+
+@pytest.mark.parametrize("reason", ["protected", "passed as a file"])
+def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
+    set_up_python(user)
+    if reason == "protected":
+        user.prepare_protection()
+        user.do("protect API_TOKEN")
+    else:
+        with (user.directory / "factorywager.toml").open("a") as manifest:
+            manifest.write('\n[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
+        user.do("set TLS_KEY", SECRET)
+    assert not gets_secret(user)
+    (warning,) = list_warnings(user)
+    assert f"is {reason}; start your programs with `fw run`" in warning
+    write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
+    assert find_start(user.do("import")) == "fw run -- python main.py"
+
+
+def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
+    assert "start hooks" not in json.loads(user.do("doctor --json"))["sections"]
+    set_up_python(user)
+    assert ".venv runs the hook" in user.do("doctor --all")
+    next(user.directory.rglob("factorywager_start.pth")).write_text("")
+    (finding,) = json.loads(user.do("doctor --json"))["sections"]["start hooks"]
+    assert "does not run factorywager_start.pth" in finding["detail"]
+    follow_hint(user, finding["hint"])
+    assert gets_secret(user)
+
+
+def test_the_hook_ends_the_warning_about_a_python_editor(user):
+    launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
+    write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
+    create_environment(user)
+    user.do("import")
+    (warning,) = list_warnings(user)
+    follow_hint(user, warning)
+    assert list_warnings(user) == []
