@@ -1,0 +1,249 @@
+"""`fw integrate python`: which environment it changes, its undo, and that Python starts whatever goes wrong."""
+
+import json
+import re
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.integrations.start_hooks.python import check_hook
+from harness.conda import install_programs
+from harness.python_hook import RECORD, PythonProject, create_environment
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+HOOKS = ".local/share/factorywager/start-hooks"
+
+
+@pytest.fixture
+def project(tmp_path):
+    return PythonProject(tmp_path)
+
+
+@pytest.fixture
+def hooked(project):
+    project.do("integrate python")
+    return project
+
+
+def read_files(*folders):
+    return {path: path.read_bytes() for folder in folders for path in folder.rglob("*") if path.is_file()}
+
+
+def list_states(project):
+    rows = json.loads(project.do("integrate --list --json"))
+    return [(row["integrated"], row["startable"]) for row in rows if row["tool"] == "python"]
+
+
+def clone(project, name):
+    """Copy the checkout, without its environment, to a folder that is not set up."""
+    return shutil.copytree(project.root, project.home / name, ignore=shutil.ignore_patterns(".venv"))
+
+
+@pytest.mark.smoke
+def test_dry_run_install_and_undo_change_only_the_environment(project):
+    before = read_files(project.root)
+    planned = json.loads(project.do("integrate python --dry-run --json"))
+    assert read_files(project.root, project.home / HOOKS) == before
+    assert list_states(project) == [(False, True)]
+    assert json.loads(project.do("integrate python --json")) == planned | {"dry_run": False}
+    assert "already set up" in project.fw("integrate python").err
+    assert list_states(project) == [(True, True)]
+    assert "Would turn off" in project.fw("integrate python --undo --dry-run").err
+    assert project.expect_secrets("python app.py") == ""
+    project.do("integrate python --undo")
+    assert read_files(project.root, project.home / HOOKS) == before
+    assert project.expect_no_secrets("python app.py") == ""
+    assert "is not set up" in project.fw("integrate python --undo").err
+
+
+@pytest.mark.parametrize("version", ["python310", "python315"])
+def test_oldest_and_newest_python(tmp_path, version):
+    project = PythonProject(tmp_path, install_programs(version) / "python")
+    project.do("integrate python")
+    assert project.expect_secrets("python -W error app.py; python -m app") == ""
+    project.write(".venv/bin/uv", f"#!{sys.executable}\n{RECORD}")
+    project.write("tasks.py", "import os, subprocess\nos.environ['API_TOKEN']\nsubprocess.run('uv')")
+    assert project.expect_no_secrets("python -W error tasks.py") == ""
+    assert (project.site_packages / "factorywager_start.start").exists() == (version == "python315")
+    project.do("integrate python --undo")
+    assert not list(project.site_packages.rglob("factorywager*"))
+
+
+@pytest.mark.parametrize(
+    ("place", "message"),
+    [("/usr", "not a virtual environment"), (sys.prefix, "fw itself"), (".venv .venv", "only one")],
+    ids=["system", "own", "two"],
+)
+def test_other_pythons_are_rejected(project, place, message):
+    done = project.fw(f"integrate python --dry-run {place}")
+    assert done.status != 0
+    assert message in done.err
+
+
+def test_active_environment_counts_only_without_the_projects_own(project):
+    site_packages = create_environment(project.home / "other")
+    active = {"VIRTUAL_ENV": str(project.home / "other")}
+    assert str(project.site_packages) in project.do("integrate python --dry-run", **active)
+    shutil.rmtree(project.root / ".venv")
+    assert "no virtual environment" in project.fw("integrate python").err
+    assert str(site_packages) in project.do("integrate python", **active)
+    project.do("integrate python --undo")
+    assert not list(site_packages.rglob("factorywager*"))
+
+
+def test_conda_environment_counts_but_not_base(project):
+    conda = project.home / "conda"
+    shutil.rmtree(project.root / ".venv")
+    (conda / "conda-meta").mkdir(parents=True)
+    (conda / "bin").mkdir()
+    (conda / "bin/python").symlink_to(Path(sys.executable).resolve())
+    assert "keeps its packages elsewhere" in project.fw("integrate python --dry-run", CONDA_PREFIX=str(conda)).err
+    (conda / "condabin").mkdir()
+    assert "no virtual environment" in project.fw("integrate python --dry-run", CONDA_PREFIX=str(conda)).err
+    real = install_programs("python310").parent
+    assert str(real) in project.do("integrate python --dry-run", CONDA_PREFIX=str(real))
+
+
+def test_python_that_skips_the_hook_is_an_error(project):
+    project.python.unlink()
+    project.write(".venv/bin/python", f'#!/bin/sh\nrm -f {project.site_packages}/fac*.pth\nexec "$0"3 "$@"\n')
+    (project.root / ".venv/bin/python3").unlink()
+    (project.root / ".venv/bin/python3").symlink_to(Path(sys.executable).resolve())
+    done = project.fw("integrate python")
+    assert done.status != 0
+    assert "does not run factorywager_start.pth" in done.err
+    assert list_states(project) == [(False, True)]
+
+
+def test_second_run_repairs_the_hook(hooked):
+    environment = hooked.root / ".venv"
+    assert check_hook(str(environment)) is None
+    shutil.rmtree(environment)
+    assert check_hook(str(environment))
+    create_environment(environment)
+    assert "does not run" in check_hook(str(environment))
+    assert list_states(hooked) == [(True, False)]
+    hooked.do("integrate python")
+    (hooked.site_packages / "factorywager_start.py").write_text("def start(): pass")
+    (record,) = (hooked.home / HOOKS).glob("python-*")
+    record.write_text("1\0damaged")
+    hooked.do("integrate python")
+    hooked.expect_secrets("python app.py")
+
+
+def test_shared_environment_is_silent_in_other_projects(hooked):
+    other = clone(hooked, "other")
+    (other / "test_app.py").write_text("def test_app():\n    import app\n")
+    hooked.env["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    assert hooked.expect_no_secrets("cd ~/other; python app.py; pytest -q") == ""
+    hooked.directory = other
+    hooked.do("integrate python ../shop/.venv")
+    hooked.expect_secrets("python app.py; cd ~/shop; python app.py")
+    hooked.do("integrate python --undo")
+    assert hooked.expect_no_secrets("python app.py") == ""
+    hooked.expect_secrets("cd ~/shop; python app.py")
+
+
+def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
+    hooked.write("../bare.py", RECORD)
+    hooked.write("vendor/tool/.git", "")
+    hooked.write("../extension/printEnvVariables.py", RECORD)
+    scripts = [
+        "python -c 'import app'",
+        "python - < app.py",
+        """python -c 'import os; os.system("python app.py")'""",
+        "python ~/extension/printEnvVariables.py",
+        "cd vendor/tool; python ~/bare.py",
+        "cd; python bare.py; python -m bare",
+        "mkdir gone; cd gone; rmdir ../gone; python ~/bare.py",
+    ]
+    assert hooked.expect_no_secrets("\n".join(scripts)) == ""
+
+
+def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
+    manifest = project.root / "factorywager.toml"
+    tables = re.sub(r"(?m)^(\[+)", r"\1tool.factorywager.", manifest.read_text())
+    project.write("pyproject.toml", (project.root / "pyproject.toml").read_text() + tables)
+    manifest.unlink()
+    project.directory = project.write("src/empty", "").parent
+    project.do("integrate python")
+    project.expect_secrets("python ../app.py")
+
+
+def test_changed_service_is_not_recorded(project):
+    manifest = project.root / "factorywager.toml"
+    manifest.write_text(re.sub(r'(?m)^name = ".*"', 'name = "com.example.other"', manifest.read_text()))
+    done = project.fw("integrate python")
+    assert done.status != 0
+    assert "com.example.other" in done.err
+    assert not list(project.site_packages.glob("factorywager*"))
+
+
+def test_moved_checkout_warns_and_can_be_undone(hooked):
+    hooked.directory = hooked.root.rename(hooked.home / "moved")
+    done = hooked.start(".venv/bin/python", "bare.py")
+    assert done.status == 0
+    assert "fw setup" in done.err
+    hooked.do("integrate python --undo")
+    assert not list(hooked.directory.rglob("factorywager_start*"))
+
+
+def test_undo_needs_no_manifest(hooked):
+    (hooked.root / "factorywager.toml").unlink()
+    hooked.do("integrate python --undo")
+    assert hooked.expect_no_secrets("python app.py") == ""
+
+
+def test_without_fw_it_warns_once_unless_the_data_is_gone_too(hooked):
+    hooked.replace_program(hooked.home / "uninstalled")
+    assert hooked.expect_no_secrets("python app.py").count("no longer exists") == 1
+    assert list_states(hooked) == [(True, False)]
+    shutil.rmtree(hooked.home / HOOKS)
+    assert hooked.expect_no_secrets("python app.py") == ""
+
+
+def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
+    hooked.do("delete --yes API_TOKEN")
+    errors = hooked.expect_no_secrets("python app.py")
+    assert "API_TOKEN" in errors
+    assert "fw run" in errors
+
+
+@pytest.mark.parametrize(
+    ("script", "message"),
+    [
+        ("#!/bin/sh\nexec sleep 1000\n", "did not answer"),
+        ("#!/bin/sh\nfactorywager \"$@\"; echo broken >&2; exit 1\n", "broken"),
+        ("#!/gone/python\n", "cannot run"),
+        ("#!/bin/sh\nprintf '=\\0'\n", "the start hook failed"),
+    ],
+    ids=["hangs", "fails", "has no interpreter", "answers nonsense"],
+)
+def test_python_starts_with_a_broken_fw(hooked, script, message):
+    if "sleep" in script:
+        module = hooked.site_packages / "factorywager_start.py"
+        module.write_text(module.read_text().replace("TIMEOUT = 30", "TIMEOUT = 0"))
+    hooked.replace_program(hooked.write("../fw", script))
+    errors = hooked.expect_no_secrets("python app.py")
+    assert errors.count(message) == 1
+    assert "Traceback" not in errors
+
+
+def test_standard_streams_and_signals_are_left_alone(hooked):
+    hooked.write("cat.py", "print(input())")
+    assert hooked.activate("echo text | python cat.py").out == b"text\n"
+    hooked.expect_secrets("python app.py >&-; python app.py <&-; python app.py <&- >&- 2>&-")
+    hooked.expect_secrets("trap '' CHLD; exec python app.py")
+
+
+@pytest.mark.parametrize("folder", ["~", "~/shop"])
+def test_hook_imports_nothing_heavy(project, folder):
+    project.write("../modules.py", "import sys\nprint(*sys.modules)")
+    script = f"cd {folder}; python ~/modules.py"
+    before = set(project.activate(script).out.split())
+    project.do("integrate python")
+    added = set(project.activate(script).out.split()) - before
+    assert added - {b"select"} == {b"factorywager_start"}
