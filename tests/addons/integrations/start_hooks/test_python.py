@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.addons.integrations.start_hooks.python import check_hook
+from factorywager.addons.integrations.start_hooks.python import _build_files, check_hook
+from factorywager.project.start_hooks.python_hooks import PythonHook
 from harness.conda import install_programs
-from harness.python_hook import RECORD, PythonProject, create_environment
+from harness.python_hook import RECORD, TOKEN, PythonProject, create_environment
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -67,7 +68,12 @@ def test_oldest_and_newest_python(tmp_path, version):
     project.write(".venv/bin/uv", f"#!{sys.executable}\n{RECORD}")
     project.write("tasks.py", "import os, subprocess\nos.environ['API_TOKEN']\nsubprocess.run('uv')")
     assert project.expect_no_secrets("python -W error tasks.py") == ""
-    assert (project.site_packages / "factorywager_start.start").exists() == (version == "python315")
+    if version == "python315":  # it can read what later versions need, and then skips the .pth file
+        start_file = project.site_packages / "factorywager_start.start"
+        assert not start_file.exists()
+        hook = PythonHook(str(project.root / ".venv"), str(project.site_packages), "", ())
+        start_file.write_bytes(_build_files(hook, [3, 18])[str(start_file)])
+        assert project.expect_secrets("python app.py") == ""
     project.do("integrate python --undo")
     assert not list(project.site_packages.rglob("factorywager*"))
 
@@ -153,9 +159,10 @@ def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
     hooked.write("../extension/printEnvVariables.py", RECORD)
     scripts = [
         "python -c 'import app'",
-        "python - < app.py",
+        "python - < bare.py",
         """python -c 'import os; os.system("python app.py")'""",
         "python ~/extension/printEnvVariables.py",
+        "npm_lifecycle_event=pnpm:devPreinstall python app.py; PIP_BUILD_TRACKER=/tmp python app.py",
         "cd vendor/tool; python ~/bare.py",
         "cd; python bare.py; python -m bare",
         "mkdir gone; cd gone; rmdir ../gone; python ~/bare.py",
@@ -175,11 +182,25 @@ def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
 
 def test_changed_service_is_not_recorded(project):
     manifest = project.root / "factorywager.toml"
-    manifest.write_text(re.sub(r'(?m)^name = ".*"', 'name = "com.example.other"', manifest.read_text()))
+    manifest.write_text(re.sub(r'(?m)^service = ".*"', 'service = "com.example.other"', manifest.read_text()))
     done = project.fw("integrate python")
     assert done.status != 0
     assert "com.example.other" in done.err
     assert not list(project.site_packages.glob("factorywager*"))
+
+
+def test_value_that_the_program_sets_survives_a_launcher(hooked):
+    hooked.write("Makefile", "test:\n\tpython app.py\n")
+    hooked.write("test.sh", "#!/bin/sh\nexec python tox\n")
+    hooked.write("tox", "import os\nos.system('python app.py')")
+    hooked.write(
+        "tasks.py",
+        "import os, subprocess\n"
+        "for command in ('make', './test.sh'):\n"
+        "    subprocess.run(command, env={**os.environ, 'DATABASE_URL': 'sqlite://'}, check=True)\n",
+    )
+    environments, _ = hooked.observe("python tasks.py")
+    assert [(each["DATABASE_URL"], each["API_TOKEN"]) for each in environments] == [("sqlite://", TOKEN)] * 2
 
 
 def test_moved_checkout_warns_and_can_be_undone(hooked):
@@ -216,7 +237,7 @@ def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
     ("script", "message"),
     [
         ("#!/bin/sh\nexec sleep 1000\n", "did not answer"),
-        ("#!/bin/sh\nfactorywager \"$@\"; echo broken >&2; exit 1\n", "broken"),
+        (f"#!/bin/sh\nprintf 'API_TOKEN={TOKEN}\\0'; echo broken >&2; exit 1\n", "broken"),
         ("#!/gone/python\n", "cannot run"),
         ("#!/bin/sh\nprintf '=\\0'\n", "the start hook failed"),
     ],

@@ -58,7 +58,13 @@ def prepare_program() -> None:
         current = os.getcwd()
     except OSError:  # it was deleted
         current = ""
-    is_installing = "node_modules" in current.split(os.sep) or os.environ.get("npm_lifecycle_event") in INSTALL_EVENTS  # noqa: SIM112
+    event = os.environ.get("npm_lifecycle_event", "")  # noqa: SIM112
+    is_installing = (
+        event in INSTALL_EVENTS
+        or event.startswith("pnpm:")
+        or "PIP_BUILD_TRACKER" in os.environ
+        or "node_modules" in current.split(os.sep)
+    )
     if is_installing or is_installer(name):
         for variable in os.environ.get(MARK, MARK).split(","):
             os.environ.pop(variable, None)
@@ -71,7 +77,7 @@ def prepare_program() -> None:
         elif first not in ("", "-"):
             load_secrets(current, "" if first == "-m" else os.path.realpath(first))
     if os.environ.get(MARK, OFF) != OFF:
-        ChildGuard(os.environ[MARK].split(",")).install()
+        ChildGuard().install()
 
 
 def name_program() -> str:
@@ -214,8 +220,10 @@ def warn(reason: str, hint: str) -> None:
 class ChildGuard:
     """Makes `Popen` start an installer without the loaded variables. As a finder, it waits for `subprocess`."""
 
-    def __init__(self, variables: "list[str]") -> None:
-        self.variables = set(map(os.path.normcase, variables))
+    def __init__(self) -> None:
+        variables = os.environ[MARK].upper() if os.name == "nt" else os.environ[MARK]
+        # A variable that is not set yet may be built from a secret when the program loads .env.
+        self.loaded = {variable: os.environ.get(variable) for variable in (*variables.split(","), MARK)}
 
     def install(self) -> None:
         if "subprocess" in sys.modules:
@@ -256,7 +264,7 @@ class ChildGuard:
         subprocess.Popen.__init__ = initialize_guarded
 
     def withhold_variables(self, options: "dict[str, Any]") -> None:
-        """Change the ``env`` among the arguments of `Popen`, if the command line names an installer."""
+        """Change the ``env`` among the arguments of `Popen`."""
         import re
 
         kinds = (str, bytes, os.PathLike)
@@ -267,10 +275,18 @@ class ChildGuard:
             words = options["args"] = list(words)
         line = " ".join(os.fsdecode(word) for word in (*words, options.get("executable")) if isinstance(word, kinds))
         names = (os.path.normcase(os.path.basename(word)) for word in re.split(r"[\s\"'`;&|()<>]+", line))
+        given = os.environ if options.get("env") is None else options["env"]
+        variables = {os.fsdecode(variable): os.fsdecode(value) for variable, value in given.items()}
+        # A value that the program has set itself stays. Otherwise `uv run alembic`, given a test database, would lose
+        # it and ask for the real one.
+        withheld = [
+            variable
+            for variable, value in self.loaded.items()
+            if variable == MARK or value is None or variables.get(variable, value) == value
+        ]
+        if variables.get(MARK) == OFF:
+            withheld.remove(MARK)
         if any(map(is_installer, names)):
-            given = os.environ if options.get("env") is None else options["env"]
-            options["env"] = {
-                variable: value
-                for variable, value in given.items()
-                if os.path.normcase(os.fsdecode(variable)) not in self.variables or (variable, value) == (MARK, OFF)
-            }
+            options["env"] = {variable: value for variable, value in variables.items() if variable not in withheld}
+        elif variables.get(MARK) == self.loaded[MARK] and len(withheld) < len(self.loaded):
+            options["env"] = {**variables, MARK: ",".join(withheld)}

@@ -18,4 +18,7 @@ _OTHERS: Final = ("fw", "factorywager(-plain)?", "launcher", r"printEnvVariables
 INSTALLER_PATTERN: Final = rf"({'|'.join((*_PACKAGE_MANAGERS, *_LAUNCHERS, *_OTHERS))})(\.([cm]?js|exe|cmd))?"
 
 # The values of npm_lifecycle_event during an install.
-INSTALL_EVENTS: Final = ("preinstall", "install", "postinstall", "prepublish", "preprepare", "prepare", "postprepare")
+INSTALL_EVENTS: Final = (
+    *(when + step for when in ("pre", "", "post") for step in ("install", "uninstall", "prepare", "dependencies")),
+    "prepublish",
+)

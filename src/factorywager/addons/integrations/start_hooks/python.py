@@ -50,7 +50,8 @@ if TYPE_CHECKING:
     from ....project.project import Project
 
 _OLDEST: Final = [3, 10]  # has `sys.orig_argv`
-_START_FILES_SINCE: Final = [3, 15]  # PEP 829
+# It ignores the .pth file's import (PEP 829). 3.15 reads .start files too, but one delays every start by 12 ms.
+_START_FILES_SINCE: Final = [3, 18]
 _TIMEOUT: Final = 30.0  # seconds for an interpreter to start
 _INTERPRETERS: Final = ("Scripts\\python.exe", "python.exe") if os.name == "nt" else ("bin/python",)
 _DESCRIBE: Final = "import sys, sysconfig; answer = [sys.version_info[:2], sysconfig.get_path('purelib')]"
@@ -200,17 +201,19 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
     """Record the checkout as set up, and return whether it was not yet."""
     if is_own_project(project):
         return False
-    if (recorded := find_folder_service(project.directory, above=False)) is not None:
-        raise AccessDeniedError(
-            f"this checkout was set up for the service {recorded}, but its manifest now has {project.manifest.service}",
-            hint="review the manifest, then run `fw setup`",
-        )
-    change = plan_service_record(project.directory, project.manifest.service)
-    if change is not None and not dry_run:
-        change.write()
-    if not (dry_run or is_own_project(project)):
-        raise PlatformError("cannot record that this checkout is set up", hint="run `fw doctor`")
-    return True
+    if find_folder_service(project.directory, above=False) is None:
+        change = plan_service_record(project.directory, project.manifest.service)
+        if dry_run:
+            return True
+        if change is not None:
+            change.write()
+            if is_own_project(project):
+                return True
+            change.undo()
+    raise AccessDeniedError(
+        f"this checkout is not set up for the service in its manifest, {project.manifest.service}",
+        hint="restore the service that the manifest had, or review it and start your programs with `fw run`",
+    )
 
 
 def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
