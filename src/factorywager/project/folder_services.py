@@ -3,6 +3,9 @@
 `migrate` records the service here, so that every command finds the entries even after the migration's journal has
 expired.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.  A record is three lines (the
 format version, the service, and the CRC-32 of both), written twice in case one copy is damaged.
+
+``set-up/`` has records of the same kind for the other folders in which the user has run `setup` or `import`. Only the
+start hooks read them.
 """
 
 from __future__ import annotations
@@ -24,6 +27,9 @@ if TYPE_CHECKING:
     from .project import Project
 
 FORMAT: Final = StoredFormat("the record of a directory's service", 1)
+
+MIGRATED: Final = "folders"
+SET_UP: Final = "set-up"
 
 _MAX_BYTES: Final = 4096  # bytes of one record
 _RECORD_FILE: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
@@ -56,14 +62,14 @@ def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence
     return ()
 
 
-def find_folder_service(folder: str, *, above: bool = True) -> str | None:
+def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED) -> str | None:
     """The service of a folder; ``None`` if there is no record.
 
     Args:
         folder: absolute, free of symbolic links.
         above: whether the nearest folder above it in its repository counts too.
     """
-    if not (root := _find_records_root()) or not os.path.isdir(root):
+    if not (root := _find_records_root(kind)) or not os.path.isdir(root):
         return None
     from ..system.files.reading import read_trusted_file
     from ..system.repositories import list_search_path
@@ -80,12 +86,12 @@ def find_folder_service(folder: str, *, above: bool = True) -> str | None:
     return None
 
 
-def plan_service_record(folder: str, service: str) -> ManifestChange | None:
+def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
     from ..system.files.reading import read_trusted_file
     from .manifest_file import ManifestChange
 
-    if (root := _find_records_root()) is None or find_folder_service(folder, above=False) == service:
+    if (root := _find_records_root(kind)) is None or find_folder_service(folder, above=False, kind=kind) == service:
         return None
     path = _locate_record(root, folder)
     return ManifestChange(
@@ -125,7 +131,7 @@ def _decode_record(raw: bytes) -> str:
     return ""
 
 
-def list_folder_services(within: str = "") -> Iterator[tuple[str, str]]:
+def list_folder_services(within: str = "", kind: str = MIGRATED) -> Iterator[tuple[str, str]]:
     """Every folder that has a record, and its service.
 
     Args:
@@ -133,14 +139,14 @@ def list_folder_services(within: str = "") -> Iterator[tuple[str, str]]:
 
     .. versionadded:: 1.4
     """
-    root = _find_records_root()
+    root = _find_records_root(kind)
     if root is None:
         return
     for directory, _, files in os.walk(os.path.dirname(_locate_record(root, within))):
         if _RECORD_FILE in files:
             first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
             folder = os.sep.join((_restore_anchor(first), *others))
-            if (service := find_folder_service(folder, above=False)) is not None:
+            if (service := find_folder_service(folder, above=False, kind=kind)) is not None:
                 yield folder, service
 
 
@@ -163,9 +169,9 @@ def _restore_anchor(name: str) -> str:
     return f"{name}:" if len(name) == 1 else f"{os.sep}{os.sep}{name}"
 
 
-def _find_records_root() -> str | None:
+def _find_records_root(kind: str = MIGRATED) -> str | None:
     state = state_directory()
-    return state and f"{state}{os.sep}folders"
+    return state and f"{state}{os.sep}{kind}"
 
 
 def _locate_record(root: str, folder: str) -> str:

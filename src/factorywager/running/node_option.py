@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 NAME: Final = "NODE_OPTIONS"
 
 
-def list_switch_files() -> list[str]:
-    """Return the file that `fw integrate node` and its undo write; none without a home."""
-    return [path] if os.path.isabs(path := locate_node_hook()) else []
+def list_hook_files() -> list[str]:
+    """Return the script while it is in use, as Node cannot start once it is deleted."""
+    return [locate_node_hook()] if is_node_hook_on() else []
 
 
 def remove_start_hook(environment: Mapping[str, str]) -> dict[str, str]:

@@ -9,9 +9,12 @@ from pathlib import Path
 import pytest
 
 from factorywager.model.home import start_hooks_directory
+from factorywager.project.dotenv.preload import build_node_options
 from harness.command_line import CommandLine
 from harness.parts import require
-from migration.importing.workshop import SECRET, import_files
+from harness.platforms.powershell import run_powershell
+from harness.writers import nushell
+from migration.importing.workshop import SECRET, commit, import_files, read, write
 
 pytestmark = pytest.mark.external
 
@@ -23,7 +26,21 @@ _START = {
 }
 _SHOW = "prompt; printenv NODE_OPTIONS || echo unset\n"
 _FILES = {".env": f"API_TOKEN={SECRET}\n"}
+_MANIFEST = '[project]\nname = "com.example.shop"\n[secrets.API_TOKEN]\n'
+_APPS = {"apps/api/.env": f"API_TOKEN={SECRET}\n", "apps/web/.env": f"WEB_TOKEN={SECRET}\n"}
+_CLONE_OTHER = """git init -q ../other; cp factorywager.toml ../other; cd ../other; git add .; git commit -qm other
+cd ..; rm -rf shop; git clone -q other shop; cd shop
+"""
 _SHELLS = pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
+
+
+@pytest.fixture(autouse=True)
+def _enter_project(command: CommandLine) -> None:
+    command.env |= {
+        f"GIT_{who}_{part}": "a@example.com" for who in ("AUTHOR", "COMMITTER") for part in ("NAME", "EMAIL")
+    }
+    command.directory /= "shop"
+    command.directory.mkdir()
 
 
 def _locate_script(command: CommandLine) -> Path:
@@ -36,6 +53,10 @@ def _turn_on(command: CommandLine) -> None:
     script.write_text("// on\n")
 
 
+def _split_lines(command: CommandLine, text: str) -> list[str]:
+    return text.replace(f'--require "{_locate_script(command)}"', "OURS").splitlines()
+
+
 def _run_shell(command: CommandLine, script: str, shell: str = "bash") -> tuple[list[str], str]:
     """Return the lines of the output, with `OURS` for the hook's option, and the messages."""
     flags, start = _START[shell]
@@ -43,7 +64,7 @@ def _run_shell(command: CommandLine, script: str, shell: str = "bash") -> tuple[
     done = subprocess.run(
         argv, cwd=command.directory, env=command.env, capture_output=True, text=True, timeout=120, check=True
     )
-    return done.stdout.replace(f'--require "{_locate_script(command)}"', "OURS").splitlines(), done.stderr
+    return _split_lines(command, done.stdout), done.stderr
 
 
 @pytest.mark.parametrize("shell", ["bash", *(pytest.param(each, marks=pytest.mark.long) for each in ("zsh", "fish"))])
@@ -55,3 +76,218 @@ def test_the_option_is_added_inside_and_only_it_is_removed(command: CommandLine,
     )
     lines = ["OURS", "unset", 'OURS --title="a  $$"', '--title="a  $$"']
     assert _run_shell(command, script, shell) == (lines, "")
+
+
+def _is_answered(command: CommandLine, before: str, options: str = "") -> bool:
+    """Whether a start hook gets its secrets after these commands."""
+    script = f"{before}\nFW run {options} --changes -- node app.js >/dev/null; echo $?"
+    lines, messages = _run_shell(command, script)
+    assert (lines[-1] == "0") != ("not imported or set up" in messages), messages
+    return lines[-1] == "0"
+
+
+@pytest.mark.long
+@_SHELLS
+def test_an_open_shell_follows_import_integrate_and_each_undo(command: CommandLine, shell: str) -> None:
+    write(command, _FILES)
+    steps = ["import", "integrate node", "integrate node --undo", "integrate node", "import --undo", "import"]
+    script = _SHOW + "".join(f"FW {step} >/dev/null; {_SHOW}" for step in steps)
+    assert _run_shell(command, script, shell)[0] == ["unset", "unset", "OURS", "unset", "OURS", "unset", "OURS"]
+
+
+@pytest.mark.long
+@_SHELLS
+def test_allow_shell_and_the_option_leave_the_users_value(command: CommandLine, shell: str) -> None:
+    files = {**_FILES, ".env.test": "API_TOKEN=dummy\n", "package.json": '{"dependencies": {"dotenv": "16"}}'}
+    import_files(command, files)
+    command("allow", "--shell")
+    _turn_on(command)
+    command.env["NODE_OPTIONS"] = "--own"
+    back = "cd - >/dev/null; prompt\n"
+    reload = f"printf made-up | FW set NEW_TOKEN; {_SHOW}"
+    edit = 'export NODE_OPTIONS="$NODE_OPTIONS --new"; prompt\n'
+    script = f"{_SHOW}{reload}cd /; {_SHOW}{back}{edit}{_SHOW}cd /; {_SHOW}"
+    both = f"OURS {build_node_options({})} --own"
+    assert _run_shell(command, script, shell)[0] == [both, both, "--own", f"{both} --new", "--own --new"]
+
+
+@pytest.mark.long
+def test_an_empty_value_and_a_subshell_are_restored(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    subshell = f"bash -c '{_START['bash'][1]}cd /; {_SHOW}'"
+    assert _run_shell(command, f"export NODE_OPTIONS=; prompt; {subshell}; cd /; {_SHOW}")[0] == ["", ""]
+
+
+@pytest.mark.long
+def test_the_shell_holds_no_secret_and_calls_fw_once(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    lines, _ = _run_shell(command, "prompt; set; _factorywager_changed || echo unchanged")
+    assert (SECRET in "".join(lines), lines[-1]) == (False, "unchanged")
+
+
+def test_a_hook_that_is_off_does_not_watch_the_variable(command: CommandLine) -> None:
+    script = "prompt; export NODE_OPTIONS=--own; _factorywager_changed || echo unchanged"
+    assert _run_shell(command, script)[0] == ["unchanged"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("runner", ["run", "agent run"])
+def test_a_shell_below_run_gets_no_option(command: CommandLine, runner: str) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    write(command, {"inner.sh": (_START["bash"][1] + _SHOW).replace("FW", _FW)})
+    (line,), _ = _run_shell(command, f"prompt; FW {runner} -- bash inner.sh")
+    assert "OURS" not in line
+
+
+@pytest.mark.long
+def test_an_agents_setup_records_no_checkout(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": '[project]\nname = "com.example.shop"\n'})
+    _turn_on(command)
+    assert not _is_answered(command, "FW agent run -- FW setup || exit")
+
+
+@pytest.mark.long
+def test_a_deleted_script_is_removed_at_the_next_prompt(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    assert _run_shell(command, f"{_SHOW}rm '{_locate_script(command)}'; {_SHOW}")[0] == ["OURS", "unset"]
+
+
+@pytest.mark.long
+def test_the_whole_repository_counts_but_no_nested_one(command: CommandLine) -> None:
+    write(command, _APPS)
+    _turn_on(command)
+    script = f"git init -q; git init -q nested; cd apps/api; FW import >&2; cd ../..; {_SHOW}cd nested; {_SHOW}"
+    script += f"git init -q inner; cd inner; cp ../../apps/web/.env .; FW import >&2; cd ..; {_SHOW}"
+    assert _run_shell(command, script)[0] == ["OURS", "unset", "unset"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("start", ["", "git init -q ~; "], ids=["no git", "home in git"])
+def test_a_project_below_home_does_not_cover_its_neighbors(command: CommandLine, start: str) -> None:
+    _turn_on(command)
+    script = f"{start}mkdir -p ~/a/src ~/b; cd ~/a; echo API_TOKEN={SECRET} > .env; FW import >&2\n"
+    visits = "".join(f"cd ~/{folder}; {_SHOW}" for folder in ("a/src", "b", ""))
+    assert _run_shell(command, script + visits)[0] == ["OURS", "unset", "unset"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_dotenv", [True, False], ids=["imported", "no dotenv file"])
+def test_a_new_worktree_says_once_to_run_setup_which_helps(command: CommandLine, has_dotenv: bool) -> None:
+    if has_dotenv:
+        import_files(command, _FILES)
+    else:
+        write(command, {"factorywager.toml": _MANIFEST})
+        command("set", "API_TOKEN", stdin=SECRET.encode())
+    commit(command, "factorywager.toml")
+    _turn_on(command)
+    assert not _is_answered(command, "git worktree add -q ../tree; cd ../tree")
+    script = f"cd ../tree; {_SHOW}cd /; prompt; cd - >&2; FW setup --dry-run; {_SHOW}FW setup; {_SHOW}"
+    lines, messages = _run_shell(command, script)
+    assert (lines, messages.count("run `fw setup`")) == (["unset", "unset", "OURS"], 1)
+    assert _is_answered(command, "cd ../tree")
+
+
+@pytest.mark.long
+def test_an_import_under_a_teams_manifest_counts_until_its_undo(command: CommandLine) -> None:
+    write(command, {**_FILES, "factorywager.toml": f'{_MANIFEST}[dotenv]\nfiles = [".env"]\n'})
+    _turn_on(command)
+    script = f"{_SHOW}FW import >&2; {_SHOW}FW import --undo >&2; {_SHOW}"
+    assert _run_shell(command, script)[0] == ["unset", "OURS", "unset"]
+
+
+@pytest.mark.long
+def test_a_monorepo_is_answered_everywhere_and_in_any_profile(command: CommandLine) -> None:
+    _run_shell(command, "git init -q; mkdir -p packages/db")
+    import_files(command, _APPS, *_APPS)
+    write(
+        command, {"factorywager.toml": read(command, "factorywager.toml") + '[profiles.ci]\ninherits = ["default"]\n'}
+    )
+    _turn_on(command)
+    for folder in (".", "apps/api", "packages/db"):
+        assert _is_answered(command, f"cd {folder}")
+        assert _is_answered(command, f"cd {folder}", "--profile ci")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("manifest", "old", "new", "folder"),
+    [
+        (".", "local.shop", "local.sho", "packages"),
+        (".", "local.shop", "local.blog", "apps/api"),
+        ("apps/api", "apps.api", "apps.web", "apps/api"),
+        ("apps/api", "local.shop.apps.api", "local.blog", "."),
+    ],
+)
+def test_a_changed_service_in_a_monorepo_is_not_answered(
+    command: CommandLine, manifest: str, old: str, new: str, folder: str
+) -> None:
+    _run_shell(command, "git init -q; mkdir packages")
+    import_files(command, _APPS, *_APPS)
+    _turn_on(command)
+    path = f"{manifest}/factorywager.toml"
+    write(command, {path: read(command, path).replace(old, new)})
+    assert not _is_answered(command, f"cd {folder}")
+
+
+@pytest.mark.long
+def test_a_new_app_may_not_name_an_unrelated_service(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    write(command, {"app/factorywager.toml": '[project]\nname = "blog"\n'})
+    assert not _is_answered(command, "cd app")
+
+
+@pytest.mark.long
+def test_a_changed_service_is_answered_again_after_setup(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("local.shop", "local")})
+    assert not _is_answered(command, "")
+    assert _is_answered(command, f"printf {SECRET} | FW setup API_TOKEN")
+
+
+@pytest.mark.long
+def test_another_repository_at_a_recorded_path_gets_nothing(command: CommandLine) -> None:
+    write(command, {"README": "shop"})
+    commit(command, "README")
+    import_files(command, _FILES)
+    _turn_on(command)
+    assert _run_shell(command, _CLONE_OTHER + _SHOW)[0] == ["unset"]
+    assert not _is_answered(command, "")
+
+
+@pytest.mark.long
+def test_powershell_adds_and_removes_the_option(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    steps = ["", "cd /", "cd -", "$env:NODE_OPTIONS = '--own'", "cd /"]
+    script = f"Set-StrictMode -Version Latest; & '{_FW}' hook powershell | Out-String | Invoke-Expression\n"
+    script += "".join(f'{step}\n$null = prompt; "[$env:NODE_OPTIONS]"\n' for step in steps)
+    done = run_powershell(script, command.env, command.directory)
+    assert _split_lines(command, done.stdout) == ["[OURS]", "[]", "[OURS]", "[OURS --own]", "[--own]"], done.stderr
+
+
+@pytest.mark.long
+def test_nushell_adds_and_removes_the_option(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    _turn_on(command)
+    steps = ["source hook.nu", "cd /", "cd -", "$env.NODE_OPTIONS = '--own'", "cd /"]
+    script = "".join(f"{step}; _factorywager_hook; print ($env.NODE_OPTIONS? | default unset)\n" for step in steps)
+    write(command, {"hook.nu": command("hook", "nushell").out.decode(), "steps.nu": script})
+    lines, _ = _run_shell(command, f"'{nushell()}' --no-config-file steps.nu")
+    assert lines == ["OURS", "unset", "OURS", "OURS --own", "--own"]
+
+
+@pytest.mark.long
+def test_direnv_adds_and_removes_the_option(command: CommandLine) -> None:
+    (direnv,) = require("direnv")
+    import_files(command, _FILES)
+    _turn_on(command)
+    write(command, {".envrc": f"{command('hook', 'direnv').out.decode()}use factorywager\n"})
+    show = f'eval "$({direnv} export bash)"; printenv NODE_OPTIONS\n'
+    lines, messages = _run_shell(command, f"export NODE_OPTIONS=--own; {direnv} allow; {show}cd /; {show}")
+    assert (lines, "--shell" in messages) == (["OURS --own", "--own"], False)

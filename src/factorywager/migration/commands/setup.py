@@ -29,6 +29,7 @@ from ...cli.secrets.hints import format_entry_command
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
+from ...model.home import start_hooks_directory
 from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ...operations import checked
@@ -36,7 +37,9 @@ from ...project.hints import format_project_command
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.requirement import describe_place
-from ...project.start_hooks.checkouts import is_in_own_checkout
+from ...project.start_hooks.checkouts import is_in_own_checkout, plan_checkout_record
+from ...project.start_hooks.switches import is_node_hook_on
+from ...system.files.store_changes import mark_change
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -148,6 +151,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
             setup.has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
     if is_done:
         mark_checkout_imported(session, resolver)
+    _record_checkout(session, resolver, dry_run=options.dry_run)
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names and not setup.has_edited_files:
@@ -156,6 +160,20 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
             [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
         )
     return setup
+
+
+def _record_checkout(session: Session, resolver: Resolver, *, dry_run: bool) -> None:
+    """Let the start hooks work here, from the next prompt on."""
+    if dry_run:
+        return
+    try:
+        if change := plan_checkout_record(resolver.project.directory, resolver.manifest.service):
+            change.write()
+    except FactoryWagerError as error:  # a home that cannot be written matters only to the start hooks
+        if os.path.isdir(start_hooks_directory()):
+            session.output.warning(f"programs in this checkout still need `fw run`: {error}")
+    if is_node_hook_on():
+        mark_change()
 
 
 def _can_store(resolver: Resolver, declaration: Declaration) -> bool:

@@ -15,6 +15,7 @@ from ...project.dotenv.layout import DotenvLayout
 from ...project.folder_services import plan_service_record
 from ...project.location import is_within
 from ...project.migrated.file_records import FileTreatment
+from ...project.start_hooks.checkouts import plan_checkout_record
 from ..migrations import MigrationJob, Migrator
 from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector
@@ -107,6 +108,8 @@ def _make_jobs(
             side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
             if side_files and target.manifest_file is None and target.service != shared:
                 side_files += filter(None, [plan_service_record(target.folder, target.service)])
+            elif target.manifest_file is not None and mode == changing[0].file.mode:  # as in a teammate's clone
+                side_files += filter(None, [plan_checkout_record(target.folder, target.service)])
             relinked = {
                 (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
             }

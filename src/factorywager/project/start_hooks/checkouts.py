@@ -8,49 +8,62 @@ from typing import TYPE_CHECKING
 from ...model import __version__
 from ...model.home import user_home
 from ...model.paths import identify_path
+from ...model.settings import is_behind_broker
 from ...system.repositories import find_worktree_root, list_search_path
-from ..folder_services import find_folder_service, list_folder_services
+from ..folder_services import MIGRATED, SET_UP, find_folder_service, list_folder_services, plan_service_record
 from ..location import MANIFEST_NAME, is_within, may_have_project
-from ..service_guard import find_ownership
+from ..project import Project, load_project
+from ..service_guard import ServiceGuard, find_ownership
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..project import Project
+    from ..manifest_file import ManifestChange
+
+
+def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:
+    """Return the change that puts a project's folder on record; ``None`` if it is, or if an agent asks."""
+    if is_behind_broker() or find_folder_service(folder, above=False) == service:
+        return None
+    return plan_service_record(folder, service, SET_UP)
 
 
 def is_in_own_checkout(directory: str) -> bool:
-    """Whether a project in a folder's checkout is on record. A monorepo may have only its apps there."""
+    """Whether a project in a folder's checkout is on record. A monorepo may have only its apps there.
+
+    Raises:
+        FactoryWagerError: a record, or the manifest of a repository that does not own its service, cannot be read.
+    """
     return any(
-        may_have_project(folder) and not _is_foreign(folder, service) for folder, service in _list_records(directory)
+        find_ownership(folder, service).relation != "foreign" or is_own_project(_load_project(folder))
+        for folder, service in _list_records(directory)
+        if may_have_project(folder)
     )
 
 
 def is_own_project(project: Project) -> bool:
     """Whether the manifests name the services on record, so that a changed one cannot reach other secrets."""
-    from ..project import load_project
+    members = [member for member in project.manifest.members if os.path.isdir(member) and may_have_project(member)]
+    submodules = [member for member in members if find_worktree_root(member) == member]
+    records: dict[str, set[str]] = {}
+    for directory in (project.directory, *submodules):
+        for folder, service in _list_records(directory):
+            records.setdefault(folder, set()).add(service)
+    return all(_matches_records(each, records) for each in (project, *map(_load_project, members)))
 
-    records = dict(_list_records(project.directory))
-    services = list(project.manifest.document["services"])
-    named = {project.directory: project.manifest.service}
-    for member in filter(may_have_project, filter(os.path.isdir, project.manifest.members)):
-        named[member] = load_project(member, (), os.environ, __version__).manifest.service
-    if any(records.get(folder, service) != service for folder, service in named.items()):
+
+def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:
+    """An import records only the folders with secrets. The service of an app begins with that of its monorepo."""
+    top, *apps = project.manifest.document["services"]
+    recorded = set().union(*records.values())
+    below = (each for folder in records if is_within(os.path.dirname(folder), project.root) for each in records[folder])
+    if project.directory in records and project.manifest.service not in records[project.directory]:
         return False
-    # An import records only the folders with secrets. An app's service begins with that of its monorepo.
-    top = services[0]
-    prefix = f"{top}."
-    apps = (
-        service for folder, service in records.items() if folder != project.root and is_within(folder, project.root)
-    )
-    if records.get(project.root, top) != top or not (
-        top in records.values() or any(app.startswith(prefix) for app in apps)
-    ):
+    if top not in recorded and not any(service.startswith(f"{top}.") for service in below):
         return False
-    return all(
-        (service in (top, *records.values()) or service.startswith(prefix)) and not _is_foreign(project.root, service)
-        for service in {*services, *named.values()}
-    )
+    if not all(service in recorded or service.startswith(f"{top}.") for service in apps):
+        return False
+    return not ServiceGuard(project, allowed=lambda: False).list_foreign_services()
 
 
 def _list_records(directory: str) -> Iterator[tuple[str, str]]:
@@ -59,20 +72,23 @@ def _list_records(directory: str) -> Iterator[tuple[str, str]]:
     Outside of git, the checkout begins at the highest manifest. So it does if the repository is the home directory.
     """
     home = identify_path(user_home() or os.sep)
-    repository = top = find_worktree_root(directory)
+    repository = find_worktree_root(directory)
+    top = repository
     if top is None or is_within(home, top):
-        folders = [
-            folder for folder in list_search_path(directory) if folder == directory or not is_within(home, folder)
-        ]
+        folders = [folder for folder in list_search_path(directory) if not is_within(home, folder)]
         top = next(filter(_begins_project, reversed(folders)), None)
-    for folder, service in list_folder_services(top) if top else ():
-        if os.path.isdir(folder) and find_worktree_root(folder) == repository:
-            yield folder, service
+    if top is None:
+        return
+    for kind in (MIGRATED, SET_UP):
+        for folder, service in list_folder_services(top, kind):
+            if os.path.isdir(folder) and find_worktree_root(folder) == repository:
+                yield folder, service
 
 
 def _begins_project(folder: str) -> bool:
-    return os.path.lexists(os.path.join(folder, MANIFEST_NAME)) or find_folder_service(folder, above=False) is not None
+    is_recorded = any(find_folder_service(folder, above=False, kind=kind) for kind in (MIGRATED, SET_UP))
+    return is_recorded or os.path.lexists(os.path.join(folder, MANIFEST_NAME))
 
 
-def _is_foreign(folder: str, service: str) -> bool:
-    return find_ownership(folder, service).relation == "foreign"
+def _load_project(folder: str) -> Project:
+    return load_project(folder, (), os.environ, __version__)

@@ -13,7 +13,10 @@ For Nushell, run `mkdir $nu.user-autoload-dirs.0`, then:
 
 fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)    # once
 
-Then run `fw allow --shell` in each project whose variables you want in your shell. After a plain `fw allow`, the hook
+After `fw integrate node`, the hook adds an option to NODE_OPTIONS inside each checkout that you have imported or set
+up, and removes it when you leave. Node programs then get their secrets as they start, and the shell holds none.
+
+To have a project's variables in the shell itself, run `fw allow --shell` in it. After a plain `fw allow`, the hook
 loads only those declared with `deliver = "shell"`. When you leave the directory, it restores their previous values,
 even in a subshell started inside the project. A variable that you export inside the project keeps your value. The hook
 follows FACTORYWAGER_PROFILE. It loads nothing under `fw agent run`, and it never prompts, so it skips protected
@@ -77,8 +80,6 @@ def _update_with_node_option(session: Session, shell: str, *, loads: bool) -> tu
     from .. import node_option
 
     code = HOOKS[shell].node_options
-    if code is None:
-        return _update(session, shell, dict(os.environ), loads=loads)
     variables = node_option.remove_start_hook(os.environ)
     text, notes = _update(session, shell, variables, loads=loads)
     return node_option.format_removal(code, variables) + text + node_option.format_addition(session, code, notes), notes
@@ -126,7 +127,7 @@ def _update(session: Session, shell: str, variables: dict[str, str], *, loads: b
     digest = f"{_describe_sources(session, project, times)} {level} {hash_value(selection, key)}" if project else ""
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
-    if hook.node_options and node_option.NAME in state.hashes and node_option.NAME not in loaded:
+    if node_option.NAME in state.hashes and node_option.NAME not in loaded:
         node_option.remove_preload(variables)
     former = state.decrypt_former_values(key)
     previous = {name: value for name, value in former.items() if name in loaded}
@@ -222,7 +223,7 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
     """The files that the shell watches; where there is no project, those that would begin one here."""
     from ...project.location import MANIFEST_NAME, PYPROJECT, get_current_directory
     from ...project.trust import Trust
-    from ..node_option import list_switch_files
+    from ..node_option import list_hook_files
 
     try:
         project = current.project(session)
@@ -238,8 +239,7 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
         if not isinstance(error, NotFoundError):
             notes.append(_format_error(error))
         paths = [os.path.join(get_current_directory(), name) for name in (MANIFEST_NAME, PYPROJECT)]
-    if HOOKS[shell].node_options:
-        paths += list_switch_files()
+    paths += list_hook_files()
     existing = [path for path in paths if path is not None and os.path.lexists(path)]
     absent = [path for path in paths if path is not None and path not in existing]
     # PowerShell and Nushell read a link's own time
@@ -268,6 +268,7 @@ def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tup
     """The directory's project if it has something to load and is allowed, and the level as for
     `delivery.list_deliverable`.
     """
+    from ...project.start_hooks.switches import is_node_hook_on
     from ...project.trust import Trust
 
     try:
@@ -278,7 +279,7 @@ def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tup
     try:
         level = "run" if Trust().is_shell_allowed(project) else "shell"
         if level == "shell" and not _declares_for_shell(session, project):
-            if shell == "direnv" and not is_behind_broker():  # the .envrc has asked for them
+            if shell == "direnv" and not (is_behind_broker() or is_node_hook_on()):  # the .envrc has asked for them
                 notes.append(
                     "factorywager: to load this project's variables, review its manifest, then run `fw allow --shell`"
                 )

@@ -104,6 +104,7 @@ _NUSHELL: Final = """\
 def _factorywager_changed [] {
   let known = $env._factorywager
   if [$env.PWD SELECTION] != $known.at { return true }
+  if $known.node not-in ["" $"=($env.NODE_OPTIONS?)"] { return true }
   for file in $known.files {
     if not ($file | path exists) or (ls -lD $file | first | get modified) > $known.since { return true }
   }
@@ -113,6 +114,7 @@ def --env _factorywager_hook [] {
   let how = if $env._factorywager.asks { "--unload" } else { "--update" }
   if $how == "--update" and not (_factorywager_changed) { return }
   $env._factorywager.at = [$env.PWD SELECTION]
+  $env._factorywager.node = ""
   $env._factorywager.asks = true
   for step in (^PROGRAM hook nushell $how | lines | each {|line| $line | from json }) {
     for name in ($step.unload? | default []) {
@@ -137,10 +139,16 @@ def --env _factorywager_hook [] {
       $env._factorywager = ($env._factorywager | merge $step.watch)
       $env._factorywager.since = (ls -l $step.watch.stamp | first | get modified)
     }
+    if $step.node_unset? != null { hide-env -i NODE_OPTIONS }
+    if $step.node_set? != null { $env.NODE_OPTIONS = $step.node_set }
+    if $step.node_prepend? != null {
+      $env.NODE_OPTIONS = ([$step.node_prepend $env.NODE_OPTIONS?] | compact | str join " ")
+    }
+    if $step.node_watch? != null { $env._factorywager.node = $"=($env.NODE_OPTIONS?)" }
     if $step.done? != null { $env._factorywager.asks = false }
   }
 }
-$env._factorywager = {asks: false, at: [], since: 1970-01-01, files: [], absent: [], before: {}}
+$env._factorywager = {asks: false, at: [], node: "", since: 1970-01-01, files: [], absent: [], before: {}}
 $env.config.hooks.pre_prompt = ($env.config.hooks.pre_prompt? | default [] | append {|| _factorywager_hook })
 """
 
@@ -196,8 +204,8 @@ class ShellHook(NamedTuple):
         unexport: stops exporting variables that were not exported before.
         watch: notes the files to look at.
         state: exports the state, or removes it.
+        node_options: turns the start hook for Node on and off.
         end: a final marker, so that a shell that continues after Ctrl-C can tell that the output is complete.
-        node_options: ``None`` if the shell cannot turn on the start hook for Node.
     """
 
     script: str
@@ -208,8 +216,8 @@ class ShellHook(NamedTuple):
     unexport: Callable[[Iterable[str]], str]
     watch: Callable[[WatchedFiles], str]
     state: Callable[[str | None], str]
+    node_options: NodeOptionsCode
     end: str = ""
-    node_options: NodeOptionsCode | None = None
 
 
 class _ShellTemplates(NamedTuple):
@@ -344,10 +352,12 @@ def _format_step(name: str, value: object) -> str:
     return dumps({name: value}) + "\n"
 
 
+_BASH_HOOK: Final = _build_eval_hook(
+    _POSIX.replace("SHELL", "bash").replace("STATUS", "$status_before") + _BASH, _BASH_TEMPLATES
+)
+
 HOOKS: Final[Mapping[str, ShellHook]] = {
-    "bash": _build_eval_hook(
-        _POSIX.replace("SHELL", "bash").replace("STATUS", "$status_before") + _BASH, _BASH_TEMPLATES
-    ),
+    "bash": _BASH_HOOK,
     "zsh": _build_eval_hook(_POSIX.replace("SHELL", "zsh").replace("STATUS", "0") + _ZSH, _ZSH_TEMPLATES),
     "fish": _build_eval_hook(_FISH, _FISH_TEMPLATES),
     "powershell": _build_eval_hook(POWERSHELL_SCRIPT, _POWERSHELL_TEMPLATES),
@@ -360,6 +370,7 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
         unexport=lambda names: "",
         watch=lambda watched: join_lines(f"watch_file {quote_sh(path)}" for path in (*watched.files, *watched.absent)),
         state=lambda text: "",
+        node_options=_BASH_HOOK.node_options._replace(watch=""),
     ),
     "nushell": ShellHook(
         _NUSHELL.replace("HOOK_STATE", HOOK_STATE),
@@ -370,6 +381,11 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
         unexport=lambda names: "",
         watch=lambda watched: _format_step("watch", watched._asdict()),
         state=lambda text: _format_step("state", text or ""),
+        node_options=NodeOptionsCode(
+            assign=lambda value: _format_step("node_unset", True) if value is None else _format_step("node_set", value),
+            prepend=lambda option: _format_step("node_prepend", option),
+            watch='{"node_watch": true}\n',
+        ),
         end='{"done": true}\n',
     ),
 }
