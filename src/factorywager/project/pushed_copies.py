@@ -172,19 +172,25 @@ def describe_record(
 def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[Ref]) -> Flow[list[str]]:
     from .local_values import are_comparable, read_local_values
     from .older_checkout import find_older_variables, is_profile_closed
+    from .pushed_lines import CheckoutLines
+    from .variable_inputs import limit_to_scope
 
     if (yield from is_profile_closed(resolver)):
         return []  # its members keep that host up to date
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
     known = _list_known(resolver, record)
-    skipped = {name for name in known if _may_run_command(resolver, name)}
-    names = [name for name in known if name not in skipped]
+    in_scope = limit_to_scope(resolver, known, record.scope)
+    skipped = {name for name in in_scope if _may_run_command(resolver, name)}
+    names = [name for name in in_scope if name not in skipped]
     values = yield from read_local_values(resolver, names, key, list_from_shell(record))
     try:
         older = yield from find_older_variables(resolver, values, record.secrets)
     finally:
         wipe_outcomes({name: each.outcome for name, each in values.items()})
+    compared = {name: pushed for name, pushed in record.secrets.items() if name not in skipped}
+    doubts = CheckoutLines(resolver, key, record.root).find_doubts(values, compared)
+    older = {name: doubt.text for name, doubt in doubts.items()} | older
     found: dict[str, list[str]] = {}
     unknown: dict[str, list[str]] = {}  # by advice
     for name, pushed in record.secrets.items():
@@ -194,23 +200,32 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
             continue
         if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
             continue
+        push = format_push_command(resolver, record.target, "--only", name) if _needs_naming(local) else "fw push"
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
-            text = f"still has {{}}, which you removed; {_advise_removal(resolver, record, name)}"
+            cause = "is outside its scope" if local is None and name in known else "you removed"
+            text = f"still has {{}}, which {cause}; {_advise_removal(resolver, record, name)}"
         elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
             continue
         elif pushed.fingerprint == UNKNOWN:
-            text = "may have another value of {}, since a push was not confirmed; run `fw push` to be sure"
+            text = f"may have another value of {{}}, since a push was not confirmed; run `{push}` to be sure"
         elif pushed.origin == "environment" and local.origin not in ("profile", "environment"):
             continue  # that was another shell's
         elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
-            text = "still has the old value of {}; run `fw push` to update it"
+            text = f"still has the old value of {{}}; run `{push}` to update it"
         else:
-            text = "may have an old value of {}; run `fw push` to be sure"
+            text = f"may have an old value of {{}}; run `{push}` to be sure"
         found.setdefault(text, []).append(name)
     return [
         *(f"{record.label} {text.replace('{}', ', '.join(names), 1)}" for text, names in found.items()),
         *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
     ]
+
+
+def _needs_naming(local: LocalValue | None) -> bool:
+    """Whether there is a value, which a push sends only with ``--only``."""
+    if local is None or local.fingerprint is None:
+        return False
+    return local.origin != "profile" or local.outcome.declaration.file is not None
 
 
 def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:

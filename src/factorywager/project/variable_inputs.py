@@ -74,6 +74,20 @@ def list_secret_variables(resolver: Resolver) -> dict[str, Declaration]:
     return {name: describe_variable(resolver, name) for name in holders}
 
 
+def limit_to_scope(resolver: Resolver, names: Collection[str], scope: str | None) -> list[str]:
+    """Return those that a scope lists, and the dotenv lines whose declared inputs it lists."""
+    from .delivery import list_deliverable
+
+    manifest = resolver.manifest
+    if scope is None:
+        return list(names)
+    list_deliverable(manifest, "get", scope)  # which rejects an unknown scope
+    listed = set(manifest.scopes[scope])
+    declared = manifest.declarations.keys()
+    needs = {name: {name} if name in declared else declared & collect_inputs(resolver, name) for name in names}
+    return [name for name, inputs in needs.items() if inputs and inputs <= listed]
+
+
 def describe_variable(resolver: Resolver, name: str) -> Declaration:
     """Return a variable's declaration. That of a line may be delivered only where all of its inputs may."""
     declared = resolver.manifest.declarations

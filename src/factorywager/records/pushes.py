@@ -62,6 +62,20 @@ class Destination(NamedTuple):
         return all(self.address[key] == other.address[key] for key in shared if f"{key}_id" not in shared)
 
 
+class PushedLines(NamedTuple):
+    """The dotenv lines that a pushed value was built from.
+
+    Attributes:
+        root: the checkout that pushed them.
+        files: the profile's dotenv files that it had, relative to it.
+        fingerprints: by variable; empty if they are unknown.
+    """
+
+    root: str
+    files: Sequence[str]
+    fingerprints: Mapping[str, str]
+
+
 class PushedSecret(NamedTuple):
     """A secret as it was last sent.
 
@@ -69,11 +83,13 @@ class PushedSecret(NamedTuple):
         fingerprint: `UNKNOWN` if a write was not confirmed, so that the host may have either value.
         stamp: the host's modification time or digest afterwards; ``None`` if it reports neither.
         origin: see `LocalValue.origin`.
+        lines: stored beside the secrets, since 1.5.0 rejects unknown keys in them. It drops these.
     """
 
     fingerprint: str
     stamp: str | None
     origin: str
+    lines: PushedLines | None = None
 
     @property
     def is_attempt(self) -> bool:
@@ -188,7 +204,10 @@ def _read_file(path: str) -> list[PushRecord]:
                 row["root"],
                 row["scope"],
                 row["complete"],
-                {name: PushedSecret(**fields) for name, fields in row["secrets"].items()},
+                {
+                    name: PushedSecret(**fields, lines=_decode_lines(row.get("lines", {}).get(name)))
+                    for name, fields in row["secrets"].items()
+                },
                 _decode_repository(row.get("repository")),
                 _decode_destination(row.get("destination")),
             )
@@ -198,6 +217,22 @@ def _read_file(path: str) -> list[PushRecord]:
         raise CorruptError(
             f"the push record {path} is damaged", hint="delete it, then run `fw push HOST --force` again"
         ) from None
+
+
+def _decode_lines(fields: Any) -> PushedLines | None:
+    if fields is None:
+        return None
+    fingerprints = {name: str(each) for name, each in fields["fingerprints"].items()}
+    return PushedLines(str(fields["root"]), [str(path) for path in fields["files"]], fingerprints)
+
+
+def _encode_secrets(secrets: Mapping[str, PushedSecret]) -> dict[str, Any]:
+    entries = {
+        name: {"fingerprint": each.fingerprint, "stamp": each.stamp, "origin": each.origin}
+        for name, each in secrets.items()
+    }
+    lines = {name: each.lines._asdict() for name, each in secrets.items() if each.lines}
+    return {"secrets": entries, "lines": lines} if lines else {"secrets": entries}
 
 
 def _decode_repository(fields: Any) -> dict[str, Any] | None:
@@ -224,7 +259,7 @@ def _write_file(path: str, records: Sequence[PushRecord]) -> None:
             "root": each.root,
             "scope": each.scope,
             "complete": each.is_complete,
-            "secrets": {name: secret._asdict() for name, secret in each.secrets.items()},
+            **_encode_secrets(each.secrets),
             **({} if each.repository is None else {"repository": each.repository}),
             **({} if each.destination is None else {"destination": each.destination._asdict()}),
         }

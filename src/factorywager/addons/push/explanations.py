@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from ...project.hints import HintBuilder, format_project_command
-from ...project.variable_inputs import find_deciding_file, has_sample_line, is_built_by_line
+from ...project.pushed_copies import format_forget_command
+from ...project.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
 from .plan import PushStep
 
 if TYPE_CHECKING:
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvFile
     from ...project.local_values import LocalValue
     from ...project.resolver import Resolver
+    from ...records.pushes import PushRecord
 
 SCOPE_ADVICE: Final = "leave it out with --scope"
 
@@ -29,6 +31,27 @@ def explain_obstacle(resolver: Resolver, step: PushStep, local: LocalValue) -> s
     else:
         cause, advice = _explain_missing(resolver, step.name, local)
     return cause if step.is_excluded else f"{cause} ({advice})"
+
+
+def explain_removal(resolver: Resolver, record: PushRecord, name: str, *, is_outside: bool) -> str:
+    """Return the detail of a skip with the reason ``removed``, which includes a secret outside the scope."""
+    cause = f"outside the scope {record.scope}" if is_outside else "removed here"
+    if record.target.host != "command" and not is_outside:
+        return f"{cause} (delete it with --prune)"
+    forget = format_forget_command(resolver, record, "--only", name)
+    if record.target.host == "command":
+        return f"{cause} (delete it on the host, then run `{forget}`)"
+    return f"{cause} (delete it with --prune, or leave it there with `{forget}`)"
+
+
+def describe_empty_settings(resolver: Resolver, name: str) -> str:
+    """Name the parts of a value whose lines are empty; nothing if there is none."""
+    files = {part: find_deciding_file(resolver, part) for part in collect_inputs(resolver, name)}
+    return "; ".join(
+        f"{part} is empty in {file.format_location(part)}"
+        for part, file in files.items()
+        if file is not None and not file.lines[part].text.strip("'\"")
+    )
 
 
 def explain_undeclared(resolver: Resolver) -> Iterator[PushStep]:
@@ -56,6 +79,9 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
             advice = f"remove that line, and store a value with `{format_project_command(resolver, 'set', secret)}`"
             return f"{subject} is empty or a sample in {where}", advice
         advice = f"move it with `{_format_import(resolver, file, '--only', secret)}`"
+        services = [place.ref.service for place in local.places.get(secret, ()) if place.ref is not None]
+        if any(resolver.manifest.select_service(service) == service for service in services):
+            advice = f"replace the stored value with `{_format_import(resolver, file, '--only', secret, '--force')}`"
         if file.mode is None and len(resolver.manifest.profiles) > 1:
             advice = f"give this profile its own with `{format_project_command(resolver, 'set', secret)}`"
         return f"{subject} is in plaintext in {where}", advice

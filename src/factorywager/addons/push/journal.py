@@ -54,7 +54,7 @@ class PushJournal:
         before = sibling.secrets[name]
         if self._is_same_folder(sibling) or (change is not None and change.fingerprint == before.fingerprint):
             return change
-        return PushedSecret(UNKNOWN, _OVERWRITTEN, before.origin)
+        return before._replace(fingerprint=UNKNOWN, stamp=_OVERWRITTEN)
 
     def _is_same_folder(self, sibling: PushRecord) -> bool:
         return sibling.target.folder == self._record.target.folder

@@ -123,11 +123,8 @@ def _find_conflict(name: str, pushed: PushedSecret | None, stamp: str | None, *,
 
 
 def _plan_removal(name: str, conflict: PushStep | None, request: PushRequest, *, can_delete: bool) -> PushStep:
-    if not can_delete:
-        advice = f"delete it on the host, then run `fw push --forget --only {name}`"
-        return PushStep(name, "skip", "removed", f"removed here ({advice})")
-    if not request.prune:
-        return PushStep(name, "skip", "removed", "removed here (delete it with --prune)")
+    if not (can_delete and request.prune):
+        return PushStep(name, "skip", "removed")  # `explain_removal` has its detail
     return conflict if conflict and not request.force else PushStep(name, "delete")
 
 

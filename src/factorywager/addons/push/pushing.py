@@ -80,6 +80,7 @@ class Push:
         self._session.run(self._client.check_version())
         self._find_destination(records)
         self._journal.adopt_sibling_writes(self._values.variables, self._listing)
+        self._journal.secrets = self._values.compare_lines(self._journal.secrets)
         steps = self._plan_steps()
         if self.record.destination is None and any(step.is_change for step in steps):
             raise ConflictError(
@@ -278,12 +279,14 @@ class Push:
         self.done = confirmed
 
     def _describe_attempt(self, name: str) -> PushedSecret:
-        known = self._journal.secrets.get(name) or self._values.variables[name]
-        return PushedSecret(UNKNOWN, None, known.origin)
+        known = self._journal.secrets.get(name) or self._describe_write(name, None)
+        return known._replace(fingerprint=UNKNOWN, stamp=None)
 
     def _describe_write(self, name: str, listing: Listing | None) -> PushedSecret:
         local = self._values.variables[name]
-        return PushedSecret(str(local.fingerprint), (listing or {}).get(name), local.origin)
+        known = self._journal.secrets.get(name)
+        lines = self._values.lines.describe_lines(name, known.lines if known else None)
+        return PushedSecret(str(local.fingerprint), (listing or {}).get(name), local.origin, lines)
 
     def _is_confirmed(self, name: str, is_deleted: bool, listing: Listing | None) -> bool:
         if listing is None:

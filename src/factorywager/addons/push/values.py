@@ -12,8 +12,9 @@ from ...project.local_values import LocalValue, find_shell_variables, read_local
 from ...project.older_checkout import find_older_variables
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ...project.pushed_copies import list_from_shell, open_target_resolver
-from ...project.variable_inputs import collect_inputs, list_secret_variables
-from .explanations import explain_obstacle, explain_undeclared
+from ...project.pushed_lines import CheckoutLines, LineDoubt
+from ...project.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
+from .explanations import describe_empty_settings, explain_obstacle, explain_removal, explain_undeclared
 from .plan import PushStep
 
 if TYPE_CHECKING:
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from ...project.manifest.compiled import Declaration
     from ...project.resolver import Resolver
     from ...records.fingerprints import Fingerprints
-    from ...records.pushes import PushRecord
+    from ...records.pushes import PushedSecret, PushRecord
     from .hosts.host import Host
 
 
@@ -38,6 +39,7 @@ class TargetValues:
         resolver: that of the target's folder and profile.
         variables: those that the target may get.
         older: the advice for each variable of which the user has seen a newer value or declaration.
+        lines: the dotenv lines that they are built from.
         omitted: the skips for the other secrets of the scope, which are not read.
     """
 
@@ -53,6 +55,7 @@ class TargetValues:
         self._record = record
         self._host = host
         self._only = only
+        self._doubts: dict[str, LineDoubt] = {}
 
     def close(self) -> None:
         wipe_outcomes({name: local.outcome for name, local in self.variables.items()})
@@ -69,9 +72,20 @@ class TargetValues:
         _require_readable(resolver, {name: outcome for name, outcome in outcomes.items() if not outcome.is_protected})
         self._warn_of_ignored_shell()
         self.older = self._find_older(self.variables)
+        self.lines = CheckoutLines(resolver, key, self._record.root)
         locked = [name for name, outcome in outcomes.items() if outcome.is_protected]
         inputs = [each for name in locked for each in collect_inputs(resolver, name)]
         self._session.allow_protected(resolver.list_entries([*inputs, *self._host.tokens]))
+
+    def compare_lines(self, secrets: Mapping[str, PushedSecret]) -> dict[str, PushedSecret]:
+        """Add the variables to `older` whose lines may not be the newer ones. Return the secrets to keep on record."""
+        doubts = self.lines.find_doubts(self.variables, secrets, self._only)
+        self._doubts = {name: doubt for name, doubt in doubts.items() if name not in self.older}
+        self.older |= {name: doubt.text for name, doubt in self._doubts.items()}
+        return {
+            name: pushed._replace(lines=self.lines.update_lines(name, self.variables.get(name), pushed))
+            for name, pushed in secrets.items()
+        }
 
     def unlock(self, names: Collection[str]) -> None:
         """Unlock those of these variables that are protected. Only then can `older` go by their values."""
@@ -104,7 +118,14 @@ class TargetValues:
         return tokens
 
     def explain_step(self, step: PushStep) -> PushStep:
-        """Add the detail of a skip whose cause and way out depend on the project's files."""
+        """Add the detail that depends on the project's files."""
+        if step.reason == "older" and step.name in self._doubts:
+            return step._replace(reason=self._doubts[step.name].reason)
+        if step.reason == "removed":
+            is_outside = step.name in self._outside
+            return step._replace(detail=explain_removal(self.resolver, self._record, step.name, is_outside=is_outside))
+        if step.action in ("add", "update"):
+            return step.add_detail(describe_empty_settings(self.resolver, step.name))
         if step.reason not in ("dotenv", "missing", "lease"):
             return step
         return step._replace(detail=explain_obstacle(self.resolver, step, self.variables[step.name]))
@@ -123,7 +144,8 @@ class TargetValues:
         record = self._record
         variables = list_secret_variables(self.resolver)
         allowed = [name for name, declaration in variables.items() if declaration.allows_delivery("get")]
-        in_scope = self._limit_to_scope(variables)
+        in_scope = limit_to_scope(self.resolver, variables, record.scope)
+        self._outside = variables.keys() - in_scope
         for name in self._only:
             if name not in record.secrets and (name not in allowed or name not in in_scope):
                 self._reject_name(name)
@@ -136,18 +158,7 @@ class TargetValues:
                     selected.add(name)
             if record.scope is None:
                 self.omitted += [step for step in explain_undeclared(self.resolver) if step.name not in selected]
-        return [name for name in allowed if name in selected]
-
-    def _limit_to_scope(self, names: Collection[str]) -> list[str]:
-        """Return those that the scope lists, and the dotenv lines whose declared inputs it lists."""
-        manifest = self.resolver.manifest
-        if self._record.scope is None:
-            return list(names)
-        list_deliverable(manifest, "get", self._record.scope)  # which rejects an unknown scope
-        listed = set(manifest.scopes[self._record.scope])
-        declared = manifest.declarations.keys()
-        needs = {name: {name} if name in declared else declared & collect_inputs(self.resolver, name) for name in names}
-        return [name for name, inputs in needs.items() if inputs and inputs <= listed]
+        return [name for name in allowed if name in selected and name not in self._outside]
 
     def _find_omission(self, declaration: Declaration) -> PushStep | None:
         name = declaration.variable

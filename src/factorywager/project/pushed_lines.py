@@ -1,0 +1,204 @@
+"""`CheckoutLines`: whether this checkout's dotenv files may change a value on a host.
+
+All checkouts share the push record, but each has its own dotenv files. So the record keeps the lines that a value was
+built from, and only the checkout that pushed them may change them.
+"""
+
+from __future__ import annotations
+
+import os
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from ..model import Secret
+from ..model.home import shorten_path
+from ..model.paths import format_path, identify_path, make_relative_path
+from ..records.pushes import PushedLines
+from ..stores.team.advice import advise_merge
+from ..system.branch_files import read_past_versions, read_unmerged_versions
+from ..system.files.reading import decode_file_text, may_be_planted
+from ..system.repositories import find_worktree_root
+from .dotenv.file_names import LOCAL_SUFFIX, parse_mode
+from .dotenv.lines import index_lines
+from .location import is_within
+from .variable_inputs import collect_inputs, find_deciding_file
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ..records.fingerprints import Fingerprints
+    from ..records.pushes import PushedSecret
+    from .dotenv.layout import DotenvFile, DotenvLayout
+    from .local_values import LocalValue
+    from .resolver import Resolver
+
+
+class LineDoubt(NamedTuple):
+    """Why a variable is neither sent nor pruned from here. ``text`` is a clause with the way out."""
+
+    reason: Literal["missing", "older"]
+    text: str
+
+
+class CheckoutLines:
+    """Use it after the variables have been resolved.
+
+    Args:
+        last_root: the checkout that pushed last, which counts for a secret whose lines are not on record.
+    """
+
+    def __init__(self, resolver: Resolver, key: Fingerprints, last_root: str) -> None:
+        self._resolver = resolver
+        self._key = key
+        self._root = identify_path(resolver.project.root)
+        self._last_root = identify_path(last_root)
+
+    def describe_lines(self, name: str, before: PushedLines | None) -> PushedLines | None:
+        """Return what to record once the host has this checkout's value. The same lines keep their checkout."""
+        if not (lines := self._hash_lines(name)):
+            return None
+        if before is not None and before.fingerprints == lines and os.path.isdir(before.root):
+            return before
+        files = [self._make_relative(path) for path in self._paths if path not in self._lacking]
+        return PushedLines(self._root, files, lines)
+
+    def update_lines(self, name: str, local: LocalValue | None, pushed: PushedSecret) -> PushedLines | None:
+        """Return what to record without a write, as for a record of 1.5.0 or a checkout that was moved."""
+        before = pushed.lines
+        if local is None or local.fingerprint != pushed.fingerprint:
+            return before or (PushedLines(self._last_root, [], {}) if self._hash_lines(name) else None)
+        if before is not None and before.root != self._root and os.path.isdir(before.root):
+            return before
+        return self.describe_lines(name, before) or before
+
+    def find_doubts(
+        self, values: Mapping[str, LocalValue], secrets: Mapping[str, PushedSecret], named: Collection[str] = ()
+    ) -> dict[str, LineDoubt]:
+        """Return the doubts about a target's pushed secrets, and about new ones that the user has not named."""
+        roots = {pushed.lines.root for pushed in secrets.values() if pushed.lines}
+        root = self._root if self._root in roots else min(roots, default=self._root)
+        new = [name for name in values if name not in secrets and name not in named]
+        doubts = {name: self._check_addition(name, values[name], root) for name in new}
+        doubts |= {name: self._check_change(name, values.get(name), pushed) for name, pushed in secrets.items()}
+        return {name: doubt for name, doubt in doubts.items() if doubt is not None}
+
+    def _check_addition(self, name: str, local: LocalValue, root: str) -> LineDoubt | None:
+        if local.origin != "profile" or local.fingerprint is None or not self._may_use_files(name, local):
+            return None
+        return self._check_checkout(self._list_needed(local), root, f"--only {name}")
+
+    def _check_change(self, name: str, local: LocalValue | None, pushed: PushedSecret) -> LineDoubt | None:
+        if local is not None and local.fingerprint == pushed.fingerprint:
+            return None
+        lines = self._hash_lines(name)
+        override = f"--only {name} --force" if local else f"--only {name} --force --prune"
+        before = pushed.lines
+        if before is None or not before.fingerprints:
+            if local is None or local.fingerprint is None or not self._may_use_files(name, local):
+                return None
+            root = before.root if before else self._last_root
+            return self._check_checkout(self._list_needed(local), root if lines else self._root, override)
+        is_stored = local is not None and local.origin == "profile" and collect_inputs(self._resolver, name) == [name]
+        if lines == before.fingerprints or (is_stored and not lines):
+            return None
+        lacking = [path for path in self._lacking if self._make_relative(path) in before.files]
+        replaced = {each for part, each in before.fingerprints.items() if lines.get(part) != each}
+        return (
+            self._check_checkout(lacking, before.root, override)
+            or self._check_history(replaced, override)
+            or self._check_spelling(name, local)
+        )
+
+    def _check_checkout(self, lacking: Collection[str], root: str, override: str) -> LineDoubt | None:
+        advice = f"or insist with {override}"
+        if root != self._root and os.path.isdir(root):
+            advice = f"push from {shorten_path(root)}, {advice}"
+        else:
+            advice = f"restore it, {advice}" if lacking else f"check the lines, then push with {override}"
+        for path in lacking:
+            state = "has only the example's settings" if os.path.isfile(path) else "is missing"
+            return LineDoubt("missing", f"{format_path(path)} {state} here ({advice})")
+        if root != self._root:
+            return LineDoubt("older", f"the host has the dotenv lines of another checkout ({advice})")
+        return None
+
+    def _check_history(self, replaced: set[str], override: str) -> LineDoubt | None:
+        for fingerprint, branch in self._newer_lines.items():
+            if fingerprint in replaced:
+                return LineDoubt("older", f"{advise_merge(branch)}, or insist with {override}")
+        return None
+
+    def _check_spelling(self, name: str, local: LocalValue | None) -> LineDoubt | None:
+        """A line that has lost its secret through a typo has not been removed."""
+        resolver = self._resolver
+        if (file := find_deciding_file(resolver, name)) is None or (local is not None and local.secrets):
+            return None
+        for part in collect_inputs(resolver, name):
+            if part not in resolver.manifest.declarations and part not in resolver.dotenv.settings:
+                advice = f"fix or remove {file.format_location(name)}"
+                return LineDoubt("missing", f"it needs {part}, which has no value in this profile ({advice})")
+        return None
+
+    def _may_use_files(self, name: str, local: LocalValue) -> bool:
+        """Whether a value has a part from a line, or an inherited setting that a missing file might replace."""
+        settings = {*local.inherited} - {*local.secrets, name}
+        return bool(self._hash_lines(name) or (settings and local.origin != "environment"))
+
+    def _list_needed(self, local: LocalValue) -> list[str]:
+        """Without a record, the profile's own files count, and the others only if a part is not set."""
+        shared = [path for path in self._lacking if not path.endswith(LOCAL_SUFFIX)]
+        return [path for path in shared if local.unset or parse_mode(os.path.basename(path))]
+
+    def _hash_lines(self, name: str) -> dict[str, str]:
+        files = {part: find_deciding_file(self._resolver, part) for part in collect_inputs(self._resolver, name)}
+        return {part: self._hash_line(part, file.lines[part].text) for part, file in files.items() if file}
+
+    def _hash_line(self, name: str, text: str) -> str:
+        return self._key.compute_for_value(Secret(os.fsencode(f"{name}={text}")))
+
+    def _hash_file(self, contents: bytes) -> list[str]:
+        return [self._hash_line(name, line.text) for name, line in index_lines(decode_file_text(contents)).items()]
+
+    def _make_relative(self, path: str) -> str:
+        return make_relative_path(path, self._resolver.project.root).replace(os.sep, "/")
+
+    @cached_property
+    def _paths(self) -> list[str]:
+        """The files that the profile reads, and the imported ones that it would."""
+        modes = (None, *self._resolver.manifest.profiles)
+        paths = []
+        for layout in self._resolver.dotenv.layouts:
+            paths += [*map(layout.resolve_path, layout.table.files), *(file.path for file in layout.selected)]
+        return [path for path in dict.fromkeys(paths) if parse_mode(os.path.basename(path)) in modes]
+
+    @cached_property
+    def _lacking(self) -> list[str]:
+        layouts = self._resolver.dotenv.layouts
+        files = [(layout, file) for layout in layouts for file in (*layout.imported, *layout.selected)]
+        present = {file.path for layout, file in files if file.mode is None or not _is_example_copy(layout, file)}
+        return [path for path in self._paths if path not in present]
+
+    @cached_property
+    def _newer_lines(self) -> dict[str, str]:
+        """The fingerprint of each line that another branch has and this one never had, with that branch."""
+        root = self._resolver.project.root
+        top = find_worktree_root(root)
+        if top is None or may_be_planted(os.path.join(top, ".git"), root):
+            return {}
+        paths = [path for path in self._paths if is_within(path, top) and "\n" not in path]
+        if not paths or not (versions := read_unmerged_versions(top, paths)):
+            return {}
+        past = {each for contents in read_past_versions(top, ["HEAD"], paths) for each in self._hash_file(contents)}
+        found = {each: branch.name for text, branch in reversed(versions.items()) for each in self._hash_file(text)}
+        return {each: branch for each, branch in found.items() if each not in past}
+
+
+def _is_example_copy(layout: DotenvLayout, file: DotenvFile) -> bool:
+    """Whether a file has settings, and exactly those of an example."""
+
+    def list_settings(dotenv_file: DotenvFile) -> dict[str, str]:
+        lines = dotenv_file.lines.items()
+        return {name: line.text for name, line in lines if line.form == "value" and name not in layout.table.variables}
+
+    settings = list_settings(file)
+    return bool(settings) and settings in map(list_settings, layout.examples)
