@@ -235,6 +235,7 @@ def test_a_changed_service_in_a_monorepo_is_not_answered(
 
 @pytest.mark.long
 def test_a_new_app_may_not_name_an_unrelated_service(command: CommandLine) -> None:
+    _run_shell(command, "git init -q")
     import_files(command, _FILES)
     _turn_on(command)
     write(command, {"app/factorywager.toml": '[project]\nname = "blog"\n'})
