@@ -45,7 +45,8 @@ def test_a_service_that_mounts_the_project(command: CommandLine, rival: dict[str
 
 def test_a_default_for_a_secret(command: CommandLine) -> None:
     service = f"{SERVICE}    environment:\n      API_TOKEN: "
-    project = Project(command, {".env": FILES[".env"], "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
+    # The app has a loader of its own, so the secret's line gets no guard.
+    project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
     said = project.run_import(moved=MOVED)
     probe = make_compose_probe("compose.yaml")
     assert f'default for API_TOKEN ("{project.read(probe, through_fw=False)["API_TOKEN"]}")' in said
