@@ -29,12 +29,12 @@ from harness.loaders import find_node
 from harness.ready_client import plain_calls
 from running import import_project
 
-ROUNDS: Final = 60
-WARM_UP_ROUNDS: Final = 5
-# Each fails unless it has a secret.
+ROUNDS: Final = 20
+WARM_UP_ROUNDS: Final = 3
+# The first two print a line, and fail unless they have a secret.
 SCRIPTS: Final = {
-    "start.py": "import os\nos.environ['SECRET_25']\n",
-    "start.js": "process.env.SECRET_25.length;\n",
+    "start.py": "import os\nprint(len(os.environ['SECRET_25']))\n",
+    "start.js": "console.log(process.env.SECRET_25.length);\n",
     "empty.py": "",
 }
 
@@ -90,7 +90,7 @@ def measure_start(start: Start) -> tuple[float, float]:
     """Return the elapsed time and the CPU time in ms. The daemon's and the keyring's CPU time is not included."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     began = time.perf_counter()
-    subprocess.run(start.words, env=start.env, cwd=start.directory, check=True)
+    subprocess.run(start.words, env=start.env, cwd=start.directory, check=True, stdout=subprocess.PIPE)
     elapsed = time.perf_counter() - began
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return elapsed * 1000, (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) * 1000
