@@ -71,7 +71,6 @@ _UNTYPED: Final = {
     "fw run --mask --profile production -- npm run migrate": "the same",
     "fw integrate python": "needs a virtual environment; tests/addons/integrations/start_hooks has one",
     "fw integrate node": "needs an interactive shell; the same tests type at one",
-    "npm run dev": "the same",
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
     "fw store backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
     "fw store restore backup.age --key yubikey": "the same",
