@@ -9,7 +9,9 @@ from harness.sources import trees
 FILE_CALLS = frozenset({"open", "replace", "rename", "link", "fsync", "fdatasync"})
 FORK_CALLS = frozenset({"register_at_fork", "fork", "posix_spawn", "posix_spawnp", "system", "popen"})
 
+PYTHON_HOOK = "addons/integrations/start_hooks/factorywager_start.py"  # runs without this package
 MAY_OPEN = {
+    PYTHON_HOOK,
     "system/files/descriptor.py",
     "system/files/exchange.py",
     "system/files/hard_links.py",
@@ -29,6 +31,7 @@ MAY_OPEN = {
     "addons/bench/launcher_child.py",
 }
 MAY_START = {
+    PYTHON_HOOK,
     "system/start.py",
     "system/child.py",
     "system/detached.py",  # what goes on when this process has ended
@@ -41,6 +44,7 @@ MAY_START = {
 }
 IMPORTS_OS = r"\b(import|from) os\b"
 MAY_FORK = {
+    PYTHON_HOOK,
     "flow/forks.py",
     "addons/bench/launcher_child.py",
     "system/supervision/child.py",

@@ -155,7 +155,8 @@ def test_shared_environment_is_silent_in_other_projects(hooked):
 
 def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
     hooked.write("../bare.py", RECORD)
-    hooked.write("vendor/tool/.git", "")
+    clone(hooked, "tool").rename(hooked.root / "tool")
+    hooked.write("setup.py", "import os\nos.system('python app.py')")
     hooked.write("../extension/printEnvVariables.py", RECORD)
     scripts = [
         "python -c 'import app'",
@@ -163,7 +164,8 @@ def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
         """python -c 'import os; os.system("python app.py")'""",
         "python ~/extension/printEnvVariables.py",
         "npm_lifecycle_event=pnpm:devPreinstall python app.py; PIP_BUILD_TRACKER=/tmp python app.py",
-        "cd vendor/tool; python ~/bare.py",
+        "python setup.py",
+        "cd tool; python ~/bare.py",
         "cd; python bare.py; python -m bare",
         "mkdir gone; cd gone; rmdir ../gone; python ~/bare.py",
     ]
@@ -268,3 +270,10 @@ def test_hook_imports_nothing_heavy(project, folder):
     project.do("integrate python")
     added = set(project.activate(script).out.split()) - before
     assert added - {b"select"} == {b"factorywager_start"}
+
+
+def test_hook_runs_once(hooked):
+    hooked.write(
+        "finders.py", f"import site, sys\nsite.addsitedir({str(hooked.site_packages)!r})\nprint(sys.meta_path)"
+    )
+    assert hooked.activate("python finders.py").out.count(b"ChildGuard") == 1
