@@ -13,14 +13,18 @@ _FOLDERS = Path(__file__).parents[1] / "peers/hosts"
 
 
 def install_node_cli(name: str, version: str) -> Path:
-    """Return the program. Installing it again does nothing unless the lock file has changed."""
+    """Return the program."""
+    return install_node_packages(_FOLDERS / f"{name}-{version}") / ".bin" / name
+
+
+def install_node_packages(folder: Path) -> Path:
+    """Return a folder's node_modules. Installing again does nothing unless the lock file has changed."""
     bun = Path(sys.executable).with_name("bun")
     if not bun.exists():
         pytest.skip("needs bun: install the `test` extra")
-    folder = _FOLDERS / f"{name}-{version}"
     with (folder / "package.json").open() as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(
             [bun, "install", "--frozen-lockfile", "--silent", "--ignore-scripts", "--cwd", folder], check=True
         )
-    return folder / "node_modules/.bin" / name
+    return folder / "node_modules"

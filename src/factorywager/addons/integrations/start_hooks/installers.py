@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 _PACKAGE_MANAGERS: Final = (
-    *(r"(npm|npx|pnpm|pnpx|yarn|yarnpkg)(-cli|-[0-9.]+)?", "corepack", "bunx?", "cargo", "composer"),
+    *(r"(npm|npx|pnpm|pnpx|yarn|yarnpkg)(-cli|-[0-9.]+)?(\.[cm]?js)?", "corepack", "bunx?", "cargo", "composer"),
     *("uvx?", "pip[0-9.]*", "pipx", "pipenv", "poetry", "pdm", "hatch", r"setup\.py", r"_in_process\.py"),
 )
 # They often start a package manager. The other programs below them ask for themselves.
@@ -15,10 +15,11 @@ _LAUNCHERS: Final = ("make", "turbo", "lerna", "concurrently", "tox", "nox", "pr
 _OTHERS: Final = ("fw", "factorywager(-plain)?", "launcher", r"printEnvVariables(ToFile)?\.py")
 
 # It matches a whole file name, and means the same in Python and JavaScript.
-INSTALLER_PATTERN: Final = rf"({'|'.join((*_PACKAGE_MANAGERS, *_LAUNCHERS, *_OTHERS))})(\.([cm]?js|exe|cmd))?"
+INSTALLER_PATTERN: Final = rf"({'|'.join((*_PACKAGE_MANAGERS, *_LAUNCHERS, *_OTHERS))})(\.(exe|cmd))?"
 
 # The values of npm_lifecycle_event during an install.
 INSTALL_EVENTS: Final = (
     *(when + step for when in ("pre", "", "post") for step in ("install", "uninstall", "prepare", "dependencies")),
     "prepublish",
+    "pnpm:devPreinstall",
 )

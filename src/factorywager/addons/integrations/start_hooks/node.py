@@ -23,7 +23,7 @@ from ....system.files.writing import write_atomically
 from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .installers import INSTALLER_PATTERN
+from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -119,7 +119,13 @@ def _reject_places(places: Sequence[str]) -> None:
 
 
 def _build_script(program: str) -> str:
-    settings = {"program": program, "mark": MARK, "installers": INSTALLER_PATTERN, "seconds": _ANSWER_SECONDS}
+    settings = {
+        "program": program,
+        "mark": MARK,
+        "installers": INSTALLER_PATTERN,
+        "events": INSTALL_EVENTS,
+        "seconds": _ANSWER_SECONDS,
+    }
     template = Path(__file__).with_name("start.cjs").read_text(encoding="utf-8")
     return template.replace(format_settings_line({}), format_settings_line(settings))
 

@@ -7,13 +7,14 @@ const SETTINGS = {};
 
 const fs = require("fs");
 const path = require("path");
+const { isMainThread } = require("worker_threads");
 
 const MARK = SETTINGS.mark; // "off", or the names of the variables that a hook has loaded
 const INSTALLER = new RegExp(`^(?:${SETTINGS.installers})$`, process.platform === "win32" ? "i" : "");
-const INSTALL_EVENT = /^(?:(?:pre|post)?(?:install|uninstall|prepare|dependencies)|prepublish|pnpm:.*)$/;
 // The caches of npx, pnpm dlx, yarn dlx and bunx, which a project may keep in its checkout.
 const DOWNLOAD = /[\\/](?:(?:_npx|dlx)[\\/][0-9a-z]{16,}|dlx-\d+|bunx-\d+-[^\\/]+)[\\/]/;
 const INLINE_CODE = /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/;
+const REFERENCE = /^(?:TURBO_)?FW_(\w+?)(?:__BASE)?_[0-9A-F]{8}$/;
 const PRELOAD = /--require (?:"([^"]*\/project\/dotenv\/preload\.cjs)"|(\S*\/project\/dotenv\/preload\.cjs))/;
 // What shows that a folder may have a project. On an older branch, only the imported dotenv file does.
 const PROJECT_FILES = [
@@ -27,17 +28,18 @@ const PROJECT_FILES = [
 function start() {
   const { env } = process;
   if (env[MARK] === "off") return;
-  // A worker thread has the variables that its program gave it.
-  if (require("worker_threads").isMainThread) {
+  if (isMainThread) {
     const mainPaths = listMainPaths();
     const installing = isInstalling();
     if (installing || mainPaths.some(isInstallerOrDownload)) {
-      for (const name of env[MARK]?.split(",") ?? []) delete env[name];
+      if (env[MARK]) dropLoaded();
       if (installing) env[MARK] = "off";
       return;
     }
     const folder = env[MARK] ? undefined : chooseFolder(mainPaths);
     if (folder) loadSecrets(folder);
+  } else if (env[MARK]) {
+    runPreload(); // a worker has its program's variables, but only the options that the program was started with
   }
   if (env[MARK] && env[MARK] !== "off") guardChildren();
 }
@@ -56,8 +58,8 @@ function listMainPaths() {
 }
 
 function isInstalling() {
-  const { npm_lifecycle_event: event = "", PIP_BUILD_TRACKER: pip } = process.env;
-  return INSTALL_EVENT.test(event) || Boolean(pip) || process.cwd().split(path.sep).includes("node_modules");
+  const { npm_lifecycle_event: event, PIP_BUILD_TRACKER: pip } = process.env;
+  return SETTINGS.events.includes(event) || Boolean(pip) || process.cwd().split(path.sep).includes("node_modules");
 }
 
 function isInstallerOrDownload(file) {
@@ -126,18 +128,22 @@ function applyChanges(entries) {
     if (value === undefined) delete process.env[name];
     else process.env[name] = value;
   }
+  runPreload();
+}
+
+// Run the script that expands references in dotenv files, if fw has added it to NODE_OPTIONS.
+function runPreload() {
   const preload = PRELOAD.exec(process.env.NODE_OPTIONS ?? "");
-  if (preload) {
-    const file = require.resolve(preload[1] ?? preload[2]);
-    delete require.cache[file]; // below a launcher, it has already run without the values
-    require(file);
-  }
+  if (!preload) return;
+  const file = require.resolve(preload[1] ?? preload[2]);
+  if (isMainThread) delete require.cache[file]; // below a launcher, it has already run without the values
+  require(file);
 }
 
 // Keep the loaded variables from every child whose command line names an installer.
 function guardChildren() {
   const children = require("child_process");
-  const loaded = new Map(process.env[MARK].split(",").map((name) => [name, process.env[name]]));
+  const loaded = readLoaded();
   // spawn, exec, execFile and fork all end here.
   wrap(children.ChildProcess.prototype, "spawn", ([options]) => {
     const variables = options.envPairs.map((pair) => pair.split(/=(.*)/s, 2));
@@ -149,7 +155,8 @@ function guardChildren() {
       const hasWords = method !== "execSync" && (Array.isArray(given[1]) || given[1] == null);
       const position = hasWords ? 2 : 1;
       const options = given[position] === undefined ? {} : given[position];
-      if (typeof options !== "object" || Array.isArray(options)) return given; // for Node to reject
+      const isInvalid = options === null ? method === "spawnSync" : typeof options !== "object" || Array.isArray(options);
+      if (isInvalid) return given; // for Node to reject
       const source = options?.env || process.env;
       const variables = [];
       for (const name in source) variables.push([name, source[name]]); // Node passes inherited properties too
@@ -165,16 +172,51 @@ function wrap(owner, name, changeArguments) {
   owner[name] = new Proxy(owner[name], { apply: (call, self, given) => Reflect.apply(call, self, changeArguments(given)) });
 }
 
-// A value that the program has set itself stays. Otherwise `npx prisma migrate reset`, given a test database, would
-// lose it and ask for the real one.
+// Return a child's variables. A value that the program has chosen must reach it: `npx prisma migrate reset`, given a
+// test database, must not lose that and ask for the real one.
 function filterVariables(variables, words, loaded) {
-  const own = variables.filter(([name, value]) => name !== MARK && (loaded.get(name) ?? value) !== value);
-  const names = [...loaded.keys()].filter((name) => !own.some(([ownName]) => ownName === name));
+  const own = variables.filter(([name, value]) => isOwnValue(name, value, loaded)).map(([name]) => name);
+  const names = [...loaded.keys()].filter((name) => !own.includes(name));
   const programs = words.join(" ").split(/[\s"'`;&|()<>]+/);
-  if (programs.some((word) => INSTALLER.test(path.basename(word)))) {
-    return variables.filter(([name, value]) => !names.includes(name) || (name === MARK && value === "off"));
-  }
+  if (programs.some((word) => INSTALLER.test(path.basename(word)))) return hideSecrets(variables, names, loaded);
   return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? names.join(",") : value]);
+}
+
+function isOwnValue(name, value, loaded) {
+  if (!loaded.has(name)) return false;
+  if (name === MARK) return value === "off";
+  if (loaded.get(name) !== undefined) return value !== loaded.get(name);
+  // The program's dotenv loader has set it, perhaps from a file without secrets.
+  return ![...loaded.values()].some((secret) => secret && removeEscapes(value).includes(removeEscapes(secret)));
+}
+
+// Drop the named variables. One that was read from a dotenv file gets its reference back, which says from which file.
+function hideSecrets(variables, names, loaded) {
+  const references = [...loaded].filter(([name, secret]) => secret && REFERENCE.test(name));
+  return variables.flatMap(([name, value]) => {
+    const candidates = references.filter(([reference]) => REFERENCE.exec(reference)[1] === name.toUpperCase());
+    const [reference] = candidates.find(([, secret]) => removeEscapes(secret) === removeEscapes(value)) ?? [];
+    if (reference) return [[name, `\${${reference}}`]];
+    return names.includes(name) ? [] : [[name, value]];
+  });
+}
+
+// fw escapes a value for a loader that would expand it.
+function removeEscapes(value) {
+  return String(value).replaceAll("\\", "");
+}
+
+function readLoaded() {
+  return new Map(process.env[MARK].split(",").map((name) => [name, process.env[name]]));
+}
+
+function dropLoaded() {
+  const loaded = readLoaded();
+  const kept = new Map(hideSecrets(Object.entries(process.env), [...loaded.keys()], loaded));
+  for (const [name, value] of Object.entries(process.env)) {
+    if (!kept.has(name)) delete process.env[name];
+    else if (kept.get(name) !== value) process.env[name] = kept.get(name);
+  }
 }
 
 module.exports = { loadSecrets }; // for the check in `fw integrate node`

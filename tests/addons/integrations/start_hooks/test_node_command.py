@@ -1,0 +1,105 @@
+"""`fw integrate node` says what is still missing, and Node starts after every change that it makes."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from factorywager.addons.integrations.start_hooks.node import check_hook
+from factorywager.project.start_hooks.node_hook import is_node_hook_broken
+
+from .node_user import BOTH, REPORT, NodeUser, write_files
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+_SUCCESS = "get its secrets without `fw run`"
+
+
+@pytest.fixture
+def user(tmp_path):
+    user = NodeUser(tmp_path)
+    user.import_app(files={"bare.js": REPORT})
+    return user
+
+
+def read_state(user):
+    (state,) = (each for each in json.loads(user.do("integrate --list --json")) if each["tool"] == "node")
+    return state["integrated"], state["startable"]
+
+
+@pytest.mark.smoke
+def test_open_terminal_follows_the_switch(user):
+    lines = ("fw integrate node", "node app.js", 'editor="$NODE_OPTIONS"', "fw integrate node --undo")
+    done = user.type(*lines, 'NODE_OPTIONS="$editor" node bare.js && echo "${NODE_OPTIONS-unset}" >> ~/report')
+    assert _SUCCESS in done.err
+    assert user.read_report().splitlines() == [BOTH, "undefined undefined", "unset"]
+    assert user.hook.read_text() == ""
+    assert user.hook.stat().st_mode & 0o777 == 0o600
+    assert user.hook.parent.stat().st_mode & 0o777 == 0o700
+
+
+def test_dry_run_and_needless_undo_write_nothing(user):
+    document = json.loads(user.do("integrate node --dry-run --json"))
+    assert [file["path"] for file in document["files"]] == [str(user.hook)]
+    assert "not installed" in user.fw("integrate node --undo").err
+    assert user.fw("integrate node shop").status == 2
+    assert not user.hook.parent.exists()
+    assert read_state(user) == (False, True)
+    user.do("integrate node")
+    assert "Would turn off" in user.fw("integrate node --undo --dry-run").err
+    assert read_state(user) == (True, True)
+
+
+@pytest.mark.parametrize(
+    ("shell", "line"),
+    [("/bin/bash", 'eval "$(fw hook bash)"'), ("/usr/bin/fish", "fw hook fish | source"), ("/bin/nu", "fw help hook")],
+)
+def test_shell_without_the_hook_gets_its_line(user, shell, line):
+    done = user.fw("integrate node", SHELL=shell)
+    assert f"`{line}`" in done.err
+    assert _SUCCESS not in done.err
+
+
+@pytest.mark.parametrize(
+    ("before", "note"),
+    [
+        ("mkdir ~/clone; cp factorywager.toml ~/clone; cd ~/clone; git init -q", "until you run `fw setup`"),
+        ("fw delete --yes API_TOKEN", "Programs here get no secrets yet"),
+        ('mkdir ~/bin; ln -s "$(command -v fw)" ~/bin; PATH=~/bin', "It is not tested"),
+    ],
+)
+def test_success_is_not_claimed_while_a_step_is_missing(user, before, note):
+    done = user.type(before, "fw integrate node")
+    assert done.status == 0
+    assert note in done.err
+    assert _SUCCESS not in done.err
+
+
+def test_hook_that_node_rejects_is_not_left_on(user):
+    write_files(user.home, {"bin/node": '#!/bin/sh\n[ -z "$NODE_OPTIONS" ] || { echo SyntaxError >&2; exit 1; }\n'})
+    done = user.fw("integrate node", PATH=f"{user.home}/bin:{user.env['PATH']}")
+    assert done.status != 0
+    assert "it was not installed: SyntaxError" in done.err
+    assert user.hook.read_text() == ""
+
+
+@pytest.mark.parametrize(
+    ("pattern", "damage", "problem"),
+    [
+        (r'"program": "[^"]*"', '"program": "/gone/fw"', "no longer exists"),
+        (r"function start\(\)", "function (", "Node does not start with its hook"),
+    ],
+)
+def test_damage_is_found_and_repaired(user, monkeypatch, pattern, damage, problem):
+    user.do("integrate node")
+    monkeypatch.setenv("XDG_DATA_HOME", str(user.home / ".local/share"))
+    assert check_hook() == []
+    assert json.loads(user.do("integrate node --json"))["files"] == []
+    user.hook.write_text(re.sub(pattern, damage, user.hook.read_text()))
+    assert is_node_hook_broken() == ("/gone" in damage)
+    ((message, hint),) = check_hook()
+    assert problem in message
+    assert user.collect(hint.split("`")[1], "node app.js") == BOTH
+    assert check_hook() == []

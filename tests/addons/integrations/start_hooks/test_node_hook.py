@@ -1,0 +1,244 @@
+"""The script that Node preloads: who asks, what children inherit, and that Node starts whatever goes wrong."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+
+import pytest
+
+from harness.conda import install_programs
+
+from .node_user import APP, BOTH, PASSWORD, RECORDER, REPORT, TOKEN, NodeUser, write_files
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+_NOTHING = "undefined undefined"
+_FILES = {
+    "bare.js": REPORT,
+    "launcher.js": APP,
+    "module.mjs": f'import "dotenv/config";{REPORT}',
+    "worker.js": 'new (require("worker_threads").Worker)("./app.js");',
+    "fork.js": 'require("child_process").fork("app.js");',
+    "test/app.test.js": APP,
+    "watched.js": f'{APP} process.kill(process.ppid, "SIGINT");',
+    "load.js": f"process.loadEnvFile();{REPORT}",
+    "again.js": 'require("child_process").execSync("npm run dev");',
+    "bin/pnpm": '#!/bin/sh\necho "$0 ${API_TOKEN-none} ${OWN-} $*"\n',
+    "bin/other": '#!/bin/sh\necho "$0 ${API_TOKEN-none} ${OWN-} $*"\n',
+}
+_STARTS = (
+    "node app.js",
+    "node launcher.js",
+    "node module.mjs",
+    "node -r dotenv/config bare.js",
+    "node worker.js",
+    "node fork.js",
+    "node --test",
+    "node --watch watched.js; true",
+    "node --env-file=.env bare.js",
+    "node load.js",
+    "cd test; node ../again",
+)
+_CHILDREN = """
+import children, { execSync, execFileSync, spawnSync, spawn, exec, execFile } from "node:child_process";
+import { promisify } from "node:util";
+const program = process.argv[2];
+const env = Object.assign(Object.create({ OWN: "own" }), process.env);
+const read = async (child) => (await child.stdout.toArray()).join("");
+const rejected = (call) => { try { call(); } catch (error) { return error.code; } };
+const outputs = [
+  execSync(`${program} a`), execSync(`true&&"${program}" a`, { env, encoding: "utf8" }), execSync(program, null),
+  execFileSync(program), execFileSync(program, ["a"]), execFileSync(program, { env }),
+  execFileSync(program, null, { env }), execFileSync("env", [program, "a"], { env }),
+  spawnSync(program).stdout, spawnSync(program, undefined, { env }).stdout, spawnSync(program, { shell: true }).stdout,
+  await read(spawn(program, ["a"], { env })), await read(exec(program)), await read(execFile(program, ["a"])),
+  (await promisify(exec)(program)).stdout, (await promisify(execFile)(program, ["a"], { env })).stdout,
+];
+console.log(JSON.stringify({
+  outputs: outputs.map(String),
+  errors: [() => spawnSync(), () => spawnSync(program, "a"), () => spawnSync(program, [], null),
+    () => spawnSync(program, [], 1), () => execFileSync(program, [], []), () => spawn(program, [], "a")].map(rejected),
+  functions: Object.entries(children).map(([key, each]) => [key, each.name, each.length]),
+  kept: [env.API_TOKEN, process.env.API_TOKEN],
+}));
+"""
+
+
+@pytest.fixture(scope="module")
+def shared_user(tmp_path_factory):
+    user = NodeUser(tmp_path_factory.mktemp("hook"))
+    user.import_app("my shop", {**_FILES, "children.mjs": _CHILDREN})
+    user.do("integrate node")
+    return user
+
+
+@pytest.fixture(params=["node20", "node22", "node24"])
+def each_node(request, shared_user, monkeypatch):
+    monkeypatch.setitem(shared_user.env, "PATH", f"{install_programs(request.param)}:{shared_user.env['PATH']}")
+    return shared_user
+
+
+@pytest.fixture
+def user(tmp_path):
+    user = NodeUser(tmp_path)
+    user.import_app(files=_FILES)
+    user.do("integrate node")
+    return user
+
+
+def replace_fw(user, script, seconds=30):
+    write_files(user.home, {"mock-fw": script})
+    text = re.sub(r'"program": "[^"]*"', f'"program": "{user.home}/mock-fw"', user.hook.read_text())
+    user.hook.write_text(text.replace('"seconds": 30', f'"seconds": {seconds}'))
+
+
+@pytest.mark.smoke
+def test_app_gets_the_secrets_and_its_installer_none(shared_user):
+    write_files(shared_user.directory, {"both.js": f'{APP} require("child_process").execSync("bin/pnpm >&2");'})
+    done = shared_user.type("node both.js")
+    assert (done.status, done.out, done.err.split()) == (0, b"", ["bin/pnpm", "none"])
+    assert shared_user.read_report() == BOTH
+
+
+def test_every_kind_of_main_program_gets_the_secrets(each_node):
+    lines = [f"echo >> ~/report '{line}'; ({line})" for line in _STARTS]
+    assert each_node.collect(*lines).splitlines() == [text for line in _STARTS for text in (line, BOTH)]
+
+
+def test_inline_code_does_not_ask(each_node):
+    code = """'require("./bare.js")'"""
+    lines = (f'node -e {code} "$PWD/app.js"', f'node --eval={code} "$PWD/app.js"', f"echo {code} | node")
+    assert each_node.collect(*lines).splitlines() == [_NOTHING] * 3
+
+
+@pytest.mark.parametrize(("program", "token"), [("bin/other", TOKEN), ("bin/pnpm", "none")])
+def test_child_process_differs_only_in_what_installers_get(each_node, program, token):
+    hooked = each_node.type(f"node children.mjs {program}")
+    plain = each_node.type(f"NODE_OPTIONS= API_TOKEN={TOKEN} node children.mjs {program}")
+    expected = json.loads(plain.out)
+    expected["outputs"] = [output.replace(TOKEN, token) for output in expected["outputs"]]
+    assert hooked.err == ""
+    assert json.loads(hooked.out) == expected
+
+
+def test_installer_of_a_worker_or_fork_gets_nothing(each_node):
+    files = {
+        "install.js": 'require("child_process").execSync("bin/pnpm >> ~/report");',
+        "both.js": 'new (require("worker_threads").Worker)("./install.js"); require("child_process").fork("install");',
+    }
+    write_files(each_node.directory, files)
+    assert each_node.collect("node both.js").split() == ["bin/pnpm", "none"] * 2
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        'children.execSync("npm run dev", { env: { ...process.env, API_TOKEN: "own" } })',
+        'process.env.API_TOKEN = "own"; children.fork("again.js")',
+    ],
+)
+def test_value_that_the_program_sets_reaches_npm_run(shared_user, code):
+    write_files(shared_user.directory, {"own.js": f'const children = require("child_process"); {code}'})
+    assert shared_user.collect("node own.js") == f"own {PASSWORD}"
+
+
+@pytest.mark.parametrize("password", ["test", "example-for-tests-3b7d1f9c"])
+@pytest.mark.parametrize("command", ["npm run dev", "./dev.sh"])
+def test_value_from_the_test_file_reaches_npm_run(tmp_path, password, command):
+    user = NodeUser(tmp_path)
+    files = {
+        ".env.test": f"DB_PASSWORD={password}\n",
+        "dev.sh": "#!/bin/sh\nnpm run dev\n",
+        "prepare.js": f"""require("dotenv").config({{ path: ".env.test", quiet: true }});
+          require("child_process").execSync("{command}");
+          require("child_process").execSync("env >&2 # pnpm");""",
+    }
+    user.import_app(files=files)
+    if password != "test":
+        user.do("import --yes .env.test")
+    user.do("integrate node")
+    done = user.type("node prepare.js")
+    assert user.read_report() == f"{TOKEN} {password}"
+    assert ("DB_PASSWORD=test\n" if password == "test" else "DB_PASSWORD=${FW_") in done.err
+    assert "example-" not in done.err
+
+
+def test_variable_of_the_shell_wins_and_input_is_left_alone(shared_user):
+    write_files(shared_user.directory, {"copy.js": f"{APP} process.stdin.pipe(process.stdout);"})
+    done = shared_user.type("echo typed | API_TOKEN=mine node copy.js")
+    assert (done.out, done.err, shared_user.read_report()) == (b"typed\n", "", f"mine {PASSWORD}")
+
+
+def test_fw_is_asked_once_and_not_for_a_global_tool(user):
+    replace_fw(user, '#!/bin/sh\necho asked >> ~/report\nexec fw "$@"\n')
+    write_files(user.home, {"tool.js": 'new (require("worker_threads").Worker)("./bare.js");'})
+    assert user.collect("node fork.js", "npm -v", "node ~/tool.js").splitlines() == ["asked", BOTH, _NOTHING]
+
+
+def test_manifest_may_be_in_pyproject_or_on_another_branch(user):
+    manifest = user.directory / "factorywager.toml"
+    tables = re.sub(r"(?m)^\[", "[tool.factorywager.", manifest.read_text())
+    user.shell("git commit -q --allow-empty -m old; git branch old; git add factorywager.toml; git commit -qm new")
+    assert user.collect("git switch -q old", "node app.js") == BOTH
+    write_files(user.directory, {"pyproject.toml": tables, ".env": ""})
+    done = user.type("node bare.js")
+    assert user.read_report().startswith(TOKEN), done.err
+
+
+def test_nothing_is_loaded_outside_the_checkout(user):
+    write_files(user.home, {"other/app.js": REPORT, "other/pyproject.toml": "[project]\n", "tool.js": REPORT})
+    os.mkfifo(user.home / "other/.env")
+    user.shell("git init -q ~")
+    shutil.rmtree(user.directory / ".git")
+    done = user.type("node ~/tool.js; cd ~/other; node app.js", "node app.js; echo ${NODE_OPTIONS-unset}")
+    assert (done.out, done.err) == (b"unset\n", "")
+    assert user.read_report().splitlines() == [_NOTHING] * 3
+
+
+def test_clone_that_was_never_set_up_gets_nothing(user):
+    user.shell("mkdir ~/clone; cp factorywager.toml bare.js ~/clone; git init -q ~/clone")
+    done = user.type("cd ~/clone; node bare.js")
+    assert (done.status, user.read_report()) == (0, _NOTHING)
+    assert "`fw setup`" in done.err
+
+
+def test_package_that_is_linked_into_the_checkout_asks(shared_user):
+    write_files(shared_user.home, {"store/lint.js": RECORDER})
+    (shared_user.directory / "node_modules/lint").symlink_to(shared_user.home / "store")
+    assert TOKEN in shared_user.collect("node node_modules/lint/lint.js")
+
+
+def test_missing_secret_is_shown_once_and_loads_nothing(user):
+    user.do("delete --yes API_TOKEN")
+    write_files(user.directory, {"fork.js": 'require("child_process").fork("bare.js");'})
+    done = user.type("node fork.js")
+    assert (done.status, done.out, user.read_report()) == (0, b"", _NOTHING)
+    assert "API_TOKEN" in done.err
+    assert done.err.count("the program starts without") == 1
+
+
+@pytest.mark.parametrize(
+    ("script", "warning"),
+    [
+        ("#!/gone/python\n", "mock-fw is gone; run `fw integrate node` again"),
+        ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; exec sleep 600\n", "fw did not answer (ETIMEDOUT)"),
+        ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; kill -9 $$\n", "fw did not answer (SIGKILL)"),
+        ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; echo broken >&2; exit 1\n", "broken"),
+        ("#!/bin/sh\nprintf 'NODE_OPTIONS=--require /gone/project/dotenv/preload.cjs\\0'\n", "the hook failed"),
+    ],
+)
+def test_node_starts_whatever_fw_does(user, script, warning):
+    replace_fw(user, script, seconds=1 if "sleep" in script else 30)
+    done = user.type("node bare.js")
+    assert (done.status, done.out, user.read_report()) == (0, b"", _NOTHING)
+    assert warning in done.err
+
+
+def test_node_starts_in_a_deleted_directory(shared_user):
+    write_files(shared_user.home, {"tool.js": REPORT})
+    done = shared_user.type("mkdir gone; cd gone; rmdir ../gone; node ~/tool.js; cd ~")
+    assert shared_user.read_report() == _NOTHING
+    assert "secrets" not in done.err

@@ -1,0 +1,139 @@
+"""The ordinary ways of starting a Node program get the values that the plaintext files had, without `fw run`."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.conda import install_programs
+
+from .node_user import (
+    APP,
+    BOTH,
+    DOTENV_FILES,
+    PASSWORD,
+    PEERS,
+    REPORT,
+    NodeUser,
+    format_package,
+    install_starters,
+    link_starters,
+    write_files,
+)
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+_TEST = f'test("reports", () => {{ {REPORT} }});'
+_SCRIPTS = {
+    "dev": "node app.js",
+    "native": "node --env-file=.env bare.js",
+    "large": "NODE_OPTIONS=--max-old-space-size=900 node app.js",
+}
+_WEB = {
+    **DOTENV_FILES,
+    "package.json": format_package(
+        "web", dependencies={"dotenv": "*"}, devDependencies={"jest": "*", "vitest": "*"}, scripts=_SCRIPTS
+    ),
+    "app.js": APP,
+    "bare.js": REPORT,
+    "jest.config.js": 'module.exports = { testMatch: ["**/*.spec.js"], transform: {}, setupFiles: ["dotenv/config"] };',
+    "app.spec.js": _TEST,
+    "vitest.config.mjs": """export default {
+      test: { include: ["app.test.js"], globals: true, setupFiles: ["dotenv/config"] } };""",
+    "app.test.js": _TEST,
+}
+_SITE = {
+    ".env.local": DOTENV_FILES[".env"],
+    "package.json": format_package("site", dependencies={"next": "*"}, scripts={"build": "next build"}),
+    "bare.js": REPORT,
+    "pages/index.js": f"""export default function Home() {{ return null; }}
+      export function getStaticProps() {{ {REPORT} return {{ props: {{}} }}; }}""",
+}
+_LOCKED = {
+    "": {"name": "mono", "workspaces": ["apps/*"]},
+    "apps/api": {"version": "1.0.0"},
+    "node_modules/api": {"resolved": "apps/api", "link": True},
+}
+_MONOREPO = {
+    "package.json": format_package(
+        "mono",
+        packageManager="npm@11.0.0",
+        workspaces=["apps/*"],
+        devDependencies={"turbo": "*", "nx": "*"},
+        scripts={"dev": "turbo run dev"},
+    ),
+    "package-lock.json": json.dumps({"name": "mono", "lockfileVersion": 3, "packages": _LOCKED}),
+    "turbo.json": '{"tasks": {"dev": {"cache": false}}}',
+    "nx.json": "{}",
+    "apps/api/.env": DOTENV_FILES[".env"],
+    "apps/api/package.json": format_package("api", dependencies={"dotenv": "*"}, scripts={"dev": "node app.js"}),
+    "apps/api/app.js": APP,
+    "packages/tools/seed.js": APP,
+}
+# An editor that was launched from the terminal keeps its environment, and has no shell hook.
+_WAYS = {
+    "npm run dev": ("web", "npm run dev"),
+    "pnpm dev": ("small", "pnpm dev"),
+    "yarn dev": ("small", '"$STARTERS/.bin/yarn" dev'),
+    "node app.js": ("web", "node app.js"),
+    "node --env-file": ("web", "node --env-file=.env bare.js"),
+    "npm run dev after nvm use": ("web", 'PATH="$OTHER_NODE:$PATH"; npm run dev'),
+    "next build": ("site", "npm run build"),
+    "npx vitest": ("web", "npx vitest run"),
+    "npx jest": ("web", "npx jest"),
+    "Turborepo": ("mono", "npm run dev"),
+    "nx": ("mono", "npx nx run api:dev"),
+    "an agent's shell": ("web", "bash -c 'npm run dev'"),
+    "VS Code task": ("web", """sh -c 'cd /; cd "$0" && bash -c "npm run dev"' "$PWD" """),
+    "Node by absolute path": ("web", 'env PATH=/nowhere "$(command -v node)" "$PWD/app.js"'),
+    "a monorepo's shared package": ("mono", "cd apps/api; node ../../packages/tools/seed.js"),
+    "concurrently": ("web", "npx concurrently 'node app.js'"),
+    "cross-env sets NODE_OPTIONS": ("site", "npx cross-env NODE_OPTIONS=--max-old-space-size=900 node bare.js"),
+}
+
+
+@pytest.fixture(scope="module")
+def user(tmp_path_factory):
+    user = NodeUser(tmp_path_factory.mktemp("ways"))
+    user.env |= {"STARTERS": str(install_starters()), "OTHER_NODE": str(install_programs("node22"))}
+    user.do("integrate node")
+    return user
+
+
+def enter_project(user, name):
+    user.directory = user.home / name
+    if user.directory.exists():
+        return
+    if name == "small":  # pnpm installs before it runs a script
+        dotenv = PEERS / "node_modules/dotenv"
+        user.pack("dotenv", {each: (dotenv / each).read_text() for each in ("package.json", "lib/main.js")})
+        package = format_package(name, dependencies={"dotenv": "file:../dotenv.tgz"}, scripts=_SCRIPTS)
+        user.import_project(name, {**DOTENV_FILES, "package.json": package, "app.js": APP})
+        user.collect("pnpm install --offline")
+    else:
+        link_starters(user.import_project(name, {"web": _WEB, "site": _SITE, "mono": _MONOREPO}[name]))
+
+
+@pytest.mark.parametrize("way", _WAYS)
+def test_way_of_starting_gets_the_secrets(user, way):
+    project, line = _WAYS[way]
+    enter_project(user, project)
+    assert user.collect(line) == BOTH
+
+
+def test_script_that_overwrites_node_options_gets_nothing(user):
+    enter_project(user, "web")
+    assert user.collect("npm run large").startswith("undefined ")
+
+
+@pytest.mark.parametrize("line", ["npm run dev", "npx nx run api:dev"])
+def test_except_still_holds_below_a_task_runner(user, line):
+    enter_project(user, "mono")
+    assert user.collect(f"fw run --except API_TOKEN -- {line}") == PASSWORD
+
+
+def test_main_file_of_another_folder_gets_its_own_project(user):
+    enter_project(user, "mono")
+    write_files(user.directory, {"apps/api/bare.js": REPORT})
+    assert user.collect("(cd ~ && node mono/apps/api/bare.js)") == BOTH
