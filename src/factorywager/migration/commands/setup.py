@@ -37,7 +37,7 @@ from ...project.hints import format_project_command
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.requirement import describe_place
-from ...project.start_hooks.checkouts import is_in_own_checkout, plan_checkout_record
+from ...project.start_hooks.checkouts import is_in_own_checkout, plan_project_records
 from ...project.start_hooks.switches import is_node_hook_on
 from ...system.files.store_changes import mark_change
 
@@ -167,7 +167,7 @@ def _record_checkout(session: Session, resolver: Resolver, *, dry_run: bool) -> 
     if dry_run:
         return
     try:
-        if change := plan_checkout_record(resolver.project.directory, resolver.manifest.service):
+        for change in plan_project_records(resolver.project):
             change.write()
     except FactoryWagerError as error:  # a home that cannot be written matters only to the start hooks
         if os.path.isdir(start_hooks_directory()):

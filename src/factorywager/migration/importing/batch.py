@@ -105,7 +105,10 @@ def _make_jobs(
             changing = [_pick_unchanged_line(plan)]  # only a manifest changes, and that needs a journal too
         for mode in dict.fromkeys(move.file.mode for move in changing):
             moves = [move for move in changing if move.file.mode == mode]
+            lists_members = root.folder in unwritten and all(each.target is not root for each in plans)
             side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
+            if lists_members:  # the start hooks check the top's service too
+                side_files += filter(None, [plan_checkout_record(root.folder, root.service)])
             if side_files and target.manifest_file is None and target.service != shared:
                 side_files += filter(None, [plan_service_record(target.folder, target.service)])
             elif target.manifest_file is not None and mode == changing[0].file.mode:  # as in a teammate's clone

@@ -28,6 +28,15 @@ def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:
     return plan_service_record(folder, service, SET_UP)
 
 
+def plan_project_records(project: Project) -> list[ManifestChange]:
+    """The same for its monorepo's top and its apps too, whose services may be named after their packages."""
+    services = {
+        each.directory: each.manifest.service for each in (project, *map(_load_project, _list_members(project)))
+    }
+    services.setdefault(project.root, project.manifest.document["services"][0])
+    return list(filter(None, (plan_checkout_record(*record) for record in services.items())))
+
+
 def is_in_own_checkout(directory: str) -> bool:
     """Whether a project in a folder's checkout is on record. A monorepo may have only its apps there.
 
@@ -43,13 +52,17 @@ def is_in_own_checkout(directory: str) -> bool:
 
 def is_own_project(project: Project) -> bool:
     """Whether the manifests name the services on record, so that a changed one cannot reach other secrets."""
-    members = [member for member in project.manifest.members if os.path.isdir(member) and may_have_project(member)]
+    members = _list_members(project)
     submodules = [member for member in members if find_worktree_root(member) == member]
     records: dict[str, set[str]] = {}
     for directory in (project.directory, *submodules):
         for folder, service in _list_records(directory):
             records.setdefault(folder, set()).add(service)
     return all(_matches_records(each, records) for each in (project, *map(_load_project, members)))
+
+
+def _list_members(project: Project) -> list[str]:
+    return [member for member in project.manifest.members if os.path.isdir(member) and may_have_project(member)]
 
 
 def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:

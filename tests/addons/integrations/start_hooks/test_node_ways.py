@@ -137,3 +137,12 @@ def test_main_file_of_another_folder_gets_its_own_project(user):
     enter_project(user, "mono")
     write_files(user.directory, {"apps/api/bare.js": REPORT})
     assert user.collect("(cd ~ && node mono/apps/api/bare.js)") == BOTH
+
+
+@pytest.mark.parametrize("folder", [".", "apps/api"])
+def test_second_clone_of_a_monorepo_works_after_setup(user, tmp_path, folder):
+    enter_project(user, "mono")
+    write_files(user.directory, {"apps/api/bare.js": REPORT})
+    user.shell(f"git add -A; git commit -q --allow-empty -m import; git worktree add -q --detach {tmp_path}/tree")
+    lines = (f"cd {tmp_path}/tree/{folder}", "fw setup", f"cd {tmp_path}/tree/apps/api", "node bare.js")
+    assert user.collect(*lines) == BOTH
