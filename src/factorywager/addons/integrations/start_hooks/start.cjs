@@ -155,7 +155,7 @@ function guardChildren() {
       const hasWords = method !== "execSync" && (Array.isArray(given[1]) || given[1] == null);
       const position = hasWords ? 2 : 1;
       const options = given[position] === undefined ? {} : given[position];
-      const isInvalid = options === null ? method === "spawnSync" : typeof options !== "object" || Array.isArray(options);
+      const isInvalid = typeof options !== "object" || Array.isArray(options) || (!options && method === "spawnSync");
       if (isInvalid) return given; // for Node to reject
       const source = options?.env || process.env;
       const variables = [];
@@ -169,7 +169,8 @@ function guardChildren() {
 
 // A proxy keeps the function's name, length and properties.
 function wrap(owner, name, changeArguments) {
-  owner[name] = new Proxy(owner[name], { apply: (call, self, given) => Reflect.apply(call, self, changeArguments(given)) });
+  const apply = (call, self, given) => Reflect.apply(call, self, changeArguments(given));
+  owner[name] = new Proxy(owner[name], { apply });
 }
 
 // Return a child's variables. A value that the program has chosen must reach it: `npx prisma migrate reset`, given a
@@ -179,7 +180,8 @@ function filterVariables(variables, words, loaded) {
   const names = [...loaded.keys()].filter((name) => !own.includes(name));
   const programs = words.join(" ").split(/[\s"'`;&|()<>]+/);
   if (programs.some((word) => INSTALLER.test(path.basename(word)))) return hideSecrets(variables, names, loaded);
-  return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? names.join(",") : value]);
+  const mark = names.join(",");
+  return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? mark : value]);
 }
 
 function isOwnValue(name, value, loaded) {
