@@ -7,6 +7,7 @@ from contextlib import closing
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ..stores.team.file import STORE
 from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .resolver import Resolver
 from .sources.source import EnvironmentSource
@@ -15,7 +16,7 @@ from .variable_inputs import collect_inputs, resolve_variables
 
 if TYPE_CHECKING:
     from ..flow import Flow
-    from ..model import Secret
+    from ..model import Ref, Secret
     from ..records.fingerprints import Fingerprints
     from .inventory import ValueLocation
     from .manifest.compiled import Declaration
@@ -146,6 +147,19 @@ def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
     declared = resolver.manifest.declarations
     inputs = [declared[each] for each in collect_inputs(resolver, name) if each in declared]
     return [each.variable for each in inputs if each.secret and each.compose is None]
+
+
+def list_input_entries(resolver: Resolver, name: str, origin: str) -> set[Ref]:
+    """Return the entries that a variable with this origin may be made of."""
+    manifest = resolver.manifest
+    refs = {
+        ref
+        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
+        for item in declaration.chain
+        if manifest.sources[item.source]["kind"] in ("store", STORE)
+        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
+    }
+    return {ref for ref in refs if origin != "profile" or manifest.select_service(ref.service) == ref.service}
 
 
 def _read_values(resolver: Resolver, names: Sequence[str], key: Fingerprints) -> Flow[dict[str, LocalValue]]:

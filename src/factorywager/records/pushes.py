@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from hashlib import blake2b
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from ..errors import CorruptError
 from ..flow import Deadline, Flow
+from ..model import Ref
 from ..model.home import records_directory
 from ..model.stored_format import StoredFormat
 from ..system.files.lock import FileLock, acquire
@@ -106,6 +108,8 @@ class PushRecord(NamedTuple):
         is_complete: whether it gets every secret of the scope, or only those that were named with ``--only``.
         repository: see `identify_repository`; earlier versions do not write it, and drop it.
         destination: likewise. It is also ``None`` for a new target, until the host has been asked.
+        entries: for each variable, the entries that the host's value may be made of. Earlier versions drop it too.
+        skipped: the origin of each variable of which a push found another value on the host, and left it there.
     """
 
     target: PushTarget
@@ -116,6 +120,13 @@ class PushRecord(NamedTuple):
     secrets: Mapping[str, PushedSecret]
     repository: dict[str, Any] | None = None
     destination: Destination | None = None
+    entries: Mapping[str, Collection[Ref]] = MappingProxyType({})
+    skipped: Mapping[str, str] = MappingProxyType({})
+
+    @property
+    def deployed(self) -> dict[str, PushedSecret]:
+        """The pushed secrets and the skipped ones, which may have any value."""
+        return {**self.secrets, **{name: PushedSecret(UNKNOWN, None, origin) for name, origin in self.skipped.items()}}
 
 
 class PushRecords:
@@ -151,7 +162,11 @@ class PushRecords:
         return acquire(f"{self._path}.lock", deadline, busy_message=busy, hint="try again when it has finished")
 
     def read(self) -> list[PushRecord]:
-        """Return the records, oldest target first.
+        """Return the records of the targets that have got a secret, oldest first."""
+        return [each for each in self.read_all() if each.secrets]
+
+    def read_all(self) -> list[PushRecord]:
+        """Like `read`, with the targets where every secret was skipped.
 
         Raises:
             CorruptError, UnavailableError: a file is damaged, or a newer version wrote it.
@@ -163,7 +178,7 @@ class PushRecords:
         return [each for path in self._list_paths() for each in _read_file(path) if not self._is_own(each)]
 
     def save(self, record: PushRecord) -> None:
-        """Add or replace a target's record. One without secrets is dropped."""
+        """Add or replace a target's record. One without pushed or skipped secrets is dropped."""
         files = {path: _read_file(path) for path in self._list_paths()}
         for path, records in files.items():
             for index, each in enumerate(records):
@@ -210,8 +225,10 @@ def _read_file(path: str) -> list[PushRecord]:
                 },
                 _decode_repository(row.get("repository")),
                 _decode_destination(row.get("destination")),
+                entries={name: [Ref(*ref) for ref in refs] for name, refs in row.get("entries", {}).items()},
+                skipped={name: str(origin) for name, origin in row.get("skipped", {}).items()},
             )
-            for row in document["targets"]
+            for row in (*document["targets"], *document.get("skipped_targets", ()))
         ]
     except (ValueError, KeyError, TypeError, AttributeError):
         raise CorruptError(
@@ -262,11 +279,16 @@ def _write_file(path: str, records: Sequence[PushRecord]) -> None:
             **_encode_secrets(each.secrets),
             **({} if each.repository is None else {"repository": each.repository}),
             **({} if each.destination is None else {"destination": each.destination._asdict()}),
+            "entries": {name: sorted(each.entries[name]) for name in each.deployed if name in each.entries},
+            **({"skipped": dict(each.skipped)} if each.skipped else {}),
         }
         for each in records
-        if each.secrets
+        if each.secrets or each.skipped
     ]
+    document = {"format": FORMAT.number, "targets": [row for row in rows if row["secrets"]]}
+    if unused := [row for row in rows if not row["secrets"]]:  # earlier versions would start pushing to them
+        document["skipped_targets"] = unused
     if rows:
-        write_atomically(path, json.dumps({"format": FORMAT.number, "targets": rows}, indent=1).encode(), 0o600)
+        write_atomically(path, json.dumps(document, indent=1).encode(), 0o600)
     else:
         remove(path)

@@ -14,7 +14,7 @@ EXPOSED = "rotate --exposed"
 PRODUCTION = "--profile production"
 
 # A target that accepts each value that is a file's name. With the file `single`, it has only one at a time.
-_DOOR = """#!{python} -IS
+DOOR = """#!{python} -IS
 import json, sys
 from pathlib import Path
 
@@ -62,7 +62,7 @@ class Offboarding:
             (root / folder).mkdir()
         (root / "door" / LIVE).touch()
         scripts = {
-            "open": _DOOR.format(python=sys.executable, door=str(root / "door")),
+            "open": DOOR.format(python=sys.executable, door=str(root / "door")),
             "deploy": _DEPLOY.format(root=root),
         }
         for name, text in scripts.items():

@@ -79,13 +79,14 @@ def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
     assert {team.deployed} == team.valid != {LIVE}
 
 
-def test_a_value_from_the_shell_is_not_pushed(team: Offboarding) -> None:
+@pytest.mark.parametrize("value", [NEW, LIVE], ids=["another", "exposed"])
+def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}chain = ["env", "store", "team"]\n')
     team.alice.do(f"allow {PRODUCTION}")
-    for value in (NEW, LIVE):
-        assert team.alice.fw(FINISH, API_KEY=value).status == 22
-        assert team.deployed == LIVE in team.valid
+    assert team.alice.fw(FINISH, API_KEY=value).status == 0
+    assert team.valid == {team.deployed} == {read_value(team.alice)}
+    assert team.deployed not in (NEW, LIVE)
 
 
 def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> None:

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Final
 from ...records.pushes import UNKNOWN, PushedSecret
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
+    from ...model import Ref
     from ...project.local_values import LocalValue
     from ...records.pushes import PushRecord, PushRecords
     from .hosts.host import Listing
+    from .plan import PushStep
 
 _OVERWRITTEN: Final = "overwritten"  # a stamp that no host reports
 
@@ -30,6 +32,7 @@ class PushJournal:
         self._records = records
         self._record = record
         self._siblings = siblings
+        self._entries: Mapping[str, Collection[Ref]] = {}
 
     def adopt_sibling_writes(self, variables: Mapping[str, LocalValue], listing: Listing | None) -> None:
         """Count a sibling's write as this target's own if it is of the same variable, or has the same value."""
@@ -41,13 +44,47 @@ class PushJournal:
                 if self._is_same_folder(sibling) or pushed.fingerprint == variables[name].fingerprint:
                     self.secrets[name] = pushed
 
+    def note_plan(
+        self,
+        steps: Sequence[PushStep],
+        variables: Mapping[str, LocalValue],
+        entries: Mapping[str, Collection[Ref]],
+        listing: Listing | None,
+    ) -> None:
+        """Have `save` record what a rotation needs: what each value is made of, and which ones the host keeps."""
+        self._entries = entries
+        known = dict(self._record.entries)
+        skipped = {name: origin for name, origin in self._record.skipped.items() if name in (listing or {})}
+        for step in (each for each in steps if each.name in variables):
+            name = step.name
+            is_foreign = name in (listing or {}) and (step.reason == "changed" or name not in self.secrets)
+            if step.action == "unchanged":
+                known[name] = entries[name]
+                skipped.pop(name, None)
+            elif step.action == "skip" and step.is_outdated and is_foreign:
+                known[name] = {*known.get(name, ()), *entries[name]}
+                skipped[name] = variables[name].origin
+        self._record = self._record._replace(entries=known, skipped=skipped)
+
     def save(self, changes: Mapping[str, PushedSecret | None]) -> None:
         """Replace what earlier calls saved by `secrets` with these changes. ``None`` removes a secret."""
         for sibling in self._siblings:
             shared = [name for name in changes if name in sibling.secrets]
             mirrored = {name: self._mirror_change(sibling, name, changes[name]) for name in shared}
-            self._records.save(sibling._replace(secrets=_apply_changes(sibling.secrets, mirrored)))
-        self._records.save(self._record._replace(secrets=_apply_changes(self.secrets, changes)))
+            self._save_record(sibling._replace(secrets=_apply_changes(sibling.secrets, mirrored)), changes)
+        self._save_record(self._record._replace(secrets=_apply_changes(self.secrets, changes)), changes)
+
+    def _save_record(self, record: PushRecord, changes: Mapping[str, PushedSecret | None]) -> None:
+        entries = dict(record.entries)
+        skipped = dict(record.skipped)
+        for name, change in changes.items():
+            is_certain = change is None or change.fingerprint != UNKNOWN
+            if is_certain:
+                skipped.pop(name, None)
+            if name in self._entries:
+                earlier = () if is_certain else entries.get(name, ())
+                entries[name] = {*earlier, *self._entries[name]}
+        self._records.save(record._replace(entries=entries, skipped=skipped))
 
     def _mirror_change(self, sibling: PushRecord, name: str, change: PushedSecret | None) -> PushedSecret | None:
         """Return what a sibling knows of a secret afterwards. Another app must not silently write its value back."""

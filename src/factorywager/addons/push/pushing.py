@@ -6,7 +6,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, PlatformError
-from ...project.local_values import are_comparable
+from ...project.local_values import are_comparable, list_input_entries
 from ...project.pushed_copies import format_forget_command, open_target_resolver
 from ...project.service_claims import identify_repository
 from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
@@ -110,6 +110,9 @@ class Push:
             for step in self.steps
             if step.is_change
         }
+        variables = self._values.variables
+        entries = {name: list_input_entries(self._values.resolver, name, variables[name].origin) for name in variables}
+        self._journal.note_plan(self.steps, variables, entries, self._listing)
         started: list[str] = []
         sent: set[str] = set()
         try:
@@ -139,9 +142,9 @@ class Push:
         project = self._values.resolver.project
         record = self.record
         others = []
-        for known in records.read():  # the push to an earlier target may have changed them
+        for known in records.read_all():  # the push to an earlier target may have changed them
             if known.target == record.target:
-                record = record._replace(secrets=known.secrets)
+                record = record._replace(secrets=known.secrets, entries=known.entries, skipped=known.skipped)
             elif known.target.host == record.target.host:
                 others.append(known)
         try:
@@ -153,7 +156,7 @@ class Push:
             raise type(error)(error.message, hint=f"{error.hint}; {advice}") from None
         destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
         self._listing = self._list_secrets()
-        self._require_own_destination(others)
+        self._require_own_destination([other for other in others if other.secrets])
         record = record._replace(root=project.root, repository=identify_repository(project.root))
         force = self._request.force
         if record.destination or destinations.is_plausible_destination(record, self._listing, force=force):

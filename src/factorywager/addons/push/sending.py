@@ -35,7 +35,7 @@ def update_target(session: Session, resolver: Resolver, target: PushTarget, requ
         key = session.run(keys.get_or_create(resolver.operations))
         cleanup.callback(key.wipe)
         errors: dict[Push, FactoryWagerError] = {}
-        for record in (each for each in records.read() if each.target == target):
+        for record in (each for each in records.read_all() if each.target == target):
             push = cleanup.enter_context(closing(Push(session, record, request)))
             push.read_values(resolver, key)
             push_targets(session, records, [push], errors, yes=yes, is_read_only=False)

@@ -7,11 +7,10 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import NotFoundError
 from ...model import Ref
 from ...model.ref import variable_to_entry_name
-from ...project.local_values import list_secret_inputs, read_local_values
+from ...project.local_values import list_input_entries, read_local_values
 from ...project.outcome import wipe_outcomes
-from ...project.pushed_copies import list_from_shell
+from ...project.pushed_copies import format_forget_command, format_push_command, list_from_shell
 from ...records import keys
-from ...stores.team.file import STORE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -29,7 +28,7 @@ class DeployedValue(NamedTuple):
     Attributes:
         inputs: those of the entries that it may have been made of.
         same: those whose given value is exactly what the host has.
-        local: what a push would find now; ``None`` if that is not made of the entries.
+        local: what a push would find now; ``None`` if that is not made of the entries in this checkout.
     """
 
     name: str
@@ -62,37 +61,39 @@ def find_deployed_values(
     """
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
+    wanted = set(refs)
+    deployed = record.deployed
     try:
-        wanted = set(refs)
-        inputs = {name: list_pushed_entries(resolver, name, pushed) & wanted for name, pushed in record.secrets.items()}
-        local = yield from read_local_values(
-            resolver, [name for name in inputs if inputs[name]], key, list_from_shell(record)
-        )
+        current = {name: list_input_entries(resolver, name, pushed.origin) for name, pushed in deployed.items()}
+        names = [name for name in deployed if current[name] & wanted]
+        local = yield from read_local_values(resolver, names, key, list_from_shell(record))
         wipe_outcomes({name: each.outcome for name, each in local.items()})
         fingerprints = {ref: key.compute_for_value(value) for ref, value in values.items()}
     finally:
         key.wipe()
     found = []
-    for name, pushed in record.secrets.items():
+    for name, pushed in deployed.items():
         same = {ref for ref, fingerprint in fingerprints.items() if fingerprint == pushed.fingerprint}
-        if name not in resolver.manifest.declarations and not inputs[name]:
-            inputs[name] = guess_entries(resolver, name) & wanted
-        if inputs[name] or same:
-            found.append(DeployedValue(name, pushed, inputs[name], same, local.get(name)))
+        inputs = wanted & {*current[name], *record.entries.get(name, ())}
+        if not (name in record.entries or name in resolver.manifest.declarations or current[name]):
+            # 1.5.0 wrote the record, so it may have been built from any secret of the profile.
+            service = resolver.manifest.select_service(resolver.manifest.service)
+            inputs = {ref for ref in wanted if ref.service == service}
+            inputs |= wanted & guess_entries(resolver, name)
+        if inputs or same:
+            found.append(DeployedValue(name, pushed, inputs, same, local.get(name)))
     return found
 
 
-def list_pushed_entries(resolver: Resolver, name: str, pushed: PushedSecret) -> set[Ref]:
-    """Return the entries that a pushed variable may have been made of."""
-    manifest = resolver.manifest
-    refs = {
-        ref
-        for declaration in map(manifest.declarations.__getitem__, list_secret_inputs(resolver, name))
-        for item in declaration.chain
-        if manifest.sources[item.source]["kind"] in ("store", STORE)
-        for ref in manifest.list_refs(declaration, item.source, manifest.sources[item.source].get("service"))
-    }
-    return {ref for ref in refs if pushed.origin != "profile" or manifest.select_service(ref.service) == ref.service}
+def advise_skipped(resolver: Resolver, record: PushRecord, names: Collection[str]) -> str:
+    """Return a clause on how to release the variables that a push has left on the host."""
+    only = [word for name in names for word in ("--only", name)]
+    push = format_push_command(resolver, record.target, "--force", *only)
+    forget = format_forget_command(resolver, record, *only)
+    return (
+        f"your push skipped {', '.join(names)} there, so run `{push}`, "
+        f"or update it on the host yourself and run `{forget}`"
+    )
 
 
 def guess_entries(resolver: Resolver, name: str) -> set[Ref]:

@@ -48,7 +48,7 @@ def describe_exposed(
 
 def describe_waiting(resolver: Resolver, hints: HintBuilder) -> Flow[list[str]]:
     """Return a warning for each rotation of a pushed project whose old value is valid beyond its overlap."""
-    if not (yield from locate_records(resolver)).read():
+    if not (yield from locate_records(resolver)).read_all():
         return []
     stores: dict[Operations, str | None] = {resolver.operations: None}
     for declaration in resolver.manifest.declarations.values():

@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 from ...errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
 from ...model import __version__
 from ...records.pushes import UNKNOWN, PushRecords
+from .copies import Copies, find_password_copies
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ...flow import Flow
     from ...model import Ref, Secret
@@ -118,22 +119,28 @@ class HostGuard:
         with suppress(FactoryWagerError), closing(_open_resolver(operations, settings, None)) as here:
             if service in here.manifest.services:
                 owners.add(here.manifest.document["services"][0])
-            local = (yield from locate_records(here)).read()
+            local = (yield from locate_records(here)).read_all()
         found, related, others = [], [], []
         for owner in sorted(owners):
             try:
-                related += PushRecords.locate(store, owner).read()
+                related += PushRecords.locate(store, owner).read_all()
             except FactoryWagerError as error:
                 found.append(AffectedHost(f"an unknown host ({error.message})", error.hint or "repair the record"))
         for records in PushRecords.list_all(store):  # another project may read the entry too
             with suppress(FactoryWagerError):
-                others += [each for each in records.read() if each not in related]
+                others += [each for each in records.read_all() if each not in related]
+        copies = yield from find_password_copies(
+            [each for each, _ in self._stores],
+            revocation.refs,
+            revocation.old_values,
+            is_replaced=revocation.action == "revoke",
+        )
         for record in (*related, *others):
             try:
                 with closing(
                     _open_resolver(operations, settings, None if record in local else record.root)
                 ) as resolver:
-                    found += yield from _check_target(resolver, record, revocation)
+                    found += yield from _check_target(resolver, record, revocation, copies)
             except CanceledError:
                 raise
             except FactoryWagerError as error:
@@ -155,23 +162,54 @@ def _open_resolver(operations: Operations, settings: Settings, directory: str | 
     return Resolver(project, operations, environment=os.environ, settings=settings)
 
 
-def _check_target(resolver: Resolver, record: PushRecord, revocation: Revocation) -> Flow[list[AffectedHost]]:
-    from ...project.hints import format_project_command
-    from ...project.pushed_copies import format_forget_command, open_target_resolver
+def _check_target(
+    resolver: Resolver, record: PushRecord, revocation: Revocation, copies: Copies
+) -> Flow[list[AffectedHost]]:
+    from ...project.hints import HintBuilder
+    from ...project.pushed_copies import open_target_resolver
     from .deployed_values import find_deployed_values
 
     with closing(open_target_resolver(resolver, record)) as target:
-        deployed = yield from find_deployed_values(target, record, revocation.refs, revocation.old_values)
-        affected = [each for each in deployed if _is_affected(each, revocation)]
-        if not affected:
-            return []
-        only = [word for each in affected for word in ("--only", each.name)]
-        if all(each.may_send for each in affected):
-            is_skipped = any(_needs_naming(each) for each in affected)
-            push = format_project_command(target, "push", *(only if is_skipped else ()))
-            return [AffectedHost(record.label, f"run `{push}`")]
-        forget = format_forget_command(resolver, record, *only)
-        return [AffectedHost(record.label, f"update it on the host yourself, and run `{forget}`")]
+        refs = {*revocation.refs, *copies.stale, *copies.updated}
+        deployed = yield from find_deployed_values(target, record, refs, revocation.old_values)
+        affected = [each for each in deployed if _is_affected(each, revocation) or _list_used(each, copies.stale)]
+        stale = {ref: each.name for each in affected for ref in _list_used(each, copies.stale)}
+        hints = HintBuilder(target.settings)
+        advice = [
+            f"{name} contains the same password, so change it with `{hints.format_entry_command('secret edit', ref)}`"
+            for ref, name in stale.items()
+        ]
+        return [AffectedHost(record.label, each) for each in (*advice, *_advise_update(target, record, affected))]
+
+
+def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
+    """Yield a clause for each way in which these variables get their new values."""
+    from ...project.hints import format_project_command
+    from ...project.pushed_copies import format_forget_command
+    from .deployed_values import advise_skipped
+
+    if skipped := [each.name for each in affected if each.name in record.skipped]:
+        yield advise_skipped(target, record, skipped)
+    pushed = [each for each in affected if each.name not in record.skipped]
+    if sendable := [each for each in pushed if each.may_send]:
+        only = _format_only(sendable) if any(map(_needs_naming, sendable)) else ()
+        yield f"run `{format_project_command(target, 'push', *only)}`"
+    if others := [each for each in pushed if not each.may_send]:
+        yield (
+            f"this checkout cannot update {', '.join(each.name for each in others)}, so push and finish the rotation "
+            f"in one that has its dotenv file or declaration, or update or delete it on the host yourself and run "
+            f"`{format_forget_command(target, record, *_format_only(others))}`"
+        )
+
+
+def _format_only(variables: Sequence[DeployedValue]) -> list[str]:
+    return [word for each in variables for word in ("--only", each.name)]
+
+
+def _list_used(deployed: DeployedValue, refs: Collection[Ref]) -> list[Ref]:
+    """Return those of these entries that a push would use for the variable."""
+    groups = () if deployed.local is None else deployed.local.places.values()
+    return [place.ref for group in groups for place in group if place.is_used and place.ref and place.ref in refs]
 
 
 def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
@@ -182,8 +220,7 @@ def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
         return True
     if deployed.is_changed:  # a plain value from a shell would be the `same`
         return pushed.origin != "environment" or list(local.secrets) != [deployed.name]
-    places = (place for group in local.places.values() for place in group)
-    return revocation.action != "revoke" and any(place.is_used and place.ref in revocation.refs for place in places)
+    return revocation.action != "revoke" and bool(_list_used(deployed, revocation.refs))
 
 
 def _needs_naming(deployed: DeployedValue) -> bool:

@@ -31,7 +31,7 @@ from ...matching.logins import contains_secret
 from ...matching.parts import SecretParts, find_secret_parts
 from ...model import Ref, Secret
 from ...stores.provider import is_user_store
-from .rotations import read_text_values
+from .copies import read_text_values
 
 if TYPE_CHECKING:
     from ...operations import Operations

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from ...errors import ArgumentValueError, CorruptError, HistoryWarning, NotFoundError, StoreError, warn
+from ...errors import ArgumentValueError, HistoryWarning, NotFoundError, StoreError, warn
 from ...flow import Flow
 from ...matching.logins import contains_secret, find_logins, list_contained_secrets
 from ...model import Ref, Secret
@@ -16,6 +15,7 @@ from ...operations import Operations, leaks
 from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals
 from ...records.writer import JournalWriter
+from .copies import read_text_values
 from .driver import Checking, Driver, Facts, Means
 from .host_guard import HostGuard, Revocation
 from .mirror import Mirror
@@ -371,21 +371,6 @@ class Rotations:
                     Ref(task.ref.service, name),
                 )
         return [stored[name] for name in (task.ref.name, *task.also)]
-
-
-def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
-    """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
-    services = {service}
-    if everywhere:
-        services |= {info.service for info in (yield from operations.list(None))}
-    texts = {}
-    for each in sorted(services):
-        stored = yield from operations.unprompted().get_readable(each)
-        for name, value in stored.items():
-            with suppress(CorruptError):
-                texts[Ref(each, name)] = value.reveal()
-            value.wipe()
-    return texts
 
 
 def _check_target(driver: Driver, old: Secret) -> Flow[None]:

@@ -26,7 +26,7 @@ _LOCAL_DRIVERS: Final = frozenset({"generated"})  # the value goes nowhere but i
 
 _WHOLE_ENTRY_DRIVERS: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
-_NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run `fw allow`"
+_NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run"
 _INHERITED: Final = "the value is inherited from another profile"
 
 
@@ -63,10 +63,10 @@ class ScheduledRotation(NamedTuple):
                 hint=f"select the profile that owns {format_reference(self.ref, None)}, or run `{command}` to give "
                 "this profile its own value",
             )
-        if self.person == _NOT_ALLOWED:
+        if self.person and self.person.startswith(_NOT_ALLOWED):
             raise AccessDeniedError(
                 "this project is not trusted yet, and its manifest decides which server receives the new value",
-                hint="review factorywager.toml, then run `fw allow`",
+                hint=f"review factorywager.toml, then run `{format_project_command(resolver, 'allow')}`",
             )
         return self.task
 
@@ -125,7 +125,7 @@ def plan_entry(
     """Return the rotation of one entry of a variable, without its due date. No store is read."""
     task = _build_task(resolver, declaration, ref)
     is_inherited = resolver.manifest.select_service(ref.service) != ref.service
-    attention_reason = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
+    attention_reason = _INHERITED if is_inherited else _explain_needs_attention(resolver, declaration, task, allowed)
     return ScheduledRotation(declaration.variable, ref, task, None, attention_reason, declaration.window)
 
 
@@ -158,14 +158,14 @@ def _pointer_to_member(pointer: str) -> str:
 
 
 def _explain_needs_attention(
-    declaration: Declaration, task: RotationTask | None, allowed: Callable[[], bool]
+    resolver: Resolver, declaration: Declaration, task: RotationTask | None, allowed: Callable[[], bool]
 ) -> str | None:
     if task is None:
         return "no `rotate.driver` is set in factorywager.toml"
     if task.driver == "by-hand":
         return "the new value must be created manually"
     if task.driver not in _LOCAL_DRIVERS and not allowed():
-        return _NOT_ALLOWED
+        return f"{_NOT_ALLOWED} `{format_project_command(resolver, 'allow')}`"
     return "the rotation requires approval (approve = true)" if declaration.approve else None
 
 

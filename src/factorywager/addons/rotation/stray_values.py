@@ -15,11 +15,12 @@ from ...errors import CanceledError, CorruptError, FactoryWagerError, Unavailabl
 from ...model import Ref
 from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
+from ...project.local_values import list_input_entries
 from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
 from ...project.team_checkout import find_exposed_entries, find_exposed_values, find_replaced_values
 from ...project.team_copies import TeamCopies, read_entries, wipe_entries
 from ...records import keys
-from .deployed_values import guess_entries, list_pushed_entries
+from .deployed_values import guess_entries
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -194,7 +195,7 @@ class StrayValues:
 
         try:
             with closing(open_resolver()) as target:
-                inputs = {name: list_pushed_entries(target, name, pushed) for name, pushed in record.secrets.items()}
+                inputs = {name: list_input_entries(target, name, each.origin) for name, each in record.secrets.items()}
                 names = [name for name, refs in inputs.items() if not any(ref in entries for ref in refs)]
                 if not (yield from describe_variables(names)):
                     return

@@ -72,7 +72,8 @@ def run(session: Session, options: Options) -> Result[Pushed]:
         if is_named:
             targets = [build_record(session, options, resolver.project, records.read())]
         else:
-            targets = select_records(session, options, resolver.project, records.read())
+            known = records.read_all() if options.forget else records.read()
+            targets = select_records(session, options, resolver.project, known)
         request = PushRequest(options.only, force=options.force, prune=options.prune, is_named=is_named)
         pushes = [cleanup.enter_context(closing(Push(session, each, request))) for each in targets]
         errors: dict[Push, FactoryWagerError] = {}
@@ -105,12 +106,14 @@ def _forget_targets(session: Session, options: Options, records: PushRecords, ta
     if options.host is None and not options.only:
         raise ArgumentValueError("--forget needs a host or --only", hint="run `fw push --check` to see the targets")
     for name in options.only:
-        if not any(name in record.secrets for record in targets):
+        if not any(name in record.deployed for record in targets):
             raise ArgumentValueError(f"{name} has not been pushed there", hint="run `fw push --check`")
     for record in targets:
-        names = [name for name in record.secrets if not options.only or name in options.only]
+        names = [name for name in record.deployed if not options.only or name in options.only]
         if not options.dry_run:
-            records.save(record._replace(secrets={k: each for k, each in record.secrets.items() if k not in names}))
+            secrets = {name: pushed for name, pushed in record.secrets.items() if name not in names}
+            skipped = {name: origin for name, origin in record.skipped.items() if name not in names}
+            records.save(record._replace(secrets=secrets, skipped=skipped))
         if names:
             subject = f"{', '.join(names)} on {record.label}" if options.only else record.label
             session.output.note(

@@ -73,7 +73,7 @@ def select_records(
         and options.environment in (None, record.target.environment)
         and options.arguments in ((), record.target.arguments)
         and (not session.settings.profiles or record.target.profiles == tuple(project.manifest.profiles))
-        and (not options.only or any(name in record.secrets for name in options.only) or record.is_complete)
+        and (not options.only or any(name in record.deployed for name in options.only) or record.is_complete)
     ]
     if options.forget:
         found = _narrow_to_folder(found, project, is_exact=bool(session.settings.profiles))

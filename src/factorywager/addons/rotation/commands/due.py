@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Sequence
+from contextlib import closing, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, cast
 
@@ -16,6 +17,7 @@ from ....cli.times import format_iso, format_local
 from ....errors import FactoryWagerError, NotFoundError
 from ....model import Ref
 from ....operations.leaks import list_leaks
+from ....project.hints import format_project_command
 from ....project.manifest.policy import has_policy
 from ....project.team_file import find_in_team_file
 from ....project.trust import Trust
@@ -76,8 +78,9 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     """
     plans = _load_plans(session)
     services = {*session.services, session.shared_service, *(each.ref.service for each in plans)}
-    journals = [each for each in session.run(rotations.journals()) if each.items[0].service in services]
-    unfinished = [each for each in journals if each.is_unfinished]
+    journals = [each for each in session.run(rotations.journals()) if each.is_unfinished]
+    unfinished = [each for each in journals if each.items[0].service in services]
+    has_others = _warn_of_other_profiles(session, services, [each.items[0] for each in journals])
     leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
     busy = {each.items[0].ref for each in unfinished} - leaked
     wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
@@ -88,6 +91,9 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
         wanted = [_flag_protected(session, each) for each in wanted]
         skipped = [each for each in unfinished if _is_protected(session, each.items[0].service, each.items[0].names)]
         unfinished = [each for each in unfinished if each not in skipped]
+    idle = "No secrets are due for rotation" + (" in this profile" if has_others else "")
+    if wanted or skipped:
+        idle = "No secrets can be rotated automatically"
     if dry_run:
         notes = [f"Would resume the rotation of {label_secret(session, each.items[0].ref)}." for each in unfinished]
         notes += [f"Would rotate {each.variable}." for each in wanted if each.person is None]
@@ -97,7 +103,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
         return build_rotations_result(
             session,
             [],
-            notes or "No secrets are due for rotation; nothing would change.",
+            notes or f"{idle}; nothing would change.",
             status=_warn_needs_attention(session, wanted, skipped),
         )
     resumed, failure = _resume_each(session, [(journal, rotations) for journal in unfinished], ended=leaked)
@@ -122,9 +128,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     report_hosts(session, [(journal, rotations) for journal in overdue])
     done += [each for each in resumed if each.items[0].ref in session.get_cached(HostQuestion).waiting]
     status = _warn_needs_attention(session, wanted, skipped)
-    return build_rotations_result(
-        session, done, notes or "No secrets are due for rotation.", status=status, failure=failure
-    )
+    return build_rotations_result(session, done, notes or f"{idle}.", status=status, failure=failure)
 
 
 def resume_rotations(
@@ -182,6 +186,38 @@ def _load_plans(session: Session) -> list[ScheduledRotation]:
                 f"skipped {', '.join(shared)} (stored in the team file); run this command again with `--store team`"
             )
     return found
+
+
+def _warn_of_other_profiles(
+    session: Session, services: Collection[str | None], unfinished: Sequence[RotationRecord]
+) -> bool:
+    """Name what is due or waiting in the profiles that are not selected; returns whether there is any."""
+    try:
+        project = current.project(session)
+    except NotFoundError:
+        return False
+    is_found = False
+    for profile in (each for each in project.profiles if each not in project.manifest.profiles):
+        with (
+            suppress(FactoryWagerError),  # such as a profile that the user is not a member of
+            closing(current.resolver(session).open_profiles(project.directory, (profile,))) as resolver,
+        ):
+            manifest = resolver.manifest
+            names = [name for name, each in manifest.declarations.items() if has_policy(each)]
+            plans = session.run(planned(resolver, lambda: True, names)) if names else []
+            now = datetime.now().astimezone()
+            due = [
+                each.variable for each in plans if each.due and each.due.at <= now and each.ref.service not in services
+            ]
+            problems = [f"{name} is due" for name in due]
+            service = manifest.select_service(manifest.service)
+            if service not in services and any(each.service == service for each in unfinished):
+                problems.append("a rotation is not finished")
+            if problems:
+                is_found = True
+                command = format_project_command(resolver, "rotate", "--due")
+                session.output.warning(f"in the profile {profile}, {' and '.join(problems)}; run `{command}`")
+    return is_found
 
 
 def _list_refs(planned: ScheduledRotation) -> list[Ref]:

@@ -19,9 +19,9 @@ from ....model.settings import Settings
 from ....project.team_checkout import find_exposed_values
 from ....project.team_copies import read_entries, wipe_entries
 from ....records.journal import Stage
+from ..copies import read_text_values
 from ..exposure import describe_lost_access
 from ..record import list_unfinished
-from ..rotations import read_text_values
 from ..stray_values import StrayValues
 from .exposed_hosts import OldCopy, RecordedHosts
 from .team_mirror import TeamStores

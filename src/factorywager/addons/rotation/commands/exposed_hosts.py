@@ -15,7 +15,7 @@ from ....project.team_copies import TeamCopies
 from ....stores.team.file import STORE
 from ...push.plan import PushRequest
 from ...push.sending import update_target
-from ..deployed_values import find_deployed_values
+from ..deployed_values import advise_skipped, find_deployed_values
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -76,7 +76,7 @@ class RecordedHosts:
         Raises:
             CorruptError, UnavailableError: the push records cannot be read.
         """
-        records = {resolver: self._session.run(locate_records(resolver)).read() for resolver in self.resolvers}
+        records = {resolver: self._session.run(locate_records(resolver)).read_all() for resolver in self.resolvers}
         self.targets = [HostTarget(record, resolver) for resolver in records for record in records[resolver]]
         found = []
         for target in self.targets:
@@ -140,10 +140,13 @@ class RecordedHosts:
             if overridden:
                 advice = f"{record.label} gets your own value: {overrides[overridden[0]]}"
                 found.append(OldCopy(target, entries, None, advice))
+            elif name in record.skipped:
+                advice = f"{record.label} may have the old value: {advise_skipped(resolver, record, [name])}"
+                found.append(OldCopy(target, entries, name if deployed.may_send else None, advice))
             elif deployed.is_changed and deployed.may_send:
                 advice = f"{record.label} still has the old value of {name}; run `{self._format_push(target)}`"
                 found.append(OldCopy(target, entries, name, advice))
-            elif deployed.is_changed or deployed.same:
+            elif deployed.is_changed or deployed.same or deployed.local is None:
                 advice = (
                     f"{record.label} may still have the old value in {name}, which no push would replace; see why "
                     f"with `{self._format_push(target, '--check')}`"

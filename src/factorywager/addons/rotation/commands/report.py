@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from ....cli.results import Result, Table
 from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_variable
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso_seconds, format_local
@@ -19,8 +20,8 @@ from ....matching.parts import find_secret_parts
 from ....model import Ref
 from ....model.shell import quote_argument
 from ....records.journal import Journal, Stage
+from ..copies import read_text_values
 from ..record import RotationRecord, describe_state
-from ..rotations import read_text_values
 from .host_question import HostQuestion
 
 if TYPE_CHECKING:
@@ -33,18 +34,19 @@ def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
         for ref, host in session.run(rotations.find_copies(task)):
-            also = f"use `--also {quote_argument(ref.name)}` to rotate both"
+            name = find_variable(session, ref) or ref.name
+            also = f"use `--also {quote_argument(name)}` to rotate both"
             if ref.service != task.ref.service:
                 session.output.warning(
-                    f"{ref} also contains the old value and will not be updated; update it with "
+                    f"{label_secret(session, ref)} also contains the old value and will not be updated; update it with "
                     f"`{format_entry_command(session, 'secret edit', ref)}`"
                 )
             elif host is not None:
                 session.output.warning(
-                    f"{ref.name} also contains the old value, for host {host}; if that is the same server, {also}"
+                    f"{name} also contains the old value, for host {host}; if that is the same server, {also}"
                 )
             else:
-                session.output.warning(f"{ref.name} also contains the old value and will not be updated; {also}")
+                session.output.warning(f"{name} also contains the old value and will not be updated; {also}")
     with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
         _warn_of_team_copies(session, task)
 

@@ -26,8 +26,9 @@ def install_rotation_timer(session: Session, options: Options, kind: str) -> Res
         directory = current.project(session).root
     except NotFoundError:
         directory = os.getcwd()  # noqa: TID251 - commands start there
+    profiles = [options.profile] if options.profile else []  # each has a timer of its own
     timer = ScheduledCommand(
-        f"factorywager-rotate-{hash_timer_name(directory)}",
+        f"factorywager-rotate-{hash_timer_name(directory, *profiles)}",
         f"Rotate the secrets that are due in {directory}",
         directory,
         ("rotate", "--due", "--quiet", *options.to_arguments(_FORWARDED_OPTIONS)),

@@ -1,0 +1,144 @@
+"""A rotation waits for what a push has recorded: skipped secrets, built values, and copies of a password."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from addons.push.project import LIVE, MAIL, VERCEL, Shop
+from addons.rotation.offboarding import DOOR, PRODUCTION
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+RESUME = f"rotate --resume {PRODUCTION}"
+URL = "smtp://app:{}@mail.example.com"
+
+
+@pytest.fixture
+def shop(command) -> Shop:
+    shop = Shop(command)
+    shop.import_files()
+    door = shop.root.parent / "door"
+    door.mkdir()
+    (door / MAIL).touch()
+    (shop.bin / "open").write_text(DOOR.format(python=sys.executable, door=str(door)))
+    (shop.bin / "open").chmod(0o755)
+    return shop
+
+
+def rotate(shop: Shop) -> str:
+    return shop.fw(f"rotate MAIL_PASSWORD {PRODUCTION} --driver command --with command={shop.bin}/open", 22)
+
+
+def list_valid(shop: Shop) -> set[str]:
+    return {path.name for path in (shop.root.parent / "door").iterdir()}
+
+
+def follow(shop: Shop, text: str, word: str) -> None:
+    shop.fw(next(each for each in re.findall("`fw ([^`]+)`", text) if word in each) + " --yes")
+
+
+def add_url(shop: Shop) -> Path:
+    path = shop.root / ".env.production"
+    path.write_text(f"{path.read_text()}MAIL_URL={URL.format('${MAIL_PASSWORD}')}\n")
+    return path
+
+
+@pytest.mark.parametrize("change", ["no file", "renamed", "rewritten by 1.5.0"])
+def test_a_built_value_counts_without_its_line(shop: Shop, change: str) -> None:
+    path = add_url(shop)
+    text = path.read_text()
+    shop.fw(f"push {VERCEL}")
+    if change == "renamed":
+        path.write_text(text.replace("MAIL_URL", "SMTP_URL"))
+    else:
+        path.unlink()
+    if change == "rewritten by 1.5.0":
+        document = json.loads(shop.record.read_text())
+        del document["targets"][0]["entries"]
+        shop.record.write_text(json.dumps(document))
+    rotate(shop)
+    shop.fw("push --yes", 22)
+    assert "cannot update MAIL_URL" in shop.fw(RESUME, 22)
+    assert MAIL in list_valid(shop)
+    if change != "renamed":
+        path.write_text(text)
+    shop.fw("push --prune --yes")
+    shop.fw(RESUME)
+    assert list_valid(shop) == {shop.values["MAIL_PASSWORD"]}
+    assert MAIL not in str(shop.values)
+
+
+def test_an_unrelated_built_value_does_not_count(shop: Shop) -> None:
+    path = shop.root / ".env.production"
+    path.write_text("PAY_URL=https://app:${STRIPE_SECRET_KEY}@example.com\n")
+    shop.fw(f"push {VERCEL}")
+    path.unlink()
+    rotate(shop)
+    shop.fw("push --only MAIL_PASSWORD --yes")
+    shop.fw(RESUME)
+
+
+@pytest.mark.parametrize("way", ["--force", "--forget"])
+def test_a_host_where_everything_was_skipped_counts(shop: Shop, way: str) -> None:
+    shop.set_on_host("MAIL_PASSWORD", MAIL)
+    shop.set_on_host("STRIPE_SECRET_KEY", LIVE)
+    shop.fw(f"push {VERCEL} --dry-run", 22)
+    assert not list(Path(shop.command.env["FACTORYWAGER_HOME"]).glob("pushes/*/*.json"))
+    shop.fw(f"push {VERCEL}", 22)
+    assert json.loads(shop.record.read_text())["targets"] == []  # all that 1.5.0 reads
+    assert "has not been pushed" in shop.command("push", "--check").err
+    said = rotate(shop)
+    assert MAIL in list_valid(shop)
+    follow(shop, said, way)
+    shop.fw(RESUME)
+    assert MAIL not in list_valid(shop)
+    assert (shop.values["MAIL_PASSWORD"] == MAIL) == (way == "--forget")
+
+
+def test_a_secret_that_changed_on_the_host_counts(shop: Shop) -> None:
+    shop.fw(f"push {VERCEL}")
+    rotate(shop)
+    shop.fw("push --yes")
+    shop.set_on_host("MAIL_PASSWORD", MAIL)
+    shop.fw("push --yes", 22)
+    follow(shop, shop.fw(RESUME, 22), "--force")
+    shop.fw(RESUME)
+    assert list_valid(shop) == {shop.values["MAIL_PASSWORD"]}
+
+
+def test_another_secret_with_the_password_counts(shop: Shop) -> None:
+    with (shop.root / ".env.production").open("a") as file:
+        file.write(f"QUEUE_URL={URL.format(MAIL)}\n")
+    shop.fw("import .env.production")
+    shop.fw(f"push {VERCEL}")
+    assert "`--also QUEUE_URL`" in rotate(shop)
+    shop.fw("push --yes")
+    assert "QUEUE_URL contains the same password" in shop.fw(RESUME, 22)
+    shop.fw(f"set QUEUE_URL {PRODUCTION} --yes", stdin=URL.format(shop.values["MAIL_PASSWORD"]))
+    shop.fw(RESUME, 22)
+    shop.fw("push --yes")
+    shop.fw(RESUME)
+    assert MAIL not in list_valid(shop)
+
+
+def test_due_names_other_profiles_and_their_commands(shop: Shop) -> None:
+    (shop.root / "factorywager.production.toml").write_text(
+        "[secrets.MAIL_PASSWORD]\nexpires = 2020-01-01\n"
+        f'rotate = {{ driver = "command", command = "{shop.bin}/open" }}\n'
+    )
+    assert f"MAIL_PASSWORD is due; run `fw rotate --due {PRODUCTION}`" in shop.fw("rotate --due")
+    said = shop.fw(f"rotate --due {PRODUCTION}", 22)
+    assert (f"`fw allow {PRODUCTION}`" in said, "No secrets are due" in said) == (True, False)
+    shop.fw(f"push {VERCEL}")
+    rotate(shop)
+    assert "a rotation is not finished" in shop.fw("rotate --due")
+
+
+def test_each_profile_has_its_own_timer(shop: Shop) -> None:
+    outputs = [shop.fw(f"rotate --install-timer launchd {option}") for option in ("", PRODUCTION)]
+    assert len(set(re.findall("factorywager-rotate-[0-9a-f]{8}", "".join(outputs)))) == 2
