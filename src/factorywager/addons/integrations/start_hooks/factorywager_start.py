@@ -113,9 +113,8 @@ def load_secrets(current: str, script: str) -> None:
     if not os.path.isfile(program):
         warn(f"{program} no longer exists", f"run `fw integrate python` again, or delete {RECORD}")
         return
-    ask = ask_on_windows if sys.platform == "win32" else ask_on_posix
     try:
-        answer = ask([program, "run", "--changes", "--", sys.executable, *sys.orig_argv[1:]], folder)
+        answer = ask_fw([program, "run", "--changes", "--", sys.executable, *sys.orig_argv[1:]], folder)
     except TimeoutError:
         warn(f"fw did not answer in {TIMEOUT} seconds", "start the program with `fw run`")
         return
@@ -159,9 +158,10 @@ def list_parents(folder: str) -> "list[str]":
     return parents
 
 
-def ask_on_posix(command: "list[str]", folder: str) -> bytes:
+def ask_fw(command: "list[str]", folder: str) -> bytes:
     """Return the output of a command that succeeds. Importing `subprocess` takes longer than fw's daemon to answer."""
-    assert sys.platform != "win32"
+    if sys.platform == "win32":
+        return ask_on_windows(command, folder)
     import select
     import time
 
