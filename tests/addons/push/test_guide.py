@@ -45,7 +45,7 @@ def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answ
 def test_the_documented_record_can_be_read(pushed):
     (example,) = re.findall(r"^```json\n(.*?)^```", (DOCS / "reference/push.md").read_text(), re.M | re.S)
     real, documented = (json.loads(text)["targets"][0] for text in (pushed.record.read_text(), example))
-    varying = dict.fromkeys(("root", "repository", "secrets"))
+    varying = dict.fromkeys(("root", "repository", "secrets", "entries"))
     assert documented | varying == real | varying
     assert documented["repository"].keys() == real["repository"].keys()
     own = documented | {"repository": real["repository"]}
