@@ -20,7 +20,18 @@ _SOURCE = Path(factorywager.__file__).parent
 # Their results still start in lower case.
 _EXEMPT = ("contrib/",)
 _NOTE_POSITIONS = {"build_rotations_result": 2, "make_status_result": 1}  # they pass an argument on to `Result`
-_PROPER_NOUNS = {"Azure", "Conjur", "Credential", "Google", "Infisical", "Kubernetes", "Redis", "Vercel", "Windows"}
+_PROPER_NOUNS = {
+    "Azure",
+    "Conjur",
+    "Credential",
+    "Google",
+    "Infisical",
+    "Kubernetes",
+    "Node",
+    "Redis",
+    "Vercel",
+    "Windows",
+}
 _AS_IN_BUN = {"Expected", "Got"}  # the library's errors about arguments
 
 
