@@ -179,14 +179,13 @@ def test_only_a_checkout_on_record_is_answered(shop):
     assert shop.fw(ASK) == (1, b"", "")
 
 
-def test_a_start_edits_no_file_and_gives_advice_once(user):
+def test_a_start_follows_a_new_dotenv_file_as_run_does(user):
     turn_on_hooks(import_project(user, {**SHOP, ".env": f"SESSION_SECRET={KEY}\n"}))
-    before = (user.directory / ".env").read_text()
     append(user, ".env.test", "SESSION_SECRET=test\n")
-    user.do(ASK)
-    assert (user.directory / ".env").read_text() == before
+    first = user.fw(ASK)
+    assert ".env was updated" in first.err
+    assert KEY.encode() in first.out
     assert user.fw(ASK).err == ""
-    assert ".env was updated" in user.fw("run -- true").err
 
 
 def test_the_audit_log_records_a_start_like_a_run(shop):

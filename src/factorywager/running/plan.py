@@ -272,7 +272,7 @@ def _find_declared(
             advise=advice.append,
             mention=mentions.append,
             # a placeholder does not show whether a reference can deliver the value
-            may_edit=broker is None and not request.is_for_hook,
+            may_edit=broker is None,  # a placeholder does not show whether a reference can deliver the value
         )
     try:
         may_ask = resources.has_answers or (session.can_prompt_at_terminal and manifest.may_prompt)

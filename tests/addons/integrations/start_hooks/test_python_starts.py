@@ -164,3 +164,26 @@ def test_hook_adds_nothing_to_fw_run_except(project):
     script = "fw run --except API_TOKEN -- python"
     environments, _ = project.observe(f"{script} bare.py; {script} -m pip --version; {script} tasks.py pass || true")
     assert TOKEN not in str(environments)
+
+
+@pytest.mark.parametrize(
+    ("line", "choice", "expected"),
+    [
+        ("API_TOKEN=test", "os.environ['API_TOKEN'] = 'mine'", "mine"),
+        ("API_TOKEN=test", "dotenv.load_dotenv('.env.test')", "test"),
+        ("API_TOKEN=test", "dotenv.load_dotenv('.env')", TOKEN),
+        ("API_TOKEN=tokTest7c1d9e3b5a2f4Kq", "dotenv.load_dotenv('.env.test')", "tokTest7c1d9e3b5a2f4Kq"),
+    ],
+)
+def test_program_below_a_launcher_gets_its_parents_choice(project, line, choice, expected):
+    """With a second file, only a reference delivers the secret, and the program's own loader sets the variable."""
+    require("make")
+    project.write(".env.test", f"{line}\n")
+    if "tok" in line:
+        project.do("import .env.test --yes")
+    project.write("Makefile", "run:\n\t@env > launcher.env; python app.py\n")
+    project.write("parent.py", f"import dotenv, os, subprocess\n{choice}\nsubprocess.run(['make'], check=True)\n")
+    (*_, child), _ = project.observe("python parent.py; cp launcher.env ~")
+    assert child["API_TOKEN"] == expected
+    assert TOKEN not in (project.home / "launcher.env").read_text()
+    assert "tokTest" not in (project.home / "launcher.env").read_text()

@@ -26,6 +26,7 @@ OFF = "off"
 TIMEOUT = 30  # seconds; fw gives up on a store before that
 # Whatever runs below these is part of an install. The other installers also run the project's own programs.
 BUILDERS = ("pip", "setup.py", "_in_process.py")
+REFERENCE_PATTERN = r"(?:TURBO_)?FW_(\w+?)(?:__BASE)?_[0-9A-F]{8}"
 PROJECT_FILES = (".git", "factorywager.toml", "pyproject.toml")
 # The parameters of `Popen`, up to the last one that matters here.
 POPEN_PARAMETERS = (
@@ -277,16 +278,40 @@ class ChildGuard:
         names = (os.path.normcase(os.path.basename(word)) for word in re.split(r"[\s\"'`;&|()<>]+", line))
         given = os.environ if options.get("env") is None else options["env"]
         variables = {os.fsdecode(variable): os.fsdecode(value) for variable, value in given.items()}
-        # A value that the program has set itself stays. Otherwise `uv run alembic`, given a test database, would lose
-        # it and ask for the real one.
-        withheld = [
-            variable
-            for variable, value in self.loaded.items()
-            if variable == MARK or value is None or variables.get(variable, value) == value
-        ]
-        if variables.get(MARK) == OFF:
-            withheld.remove(MARK)
+        withheld = [variable for variable in self.loaded if not self.is_own_value(variable, variables.get(variable))]
         if any(map(is_installer, names)):
-            options["env"] = {variable: value for variable, value in variables.items() if variable not in withheld}
+            kept = {variable: value for variable, value in variables.items() if variable not in withheld}
+            options["env"] = kept | self.restore_references(variables)
         elif variables.get(MARK) == self.loaded[MARK] and len(withheld) < len(self.loaded):
             options["env"] = {**variables, MARK: ",".join(withheld)}
+
+    def is_own_value(self, variable: str, value: "str | None") -> bool:
+        """Whether the program chose a value, which must reach its child.
+
+        Otherwise `uv run alembic`, given a test database, would lose it and ask for the real one.
+        """
+        if value is None:
+            return False
+        if variable == MARK:
+            return value == OFF
+        if self.loaded[variable] is not None:
+            return value != self.loaded[variable]
+        # The program's dotenv loader has set it, perhaps from a file without secrets.
+        return not any(secret and remove_escapes(secret) in remove_escapes(value) for secret in self.loaded.values())
+
+    def restore_references(self, variables: "dict[str, str]") -> "dict[str, str]":
+        """Return the reference for each secret that was read from a dotenv file. It says from which file."""
+        import re
+
+        references = {}
+        for reference, secret in self.loaded.items():
+            match = re.fullmatch(REFERENCE_PATTERN, reference)
+            if match and secret:
+                references[match[1], remove_escapes(secret)] = reference
+        keys = {variable: (variable.upper(), remove_escapes(value)) for variable, value in variables.items()}
+        return {variable: f"${{{references[key]}}}" for variable, key in keys.items() if key in references}
+
+
+def remove_escapes(value: str) -> str:
+    """fw escapes a value for a loader that would expand it."""
+    return value.replace("\\", "")
