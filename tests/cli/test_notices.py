@@ -37,7 +37,9 @@ FOR_COMMAND_LINES = (
 FOR_COMMAND_LINES += ("system/terminal/prompts.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py", "stores/team/other_branches.py")
 FOR_COMMAND_LINES += ("addons/scan/document.py", "addons/scan/sealing.py")
+FOR_COMMAND_LINES += ("project/pushed_lines.py",)
 # what only `run` and `env-file` reach
+FOR_COMMAND_LINES += ("running/changes.py",)
 FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.py", "running/resources.py")
 FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervision/files.py")
 FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed_run.py", "running/options.py")

@@ -139,6 +139,7 @@ class PushRecords:
     def __init__(self, path: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> None:
         self._path = path
         self._is_own = is_own
+        self._saved: dict[str, list[PushRecord]] = {}  # by path; nobody else writes while the lock is held
 
     @classmethod
     def locate(cls, store: str, service: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> PushRecords:
@@ -158,6 +159,7 @@ class PushRecords:
         directory = os.path.dirname(self._path)
         for each in (os.path.dirname(os.path.dirname(directory)), os.path.dirname(directory), directory):
             make_private_directory(each)
+        self._saved = {}
         busy = "another `fw push` is running for this project"
         return acquire(f"{self._path}.lock", deadline, busy_message=busy, hint="try again when it has finished")
 
@@ -179,15 +181,22 @@ class PushRecords:
 
     def save(self, record: PushRecord) -> None:
         """Add or replace a target's record. One without pushed or skipped secrets is dropped."""
-        files = {path: _read_file(path) for path in self._list_paths()}
+        files = self._saved or {path: _read_file(path) for path in self._list_paths()}
+        path, index = self._find_place(files, record)
+        before = files.get(path, [])
+        after = [*before[:index], record, *before[index + 1 :]]
+        _write_file(path, after)
+        self._saved = {**files, path: [each for each in after if each.secrets or each.skipped]}
+
+    def _find_place(self, files: Mapping[str, Sequence[PushRecord]], record: PushRecord) -> tuple[str, int]:
+        """Return the file and the position that a target's record has, or would get."""
         for path, records in files.items():
             for index, each in enumerate(records):
                 if each.target == record.target and self._is_own(each):
-                    _write_file(path, [*records[:index], record, *records[index + 1 :]])
-                    return
+                    return path, index
         usable = [path for path, records in files.items() if all(map(self._is_own, records))]
         path = max(usable, key=lambda each: len(files[each]), default=None) or self._name_new_file()
-        _write_file(path, [*files.get(path, ()), record])
+        return path, len(files.get(path, ()))
 
     def _list_paths(self) -> list[str]:
         directory, name = os.path.split(self._path)
