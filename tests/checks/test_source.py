@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import json
 import os
 import re
@@ -19,7 +20,7 @@ SOURCES = sorted((ROOT / "src").rglob("*.py"))
 INSTALLED = ROOT / "tests/harness/peers/compose"  # packages of others
 TESTS = sorted(path for path in (ROOT / "tests").rglob("*.py") if not path.is_relative_to(INSTALLED))
 
-LONGEST_FILE = 600  # lines; from 400 on, look for a second job to split off
+LARGEST_FILE = 925  # operations; from 500 on, look for a second job to split off
 LONGEST_NAME = 70  # characters; beyond, a name is a sentence, and its assertion says it better
 
 
@@ -85,8 +86,32 @@ def test_type_checkers_accept_the_documented_calls_only(checker: Callable[[Path]
     assert checker(misuse) == [number for number, line in enumerate(lines, 1) if line.endswith("# refused")]
 
 
-def test_no_file_holds_two_nouns() -> None:
-    assert [str(path) for path in SOURCES if len(path.read_text().splitlines()) > LONGEST_FILE] == []
+def _count_operations(source: str) -> int:
+    """Count calls, attribute accesses and comparisons. Comments, line breaks and local variables add nothing."""
+    nodes = ast.walk(ast.parse(source))
+    return sum(isinstance(node, ast.Call | ast.Attribute | ast.Compare) for node in nodes)
+
+
+@pytest.mark.parametrize(
+    ("packed", "unpacked"),
+    [
+        ("a, b = x.a, x.b", "a = x.a\nb = x.b"),
+        ("a = f() if x > 0 else g()", "if x > 0:\n    a = f()\nelse:\n    a = g()"),
+        ("if a := f(): g(a)", "a = f()\nif a:\n    g(a)"),
+        ("f((yield from g()))", "a = yield from g()\nf(a)"),
+        ("f(1, 2)", '"""A docstring."""\n# A comment.\nf(\n    a=1,\n    b=2,\n)'),
+    ],
+    ids=["tuple", "conditional", "walrus", "yield", "layout"],
+)
+def test_packing_does_not_make_a_file_smaller(packed: str, unpacked: str) -> None:
+    assert _count_operations(packed) == _count_operations(unpacked) > 0
+
+
+def test_no_file_is_too_large() -> None:
+    sources = {str(path): path.read_text() for path in SOURCES}
+    # Parsing every file would take seconds. Files have 27 or more characters per operation, so short ones pass.
+    sizes = {path: _count_operations(text) for path, text in sources.items() if len(text) > 20 * LARGEST_FILE}
+    assert {path: size for path, size in sizes.items() if size > LARGEST_FILE} == {}
 
 
 def test_every_file_says_what_it_is() -> None:
