@@ -130,31 +130,6 @@ class SandboxedRun(BrokeredRun):
 
 
 def _check_options(options: Options) -> None:
-    others = {
-        "--broker": options.broker,
-        "--contain": options.contain,
-        "--only": options.only,
-        "--except": options.besides,
-        "--no-inherit": options.no_inherit,
-        "--env-file": options.env_file,
-        "--scope": options.scope,
-        "--profile": options.profile,
-        "--service": options.service,
-        "--no-project": options.no_project,
-        "--resolve-args": options.resolve_args,
-        "--mask": options.mask,
-        "--mask-with": options.mask_with is not None,
-        "--mask-report": options.mask_report,
-        "--watch": options.watch,
-        "--files": options.files != "memory",
-        "--allow-disk": options.allow_disk,
-        options.command[0]: options.command[0].startswith("@"),
-    }
-    if conflicting := [name for name, value in others.items() if value]:
-        raise ArgumentValueError(
-            f"--sandbox cannot be used with {conflicting[0]}: it takes no secrets or commands from the project",
-            hint=f"remove {conflicting[0]}; to pass a variable from your shell, use `--give NAME`",
-        )
     if any(name not in os.environ for name in options.give):
         raise ArgumentValueError(
             "with --sandbox, --give takes the name of a variable that is set in your shell",

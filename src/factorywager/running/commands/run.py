@@ -28,7 +28,7 @@ import sys
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError, NotFoundError, PlatformError
+from ...errors import NotFoundError, PlatformError
 from ...model.settings import BROKER_ENV, has_broker_address
 from ..environment import may_be_filtered_by_agent, read_own_environment
 from ..execution import execute_plan
@@ -38,7 +38,8 @@ from ..resources import RunRequest, RunResources
 
 
 def run(session: Session, options: Options) -> Result[None]:
-    request = _read_options(options)
+    options.check()
+    request = _build_request(options)
     passed = dict(read_own_environment()) if options.no_project else {}
     session.purpose = os.path.basename(options.command[0])
     if not options.changes:
@@ -74,10 +75,10 @@ def run(session: Session, options: Options) -> Result[None]:
             return Result(status=print_changes(resources, lambda plan: _print_plan_warnings(session, plan)))
         if options.watch:
             resources.start_watch("restart", "SIGTERM")
-        if options.no_project or options.resolve_args:
-            from .run_standalone import plan_standalone
+        if options.no_project:
+            from ..standalone import build_standalone_plan
 
-            plan = plan_standalone(resources, options, passed)
+            plan = build_standalone_plan(resources, passed, resolves_args=options.resolve_args)
         else:
             plan = plan_run(resources)
         _print_plan_warnings(session, plan)
@@ -102,35 +103,21 @@ def _restore_filtered(session: Session) -> None:
             session.output.warning(f"the agent did not pass on {', '.join(lost)}; forward it in this server's entry")
 
 
-def _read_options(options: Options) -> RunRequest:
-    masks = options.mask or options.mask_report or options.mask_with is not None
-    if options.json:
-        raise ArgumentValueError(
-            "--json cannot be used with `fw run`, which leaves standard output to the command",
-            hint="remove --json, or put it after the command if it is meant for the command",
-        )
-    if options.changes:
-        options.reject_other_options("--changes", allowed=["command"])
-    if options.give and not (options.broker or options.sandbox):
-        raise ArgumentValueError(
-            "--give requires --broker; without the broker, the command gets the real values anyway"
-        )
-    if options.contain and not (options.broker or options.sandbox):
-        raise ArgumentValueError("--contain requires --broker, which provides the sandbox's network access")
+def _build_request(options: Options) -> RunRequest:
     return RunRequest(
-        options.command,
-        options.scope,
-        options.profile is not None,
-        options.only,
-        options.besides,
-        options.no_inherit,
-        options.env_file,
-        masks,
-        options.mask_with,
-        options.mask_report,
-        options.contain or options.sandbox,
-        options.files,
-        options.changes,
+        command=options.command,
+        scope=options.scope,
+        has_profile=options.profile is not None,
+        only=options.only,
+        excluded_names=options.besides,
+        no_inherit=options.no_inherit,
+        env_file=options.env_file,
+        masks_output=options.mask or options.mask_report or options.mask_with is not None,
+        mask_with=options.mask_with,
+        mask_report=options.mask_report,
+        is_sandboxed=options.contain or options.sandbox,
+        file_backing=options.files,
+        is_for_hook=options.changes,
     )
 
 

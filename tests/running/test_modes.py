@@ -1,0 +1,106 @@
+"""Every option of `fw run` in each of its modes: somebody has decided whether it is accepted there."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.cli.options import OptionField, flag
+from factorywager.cli.reader import parse_options
+from factorywager.errors import ArgumentValueError
+from factorywager.running.commands import agent_run
+from factorywager.running.options import Options
+from harness.command_line import CommandLine
+
+_MODES = ("--no-project", "--sandbox", "--broker", "--changes")
+
+# The modes that accept each option.
+_ACCEPTED_BY = {
+    "--service": "--no-project --broker --changes",
+    "--store": "--no-project --sandbox --broker --changes",
+    "--profile": "--broker --changes",
+    "--json": "",
+    "--timeout": "--no-project --sandbox --broker --changes",
+    "--no-input": "--no-project --sandbox --broker --changes",
+    "--color": "--no-project --sandbox --broker --changes",
+    "--quiet": "--no-project --sandbox --broker --changes",
+    "--reason": "--sandbox --broker",
+    "--scope": "--broker",
+    "--only": "--no-project --broker",
+    "--except": "--broker",
+    "--no-inherit": "--broker",
+    "--env-file": "--broker",
+    "--no-project": "--no-project",
+    "--resolve-args": "--no-project",
+    "--mask": "--no-project --broker",
+    "--mask-with": "--no-project --broker",
+    "--mask-report": "--no-project --broker",
+    "--watch": "--broker",
+    "--broker": "--broker",
+    "--give": "--sandbox --broker",
+    "--contain": "--broker",
+    "--sandbox": "--sandbox",
+    "--files": "--no-project --broker",
+    "--allow-disk": "--no-project --broker",
+    "--changes": "--changes",
+}
+
+
+def _spell_option(field: OptionField) -> list[str]:
+    if field.metavar is None:
+        return [field.label]
+    return [field.label, field.choices[-1] if field.choices else "1"]
+
+
+def _is_accepted(*words: str, options_class: type[Options] = Options) -> bool:
+    options = parse_options(options_class, [*words, "--", "true"], "fw run")
+    try:
+        options.check()
+    except ArgumentValueError:
+        return False
+    return True
+
+
+def test_every_option_is_decided_for_every_mode() -> None:
+    accepted_by = {}
+    for field in Options.FIELDS:
+        if field.flags:
+            accepted_by[field.label] = " ".join(mode for mode in _MODES if _is_accepted(mode, *_spell_option(field)))
+    assert accepted_by == _ACCEPTED_BY
+
+
+@pytest.mark.parametrize("mode", _MODES)
+def test_a_new_option_is_an_error_in_each_mode(mode: str) -> None:
+    class Extended(Options):
+        new: bool = flag("--new", help="an option that no mode knows")
+
+    with pytest.raises(ArgumentValueError, match=f"{mode} cannot be used with --new"):
+        parse_options(Extended, [mode, "--new", "true"], "fw run").check()
+
+
+def test_agent_run_accepts_the_options_in_its_help() -> None:
+    fields = [field for field in agent_run.Options.FIELDS if field.flags]
+    rejected = [
+        field.label for field in fields if not _is_accepted(*_spell_option(field), options_class=agent_run.Options)
+    ]
+    assert rejected == ["--json"]
+
+
+@pytest.mark.parametrize("word", ["--files=memory", "--profile=", "--scope=", "--service="])
+def test_the_sandbox_accepts_values_that_ask_for_nothing(word: str) -> None:
+    assert _is_accepted("--sandbox", word)
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("--no-project --watch true", "--no-project cannot be used with --watch"),
+        ("--profile= --no-project true", "--no-project cannot be used with --profile"),
+        ("--sandbox --mask-with= true", "--sandbox cannot be used with --mask-with"),
+        ("--sandbox @install", "--sandbox cannot be used with @install"),
+        ("--resolve-args true", "--resolve-args requires --no-project"),
+    ],
+)
+def test_a_rejected_option_is_a_usage_error(line: str, message: str, command: CommandLine) -> None:
+    done = command("run", *line.split())
+    assert done.status == 2
+    assert done.err.startswith(f"error: {message}")
