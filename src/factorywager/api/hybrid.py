@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
-from functools import partial
+from collections.abc import Collection, Mapping, Sequence
 from typing import TypeAlias, TypeVar
 
 from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError, UnreadableWarning, again, warn
@@ -15,12 +14,8 @@ from ..model.partial_values import PartialValues
 from ..model.ref import format_ref_arguments
 from ..operations import Operations
 from ..operations.follow import follow
-from ..stores.fallback import TriedStore, find_first
 
 T = TypeVar("T")
-
-_STORE = "the store"
-
 
 # The store's values of several entries of a service, or the failure of all.
 BulkRead: TypeAlias = PartialValues[Secret] | StoreError
@@ -63,30 +58,44 @@ def find_in_store_or_env(
         ConflictError: references lead in a circle.
         StoreError: the store failed and no variable is set.
     """
-    lookups: list[tuple[str, Callable[[], Flow[Secret | None]]]] = [
-        (_STORE, partial(_read_store, operations, ref, bulk_read))
-    ]
-    lookups += [(f"the environment variable {each}", partial(_read_variable, each)) for each in variables]
-    tried: list[TriedStore] = []
-    found = yield from find_first(lookups, lambda lookup: lookup(), lambda error: not error.is_protected, tried)
-    failure = next((each.failure for each in tried if each.failure is not None), None)
-    if len(tried) > 1 and failure is None:
+    failure: StoreError | None = None
+    try:
+        stored = yield from _read_store(operations, ref, bulk_read)
+    except StoreError as error:
+        if error.is_protected:
+            raise
+        stored = None
+        failure = error
+    if stored is not None:
+        return (yield from follow(operations, stored))
+
+    value = None
+    for variable in variables:
+        try:
+            value = _read_variable(variable)
+        except CorruptError as error:
+            failure = failure or error
+        if value is not None:
+            break
+
+    is_in_first_variable = value is not None and variable == variables[0]
+    if failure is None and not is_in_first_variable:
         from ..project.legacy_names import find_stored_spelling
 
         other = yield from find_stored_spelling(operations, ref)
         if other != ref:
-            return (yield from follow(operations, (yield from operations.require(other))))
-    if found is not None:
-        place, value = found
+            stored = yield from operations.require(other)
+            return (yield from follow(operations, stored))
+    if value is not None:
         if failure is not None:
-            text = f"using ${place.split()[-1]} for {ref} because the store failed: {failure}"
-            warn(text, UnreadableWarning)
-        return (yield from follow(operations, value, None if place == _STORE else (ref.service, *services)))
+            warn(f"using ${variable} for {ref} because the store failed: {failure}", UnreadableWarning)
+        return (yield from follow(operations, value, (ref.service, *services)))
     if failure is not None:
         raise failure
+    places = ["the store", *(f"the environment variable {name}" for name in variables)]
     raise operations.error(
         NotFoundError,
-        f"not found in {' or '.join(each.name for each in tried)}",
+        f"not found in {' or '.join(places)}",
         ref,
         hint=f"run `fw set {format_ref_arguments(ref)}` to store it, or set {variables[0]}",
     )
@@ -105,9 +114,8 @@ def _read_store(operations: Operations, ref: Ref, bulk_read: BulkRead | None) ->
     return value
 
 
-def _read_variable(variable: str) -> Flow[Secret | None]:
+def _read_variable(variable: str) -> Secret | None:
     """The value of an environment variable; an empty one counts as not set."""
-    yield from ()
     value = os.environ.get(variable)
     try:
         return Secret(value) if value else None

@@ -1,0 +1,39 @@
+"""`HybridConfig` asks the store, then each environment variable, and names every place that had no value."""
+
+from __future__ import annotations
+
+from itertools import product
+
+import pytest
+
+from factorywager.blocking import HybridConfig, Secrets
+from factorywager.errors import NotFoundError
+from factorywager.model import Ref
+from factorywager.stores.memory import MemoryStore
+
+REF = Ref("com.example.chain", "token")
+
+
+def test_an_empty_variable_counts_as_not_set(monkeypatch: pytest.MonkeyPatch) -> None:
+    config = HybridConfig(Secrets(MemoryStore()), service=REF.service)
+    monkeypatch.setenv("TOKEN", "")
+    with pytest.raises(NotFoundError, match="not found in the store or the environment variable TOKEN"):
+        config.resolve(REF.name)
+    monkeypatch.setenv("TOKEN", "from outside")
+    assert config.resolve(REF.name) == "from outside"
+
+
+@pytest.mark.parametrize(("stored", "in_environment"), list(product([False, True], repeat=2)))
+def test_hybrid_asks_the_store_first(stored: bool, in_environment: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    secrets = Secrets(MemoryStore(), service=REF.service)
+    config = HybridConfig(secrets, service=REF.service)
+    if stored:
+        secrets.set(REF.name, "stored")
+    if in_environment:
+        monkeypatch.setenv("TOKEN", "set")
+    if stored or in_environment:
+        assert config.resolve(REF.name) == ("stored" if stored else "set")
+        return
+    with pytest.raises(NotFoundError) as caught:
+        config.resolve(REF.name)
+    assert caught.value.message == "not found in the store or the environment variable TOKEN"
