@@ -64,6 +64,7 @@ class ValueComposer:
             except UnicodeDecodeError:
                 problem = f"it depends on {name}, which is not valid UTF-8"
                 return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
+        assert declaration.compose is not None
         return self._validate(declaration, Secret(compose_value(declaration.compose, values)), "compose", ())
 
     def _explain_missing_input(self, declaration: Declaration, dependency: ValueOutcome) -> ValueOutcome:

@@ -41,7 +41,8 @@ def generate_value(
     Raises:
         CorruptError: the new value does not meet the declaration.
     """
-    spec: Mapping[str, Any] = override or declaration.generate
+    spec = override or declaration.generate
+    assert spec is not None
     problem = InvalidValueError("cannot be used with `field`, which requires a JSON or INI document")
     if declaration.field is None:
         for _ in range(1 if spec["kind"] in ("command", "rsa") else _MAX_PATTERN_ATTEMPTS):

@@ -9,8 +9,9 @@ import tomllib
 import jsonschema
 import pytest
 
-from factorywager.project.manifest.compiled import ChainItem, Manifest
+from factorywager.project.manifest.compiled import ChainItem, Declaration, Manifest, _OptionalKey
 from factorywager.project.manifest.effective import compile_files
+from factorywager.project.manifest.grammar import SECRET
 from factorywager.project.manifest.merging import LayerRole, ManifestLayer
 from factorywager.project.manifest.problem import ManifestProblem
 from factorywager.project.manifest.schema import build_manifest_schema
@@ -329,3 +330,15 @@ def test_a_utf_16_file_gets_a_conversion_hint() -> None:
     assert isinstance(found, ManifestProblem)
     assert "found UTF-16" in str(found)
     assert "iconv -f UTF-16 -t UTF-8" in str(found)
+
+
+def test_a_misspelled_attribute_of_a_declaration_is_an_error() -> None:
+    declaration = Declaration("A", {"rotate_after": "90d"})
+    assert (declaration.rotate_after, declaration.expires) == ("90d", None)
+    with pytest.raises(AttributeError, match="rotate_aftr"):
+        _ = declaration.rotate_aftr
+
+
+def test_the_attributes_of_a_declaration_are_keys_of_the_grammar() -> None:
+    names = {name for name, value in vars(Declaration).items() if isinstance(value, _OptionalKey)}
+    assert names - SECRET.keys() == set()

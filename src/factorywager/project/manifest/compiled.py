@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from ...model.named_tuple import NamedTuple
 from ...model.ref import Ref, variable_to_entry_name
 
 if TYPE_CHECKING:
     from .requests import AllowedRequest
+
+T = TypeVar("T")
 
 DEFAULT_PROFILE: Final = "default"  # the profile that is there without a declaration
 
@@ -100,8 +102,18 @@ class ViolatedGroup(NamedTuple):
         )
 
 
+class _OptionalKey(Generic[T]):
+    """An attribute that reads the key of the same name from a declaration's table; ``None`` if no file sets it."""
+
+    def __set_name__(self, owner: object, name: str) -> None:
+        self._name = name
+
+    def __get__(self, declaration: Declaration, owner: object) -> T | None:
+        return declaration.table.get(self._name)
+
+
 class Declaration:
-    """One declared variable, with its settings in the active profiles.
+    """One declared variable, with its settings in the active profiles. `grammar.SECRET` describes the keys.
 
     Args:
         variable: the environment variable.
@@ -113,6 +125,30 @@ class Declaration:
     """
 
     __slots__ = ("entry", "file", "table", "variable")
+
+    about: _OptionalKey[str] = _OptionalKey()
+    docs: _OptionalKey[str] = _OptionalKey()
+    example: _OptionalKey[str] = _OptionalKey()
+    owner: _OptionalKey[str] = _OptionalKey()
+    deprecated: _OptionalKey[str] = _OptionalKey()
+    min_length: _OptionalKey[int] = _OptionalKey()
+    max_length: _OptionalKey[int] = _OptionalKey()
+    pattern: _OptionalKey[str] = _OptionalKey()
+    default: _OptionalKey[str] = _OptionalKey()
+    compose: _OptionalKey[str] = _OptionalKey()
+    expand: _OptionalKey[bool] = _OptionalKey()
+    generate: _OptionalKey[Mapping[str, Any]] = _OptionalKey()
+    encoding: _OptionalKey[str] = _OptionalKey()
+    line: _OptionalKey[int] = _OptionalKey()
+    field: _OptionalKey[str] = _OptionalKey()
+    rotate: _OptionalKey[Mapping[str, Any]] = _OptionalKey()
+    rotate_after: _OptionalKey[str] = _OptionalKey()
+    expires: _OptionalKey[str] = _OptionalKey()
+    before_expiry: _OptionalKey[str] = _OptionalKey()
+    on_leak: _OptionalKey[str] = _OptionalKey()
+    overlap: _OptionalKey[str] = _OptionalKey()
+    window: _OptionalKey[str] = _OptionalKey()
+    approve: _OptionalKey[bool] = _OptionalKey()
 
     def __init__(self, variable: str, table: Mapping[str, Any]) -> None:
         self.variable = variable
@@ -174,10 +210,6 @@ class Declaration:
     def _describe_file(self, table: Mapping[str, Any]) -> DeliveryFile:
         name = table.get("file") or self.entry
         return DeliveryFile(name, int(table.get("mode", "0400"), 8), table.get("variable") or self.variable)
-
-    def __getattr__(self, name: str) -> Any:
-        """Any other key of the grammar; ``None`` if no file sets it."""
-        return self.table.get(name)
 
 
 class Manifest:

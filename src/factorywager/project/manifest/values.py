@@ -31,7 +31,7 @@ def build_values_schema(manifest: Manifest) -> dict[str, Any]:
 
 
 def _build_value_schema(declaration: Declaration) -> dict[str, Any]:
-    schema = {} if declaration.about is None else {"description": declaration.about}
+    schema: dict[str, Any] = {} if declaration.about is None else {"description": declaration.about}
     schema |= _build_type_schema(parse_type(declaration.type))
     if schema.get("type") == "string":
         schema |= {
