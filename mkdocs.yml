@@ -75,7 +75,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Sync two stores: guides/sync.md
           - Offline cache: guides/offline.md
       - Manage secrets:
-          - Everyday commands: guides/daily.md
+          - Personal passwords: guides/personal-passwords.md
           - Terminal UI: guides/ui.md
           - Move secrets out of other files: guides/migrate.md
           - git, Docker and npm: guides/integrate.md
@@ -96,7 +96,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Write a store or driver plugin: guides/providers.md
       - Work on other systems:
           - PowerShell: guides/powershell.md
-          - SSH, WSL and headless servers: guides/places.md
+          - SSH, WSL and headless servers: guides/headless.md
   - Reference:
       - Command line: reference/cli.md
       - Environment variables: reference/environment.md
@@ -124,7 +124,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Agents and sandboxes:
           - Coding agents: reference/agents.md
           - Broker clients: reference/clients.md
-          - The agent sandbox: reference/contain.md
+          - The agent sandbox: reference/agent-sandbox.md
           - The install sandbox: reference/install-sandbox.md
       - Security:
           - Security model: SECURITY.md
@@ -132,7 +132,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Where checkup searches: reference/checkup.md
           - Protected secrets: reference/protection.md
           - Scanning: reference/scanning.md
-          - Encodings that scan finds: reference/forms.md
+          - Encodings that scan finds: reference/encodings.md
           - Rotation: reference/rotation.md
           - Database TLS: reference/database-tls.md
           - Audit records: reference/audit-log.md

@@ -102,7 +102,7 @@ def test_the_installation_steps_warn_of_powershell_s_alias(page: Path) -> None:
 @pytest.mark.long
 @pytest.mark.settings("bash")
 def test_the_everyday_commands_store_and_read_a_secret(machine: Machine) -> None:
-    follow(parts("../guides/daily.md")["Store and read a secret"], machine("ada"), secret="hf_example8Hq2Zx9L")
+    follow(parts("../guides/personal-passwords.md")["Store and read a secret"], machine("ada"), secret="hf_example8Hq2Zx9L")
 
 
 @pytest.mark.long
