@@ -16,7 +16,8 @@ _TIMEOUT: Final = 40.0  # seconds; the broker may have to read a remote store
 
 
 def fetch_status(address: str) -> dict[str, Any]:
-    """
+    """Ask a running broker for its status.
+
     Args:
         address: the broker's URL, with its password.
 

@@ -162,18 +162,26 @@ def resolve_declared(
     if delivery is None:
         choice = resolver.describe_choice()
         return DeclaredValues(
-            values, files, secret, hidden, known, values, spellings=spellings, choice=choice, stale_names=replaced
+            values=values,
+            files=files,
+            secret_values=secret,
+            withheld=hidden,
+            known_names=known,
+            dotenv_overrides=values,
+            spellings=spellings,
+            choice=choice,
+            stale_names=replaced,
         )
     texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(encode_name(name))) is not None}
     yield from delivery.compute_variables(texts)
     settings = delivery.read_settings(texts)
     return DeclaredValues(
-        _encode(delivery.variables),
-        files,
-        secret | _encode(delivery.list_secrets_to_mask(taken=outcomes)),
-        [*hidden, *map(encode_name, delivery.unset)],
-        {*known, *map(encode_name, delivery.declared_elsewhere)},
-        {
+        values=_encode(delivery.variables),
+        files=files,
+        secret_values=secret | _encode(delivery.list_secrets_to_mask(taken=outcomes)),
+        withheld=[*hidden, *map(encode_name, delivery.unset)],
+        known_names={*known, *map(encode_name, delivery.declared_elsewhere)},
+        dotenv_overrides={
             encode_name(name): values[encode_name(name)]
             for name in texts
             if name not in resolver.dotenv.layout_by_variable

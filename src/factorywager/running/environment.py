@@ -33,9 +33,8 @@ _ENV_SNAPSHOT_VARIABLES: Final = (
     b"__FNOX_SESSION",
 )
 
-_MIN_VALUE_BYTES: Final = (
-    4  # bytes of a value that is looked for in a stash; a shorter one stands in any text by chance
-)
+# The shortest value that is looked for in a stash; a shorter one can occur in any text by chance.
+_MIN_VALUE_BYTES: Final = 4
 _MAX_STASH_BYTES: Final = 1 << 24  # bytes, unpacked
 
 _PREFIX: Final = PREFIX.encode()

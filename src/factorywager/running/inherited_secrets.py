@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-_MIN_VALUE_BYTES: Final = (
-    16  # bytes; a shorter value, such as the password "postgres", may be in other variables by chance
-)
+# A shorter value, such as the password "postgres", may be in other variables by chance.
+_MIN_VALUE_BYTES: Final = 16
 
 
 def replace_copies(variables: Mapping[bytes, bytes], placeholders: Mapping[bytes, bytes]) -> dict[bytes, bytes]:

@@ -103,9 +103,8 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
         value = environment.pop(name)
         try:
             plain = b64decode(value) if is_encoded else value
-            placeholder = (
-                yield from request_placeholder(name.decode(), plain, registry, Deadline(_NPM_TIMEOUT), texts)
-            ).encode()
+            text = yield from request_placeholder(name.decode(), plain, registry, Deadline(_NPM_TIMEOUT), texts)
+            placeholder = text.encode()
         except (AccessDeniedError, ValueError) as error:
             warn(f"cannot pass npm its credentials for {registry}: {error}", BestPracticeWarning)
         else:

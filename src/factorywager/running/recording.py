@@ -46,9 +46,8 @@ class OriginTracker:
         for name in {*(inherited.origins if everything else ()), *settings, *self._declared.stale_names}:
             if name not in kept or name in self._declared.stale_names:
                 environment.pop(encode_name(name), None)
-                if (
-                    name in inherited.caller_variables and name in inherited.replaceable
-                ):  # its value before the shell hook ran
+                # Restore its value from before the shell hook ran.
+                if name in inherited.caller_variables and name in inherited.replaceable:
                     environment[encode_name(name)] = os.fsencode(inherited.caller_variables[name])
         return environment
 

@@ -37,8 +37,8 @@ def find_references(
                 raise
         elif whole and at > 0 and not value[at - 1 : at].isalnum():
             raise ArgumentValueError(
-                f"{_decode_name(name)} in {source_label} has a reference inside a longer value, where it "
-                "cannot be resolved",
+                f"{_decode_name(name)} in {source_label} has a reference inside a longer value, "
+                "where it cannot be resolved",
                 hint="make the reference the whole value, or compose the value in factorywager.toml",
             )
     return found

@@ -6,6 +6,7 @@ import os
 from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
+from ..model import Secret
 from ..model.home import start_hooks_directory
 from ..model.named_tuple import NamedTuple
 from ..model.paths import identify_path
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from ..addons.leases.renewal import LeaseRenewal
     from ..cli.session import Session
     from ..flow import Flow
-    from ..model import Secret
     from ..project.dotenv.delivery import DeliveryRequest
     from ..project.manifest.compiled import Declaration, DeliveryFile, Manifest
     from ..project.project import Project
@@ -127,8 +127,6 @@ class RunResources:
         answer = self._answers.get(declaration.variable)
         if answer is None:
             answer = self._answers[declaration.variable] = self.session.prompts.secret(declaration.variable)
-        from ..model import Secret
-
         return Secret(answer.bytes)
 
     def start_watch(self, mode: str, signal: str) -> None:

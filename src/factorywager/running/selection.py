@@ -56,8 +56,8 @@ class VariableSelection:
             if file is not None and (skipped := [name for name in file.lines if name not in known]):
                 relative_path = format_path(base)
                 warn(
-                    f"skipped {', '.join(skipped)} in {relative_path}; to include that file, add it to `files` "
-                    "under [dotenv]"
+                    f"skipped {', '.join(skipped)} in {relative_path}; "
+                    "to include that file, add it to `files` under [dotenv]"
                 )
         if not self.settings:
             return {}

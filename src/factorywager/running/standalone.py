@@ -63,6 +63,13 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     prepared = ChildEnvironment(build_environment(parent, {name: found[name] for name in variables}, blank), found, {})
     masks_output = request.masks_output or is_brokered  # the agent passes the output on to its model
     origins = OriginTracker(None, session.settings, None).find_origins(prepared)
+    command_input = CommandInput([program, *arguments], prepared, files=(), origins=origins)
     return RunPlan(
-        CommandInput([program, *arguments], prepared, (), None, origins), masks_output, None, False, {}, (), ()
+        command_input,
+        masks_output=masks_output,
+        project=None,
+        is_empty=False,
+        dotenv_overrides={},
+        warnings=(),
+        advice=(),
     )

@@ -24,9 +24,9 @@ def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: 
         command = Command([program, "encrypt", "--pretty", f"--name={name}", "-", "-"], systemd_variables)
         finished = RunProcess(command, deadline, stdin_data=value).perform()
         if finished.status != 0:
+            reason = finished.error_line or f"systemd-creds exited with status {finished.status}"
             raise PlatformError(
-                f"cannot encrypt {name}: "
-                f"{finished.error_line or f'systemd-creds exited with status {finished.status}'}",
+                f"cannot encrypt {name}: {reason}",
                 hint="run this as root; only root can read the machine's encryption key",
             )
         parts.append(finished.output.decode())

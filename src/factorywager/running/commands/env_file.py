@@ -49,10 +49,10 @@ class Options(ScopedOptions):
 def run(session: Session, options: Options) -> Result[None]:
     if sys.platform == "win32":
         raise PlatformError(
-            "`fw project env-file` is not supported on Windows, which cannot create a named pipe in a project "
-            "directory",
-            hint="use `fw run -- COMMAND`; if the command needs a file, declare the variable with `as = { file = "
-            '"NAME" }`',
+            "`fw project env-file` is not supported on Windows, "
+            "which cannot create a named pipe in a project directory",
+            hint="use `fw run -- COMMAND`; "
+            'if the command needs a file, declare the variable with `as = { file = "NAME" }`',
         )
     import signal
 

@@ -265,8 +265,9 @@ def _list_new_file_paths(project: Project, shell: str) -> list[str]:
 
 
 def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tuple[Project | None, str]:
-    """The directory's project if it has something to load and is allowed, and the level as for
-    `delivery.list_deliverable`.
+    """Return the directory's project, if it is allowed and has something to load, and its delivery level.
+
+    The level is the one that `project.delivery.list_deliverable` takes.
     """
     from ...project.start_hooks.switches import is_node_hook_on
     from ...project.trust import Trust
@@ -366,7 +367,7 @@ def _resolve_shell_values(
 
             may_deliver = make_name_filter(manifest, found, (), (), is_scoped=False)
             request = DeliveryRequest(
-                own_variables, notes.append, (), level, (), may_deliver, callers_first=False, is_hook=True
+                own_variables, notes.append, level=level, may_deliver=may_deliver, callers_first=False, is_hook=True
             )
             mention = partial(mention_once, session.output)
             delivery = DotenvDelivery(resolver, request._replace(advise=notes.append, mention=mention, may_edit=True))

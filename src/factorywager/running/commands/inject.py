@@ -75,17 +75,16 @@ def run(session: Session, options: Options) -> Result[Injected]:
         }
         return {**fields, "text": text} if shown else fields
 
-    notes = (
-        [] if slots else [f"{options.template} has nothing to fill in; write {{{{ NAME }}}} where a value should go."]
-    )
+    notes = []
+    if not slots:
+        notes.append(f"{options.template} has nothing to fill in; write {{{{ NAME }}}} where a value should go.")
     if shown:
         if not session.output.as_json:
             write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
     count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
-    done = (
-        f"{options.past_or_would('filled in', 'fill in').capitalize()} {count} in {options.output or options.template}."
-    )
+    verb = options.past_or_would("filled in", "fill in").capitalize()
+    done = f"{verb} {count} in {options.output or options.template}."
     return Result(document, note=[done, *notes])
 
 
