@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.cli.command_session import CommandSession
 from factorywager.cli.options import OptionField, flag
+from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError
-from factorywager.running.commands import agent_run
+from factorywager.running.commands import agent_run, export
 from factorywager.running.options import Options
 from harness.command_line import CommandLine
 
@@ -75,6 +77,15 @@ def test_a_new_option_is_an_error_in_each_mode(mode: str) -> None:
 
     with pytest.raises(ArgumentValueError, match=f"{mode} cannot be used with --new"):
         parse_options(Extended, [mode, "--new", "true"], "fw run").check()
+
+
+def test_a_new_option_is_an_error_in_an_export_of_the_store() -> None:
+    class Extended(export.Options):
+        new: bool = flag("--new", help="an option that would limit a project's export")
+
+    options = parse_options(Extended, ["--all", "--new"], "fw export")
+    with pytest.raises(ArgumentValueError, match="--all cannot be used with --new"):
+        export.run(CommandSession("export", options, Output()), options)
 
 
 def test_agent_run_accepts_the_options_in_its_help() -> None:

@@ -47,6 +47,8 @@ def export_all(session: Session, options: Options) -> Result[Any]:
         ConflictError: there is a file of that name.
         NotFoundError: there is nothing to write.
     """
+    # `Options.EXCLUSIVE` has rejected a scope, unless it is empty.
+    options.reject_other_options("--all", allowed=("format", "force", "output", "reason", "scope"))
     if options.format not in MANAGER_FORMATS:
         raise ArgumentValueError(
             "specify the password manager to export to", hint=f"add --format with one of: {', '.join(MANAGER_FORMATS)}"
