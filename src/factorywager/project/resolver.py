@@ -1,12 +1,29 @@
-"""`Resolver`: finds the values of a project's declarations. Every command and the library read them through it.
+"""`Resolver` finds the values of a project's variables. Every command and the library read them through it.
 
-The sources in a declaration's chain are queried in order, and the first that has the value wins. A source without the
-value is skipped. A source that *fails* ends the search with its error, unless its chain item has
-``on_failure = "next"``. The stored value is then converted for delivery (`project.manifest.conversion`). If no source
-has one, the default is used, or else a value is generated. Composed values are built last, in dependency order.
+A *declaration* is a variable's table in the manifest, and its *chain* lists the *sources* that may have the value, such
+as a store, the environment or a command. A *place* says where a value came from, in words for a message. An *outcome*
+holds the value, or the reason why there is none. The *caller* is whoever started this process. A variable is *imported*
+if it is under a ``[dotenv]`` table, so that it also has a line in a dotenv file. A *setting* is a variable that such a
+file sets and the manifest does not declare.
 
-For a variable under a ``[dotenv]`` table, its line in the dotenv file is the fallback. When starting a program
-(``files_first``), that line takes precedence.
+The first of these steps that applies decides a declared variable's value. Steps 1, 2 and 6 are only for imported
+variables. ``callers_first``, ``files_first`` and ``mint`` are arguments of `Resolver.resolve_all`.
+
+1. The caller's own environment variable, with ``callers_first``.
+2. A value that the user has typed on the line in the dotenv file, with ``files_first``. A line that is commented out
+   also counts, and leaves the variable without a value.
+3. The first source in the chain that has a value. A source that *fails* ends the search with its error, unless its
+   chain item has ``on_failure = "next"``.
+4. The declaration's default.
+5. A generated value, if the declaration asks for one. Without ``mint``, the outcome only says that it would be made.
+6. The value on the line in the dotenv file, as a fallback.
+
+There are three exceptions:
+
+- A *composed* variable skips steps 3 to 6. It is built last, from a template and other variables, its *inputs*.
+- Where step 2 applies, the caller's variable beats the line even without ``callers_first``.
+- Without ``files_first``, a line in a profile's file, such as ``.env.production``, wins over all steps if the profile
+  has no stored value of its own.
 
 Each source gets one query for all the values that it may have, and blocking sources are queried concurrently, under one
 deadline. Only a store gets a second query, which looks for the missing values under their variable names.
@@ -39,7 +56,7 @@ from .delivery_record import describe_choice
 from .manifest import conversion
 from .manifest.compiled import DEFAULT_PROFILE, Declaration
 from .outcome import ValueOutcome, ValueStatus, reject_untrusted
-from .sources.search import ChainSearch
+from .sources.search import ChainLookup, ChainSearch
 from .sources.source import EnvironmentSource, Source, SourceAttempt, describe_failure
 from .sources.sources import ProjectSources
 
@@ -54,22 +71,27 @@ if TYPE_CHECKING:
 
 _REFERENCE = re.compile(b"fw://")
 _NUL_OR_NON_ASCII = re.compile(b"[^\x01-\x7f]")
-_PROFILES_WITHOUT_DEFAULTS = frozenset({"prod", "production"})  # a secret has no default there
+_PRODUCTION_PROFILES = frozenset({"prod", "production"})
 
 
 class Resolver:
-    """Finds the values that a project declares.
+    """Finds the values of a project's variables. `resolve_all` is the main method.
 
     Args:
-        project: the project.
-        operations: the store in use.
-        environment: passed to the programs that it starts. The ``env`` source reads those that `fw` did not set.
-        timeout: seconds for one call, all sources together; ``None`` for no limit.
-        ask: prompts for a value, hidden; ``None`` if prompts are not possible.
-        allowed: whether the project's manifests may start programs and read files outside of the project; called only
-            when they try to.
-        settings: for further stores; by default those of this process.
-        leases: obtains credentials for one run of a program; only callers that run one have it.
+        project: the project, with its profiles selected.
+        operations: reads and writes the selected store.
+        environment: the variables for the programs that sources start. The ``env`` source reads only those that `fw`
+            did not set.
+        timeout: the seconds that one call may take, for all sources together; ``None`` for no limit.
+        ask: prompts for a value without showing it; ``None`` if prompts are not possible.
+        allowed: returns whether the user has allowed the project to start programs and read files outside of its
+            folder. It is called only when the project needs permission.
+        settings: the configuration of `fw`, used to open other stores; by default that of this process.
+        leases: obtains short-lived credentials for a program; ``None`` if no program will be started.
+
+    Attributes:
+        differing_from_team: the variables resolved so far whose value in the selected store is not the team's.
+        is_nested: whether an outer `fw run` or the shell hook may have set variables in the environment.
 
     .. versionadded:: 1.4
     """
@@ -90,35 +112,18 @@ class Resolver:
         self.manifest = project.manifest
         self.operations = operations
         self.is_allowed = allowed
-        self.differing_from_team: list[str] = []  # variables whose value in the store in use is not the team's
+        self.differing_from_team: list[str] = []
         self._environment = environment
         self._timeout = timeout
         self.settings = settings or Settings.current()
-        self.is_nested = DELIVERED_VARIABLE in environment or HOOK_STATE in environment  # `fw` may have set variables
-        self._sources = ProjectSources(project, operations, environment, ask, allowed, settings, leases)
+        self.is_nested = DELIVERED_VARIABLE in environment or HOOK_STATE in environment
+        self._sources = ProjectSources(
+            project, operations, environment=environment, ask=ask, allowed=allowed, settings=settings, leases=leases
+        )
 
-    @cached_property
-    def inheritance(self) -> InheritedEnvironment:
-        """Which variables of the environment `fw` has set."""
-        from .inheritance import InheritedEnvironment
-
-        return InheritedEnvironment(self._environment, self.project, self.settings)
-
-    @property
-    def environment(self) -> Mapping[str, str]:
-        """The caller's own variables."""
-        return self.inheritance.caller_variables if self.is_nested else self._environment
-
-    def limit_environment(self, variables: Mapping[str, str]) -> None:
-        """Take only these for the caller's variables; programs still get all. Call it before any other use."""
-        from .inheritance import InheritedEnvironment
-
-        self.inheritance = InheritedEnvironment(variables)
-        self.is_nested = True
-
-    def describe_choice(self, modes: Collection[str] = ()) -> str:
-        """See `delivery_record.describe_choice`."""
-        return describe_choice(self.manifest, self.settings, modes)
+    def close(self) -> None:
+        """Close the stores that the manifest's sources have opened. The selected store stays open."""
+        self._sources.close()
 
     @cached_property
     def dotenv(self) -> DotenvSources:
@@ -127,72 +132,21 @@ class Resolver:
 
         return DotenvSources(self.project, self.environment)
 
-    def open_directory(self, directory: str, profile: str | None) -> Resolver:
-        """A resolver for another folder of the repository or another profile; the caller closes it.
+    @cached_property
+    def inheritance(self) -> InheritedEnvironment:
+        """The environment, split into the caller's own variables and those that `fw` has set."""
+        from .inheritance import InheritedEnvironment
 
-        Args:
-            profile: ``None`` for the active ones, if that project has them.
+        return InheritedEnvironment(self._environment, self.project, self.settings)
 
-        Raises:
-            NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load_project`.
-        """
-        active = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]
-        if profile is None and active:
-            with suppress(ArgumentValueError):
-                return self.open_profiles(directory, active)
-        return self.open_profiles(directory, [profile] if profile else ())
+    @property
+    def environment(self) -> Mapping[str, str]:
+        """The caller's own variables, without those that `fw` has set."""
+        if self.is_nested:
+            return self.inheritance.caller_variables
+        return self._environment
 
-    def open_profiles(self, directory: str, profiles: Sequence[str]) -> Resolver:
-        """Like `open_directory`, with exactly these profiles."""
-        from ..model import __version__
-        from .project import load_project
-
-        def is_allowed() -> bool:
-            from .trust import Trust
-
-            return Trust().is_allowed(other)
-
-        other = load_project(directory, profiles, self._environment, __version__)
-        return self._derive(Resolver, other, self.operations, is_allowed)
-
-    def with_operations(self, kind: type[Resolver], operations: Operations) -> Resolver:
-        """A resolver for the same project that reads through other operations; the caller closes it."""
-        other = self._derive(kind, self.project, operations, self.is_allowed)
-        other.dotenv = self.dotenv
-        return other
-
-    def _derive(
-        self, kind: type[Resolver], project: Project, operations: Operations, allowed: Callable[[], bool]
-    ) -> Resolver:
-        environment, timeout, settings = self._environment, self._timeout, self.settings
-        other = kind(project, operations, environment=environment, timeout=timeout, allowed=allowed, settings=settings)
-        other._sources.team_stores = self._sources.team_stores
-        return other
-
-    def open_members(self) -> Iterator[Resolver]:
-        """Resolvers for the imported apps below this project's folder that have a manifest; the caller closes each."""
-        for folder in self.project.list_member_folders():
-            try:
-                member = self.open_directory(folder, None)
-            except ArgumentValueError as error:  # its locations are relative to the app's folder
-                error.message = f"{format_path(folder)}: {error.message}"
-                raise
-            if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
-                yield member
-
-    def is_inherited(self, name: str) -> bool:
-        """Whether a variable may only come from the environment; see `BrokeredResolver`."""
-        return False
-
-    def exclude_served_file(self, path: str) -> None:
-        """Note a file of the values that this process serves itself, so that none is looked for in it."""
-        self._sources.served_path = identify_path(path)
-        for layout in self.dotenv.layouts:
-            layout.ignored = self._sources.served_path
-
-    def close(self) -> None:
-        """Close the stores that were opened for the project's own sources; the one in use stays open."""
-        self._sources.close()
+    # --- which value wins -----------------------------------------------------------------------
 
     def resolve_all(
         self,
@@ -204,21 +158,22 @@ class Resolver:
         unlock: bool = True,
         files_first: bool = False,
     ) -> Flow[dict[str, ValueOutcome]]:
-        """The outcome of each of these declarations, in the order of the files.
+        """Return the outcomes of declared variables, in the manifest's order.
 
-        A source's failure is not raised: the outcome has it.
+        The module's docstring lists the steps. If a source fails, its error is in the outcome and is not raised.
 
         Args:
-            names: the variables; ``None`` for all.
-            mint: whether values that are missing are generated and stored, where declarations say so.
-            ask: whether prompts are allowed.
-            callers_first: whether the environment wins for variables under a ``[dotenv]`` table, as it does over
-                a dotenv file.  That is right for starting a program, and not for showing or changing stored values.
-            unlock: whether protected secrets are unlocked, if the operations may do that.
-            files_first: whether a live or commented-out line in a dotenv file wins, as it does for a program.
+            names: the variables to resolve; ``None`` for all.
+            mint: whether to generate and store missing values where the declaration asks for that, and to update the
+                cache of sources that have a ``max_age``.
+            ask: whether a ``prompt`` source may ask the user for a value.
+            callers_first: whether the caller's environment wins for imported variables, as it does over a dotenv file.
+                That is right for starting a program, but not for showing or changing stored values.
+            unlock: whether to unlock protected secrets, if `operations` has a key or may prompt for one.
+            files_first: whether a typed or commented-out line in a dotenv file wins, as it does for a program.
 
         Raises:
-            ArgumentValueError: a name is not declared, or a profile demands a reason and the caller gives none.
+            ArgumentValueError: a name is not declared, or a profile requires a reason and the caller gave none.
         """
         if self.manifest.needs_reason and self.operations.caller.reason is None:
             profiles = ", ".join(self.manifest.profiles)
@@ -226,293 +181,196 @@ class Resolver:
                 f"a reason is required to read the values of {self.manifest.project} (profiles: {profiles})",
                 hint="say why you need them (FACTORYWAGER_REASON)",
             )
+
         declared = self.manifest.declarations
-        if names is not None:
+        if names is None:
+            requested_names = set(declared)
+        else:
             check_declared(self.manifest, names)
-        listed = set(declared if names is None else names)
-        wanted = {name: declaration for name, declaration in declared.items() if name in listed}
-        needed = self._add_inputs(wanted)
+            requested_names = set(names)
+        requested = {name: declaration for name, declaration in declared.items() if name in requested_names}
+        requested_and_inputs = self._collect_with_inputs(requested)
         deadline = Deadline(self._timeout)
 
-        def search(declarations: Collection[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            from_files: dict[str, ValueOutcome] = {}
+        def search(variables: Iterable[str]) -> Flow[dict[str, ValueOutcome]]:
+            """Apply steps 1 to 5 to these variables."""
+            declarations = [declared[name] for name in variables]
+            overrides: dict[str, ValueOutcome] = {}
             if self.manifest.dotenvs:
-                from_files = yield from self.dotenv.resolve_from_files(self, declarations, files_first)
-            rest = [each for each in declarations if each.variable not in from_files]
-            return from_files | (
-                yield from self._search(rest, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
-            )
+                overrides = yield from self._find_overrides(
+                    declarations, callers_first=callers_first, files_first=files_first
+                )
+                declarations = [
+                    self.dotenv.skip_stale(declaration)
+                    for declaration in declarations
+                    if declaration.variable not in overrides
+                ]
+            from_sources = yield from self._search_sources(declarations, deadline, mint=mint, ask=ask, unlock=unlock)
+            return overrides | from_sources
 
-        outcomes = yield from search(needed.values())
+        outcomes = yield from search(requested_and_inputs)
+
         if self.manifest.dotenvs:
-            yield from self.dotenv.complete(
-                outcomes, lambda more: search([declared[name] for name in more]), callers_first=callers_first
-            )
+            # Read the values on the lines (steps 2 and 6). A line may use other variables, which `search` then finds.
+            yield from self.dotenv.complete(outcomes, search, callers_first=callers_first)
             if files_first:
+                # A program can start without a variable whose line is empty or commented out.
                 self.dotenv.relax_absent(outcomes)
-        if any(name not in outcomes for name in needed):
+
+        # Only composed variables can still lack an outcome.
+        if any(name not in outcomes for name in requested_and_inputs):
             from .composition import ValueComposer
 
-            ValueComposer(self._validate, self._report_missing).compose_all(needed, outcomes)
-        for name, declaration in wanted.items():
-            value = outcomes[name].value
-            if value is not None and not self._sources.may_set(declaration, value):
-                outcomes[name] = reject_untrusted(outcomes[name])
-            elif value is not None:
-                _warn_of_op_reference(outcomes[name], value)
-        for name, outcome in outcomes.items():
-            if name not in wanted and outcome.value is not None:
-                outcome.value.wipe()
-        return {name: outcomes[name] for name in wanted}
+            composer = ValueComposer(self._validate, self._report_missing)
+            composer.compose_all(requested_and_inputs, outcomes)
 
-    def resolve_for_program(
-        self,
-        names: Sequence[str],
-        *,
-        mint: bool = False,
-        ask: bool = False,
-        callers_first: bool = False,
-        unlock: bool = True,
-    ) -> Flow[dict[str, ValueOutcome]]:
-        """Like `resolve_all` with ``files_first``.
-
-        A value that cannot be read again is taken from an outer `fw run`.
-        """
-        resolve = partial(self.resolve_all, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
-        if not (self.is_nested and self.inheritance.reusable):
-            return (yield from resolve(names, files_first=True))
-        check_declared(self.manifest, names)
-        operations = self.operations.unprompted()
-        operations.interactive = False
-        quiet = self.with_operations(Resolver, operations)
-        quiet.inheritance, quiet.differing_from_team = self.inheritance, self.differing_from_team
-        try:
-            found = yield from self.inheritance.resolve_reusable(quiet, names, callers_first=callers_first)
-        finally:
-            quiet.close()
-        found |= yield from resolve([name for name in names if name not in found], files_first=True)
-        return {name: found[name] for name in self.manifest.declarations if name in found}
-
-    def predict_run(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
-        """Return outcomes whose ``source`` is the place from which a program under `run` gets each value."""
-        outcomes = yield from self.resolve_for_program(names, callers_first=True)
-        for name, each in outcomes.items():
-            if each.value is not None and self.dotenv.read_caller_value(name) is not None:
-                outcomes[name] = self._validate(each.declaration, each.value, f"env (${name})", (), is_extracted=True)
+        for name, declaration in requested.items():
+            outcome = outcomes[name]
+            if outcome.value is None:
+                continue
+            # Only a project that the user has allowed may set a dangerous variable, such as LD_PRELOAD.
+            if self._sources.may_set(declaration, outcome.value):
+                _warn_if_1password_reference(outcome, outcome.value)
             else:
-                outcomes[name] = self.dotenv.prefer_file(each)
-        return outcomes
+                outcomes[name] = reject_untrusted(outcome)
 
-    def list_settings(self) -> Collection[str]:
-        """Return the variables that an imported file sets and the manifest does not declare. No value is read."""
-        return self.dotenv.settings.keys() if self.manifest.dotenvs else ()
+        # Inputs that were not requested are not returned, so nobody else can wipe them.
+        for name, outcome in outcomes.items():
+            if name not in requested and outcome.value is not None:
+                outcome.value.wipe()
+        return {name: outcomes[name] for name in requested}
 
-    def read_settings(
-        self, names: Iterable[str] | None = None, *, callers_first: bool = False, unlock: bool = True
-    ) -> Flow[dict[str, ValueOutcome]]:
-        """Return the outcomes of those names that are settings; ``None`` for all. Check them with `require`.
-
-        A setting comes from the imported file, with the selected profile's mode file over the base file. ``source`` is
-        that file's path. The declaration is marked ``secret`` if the value is built from a secret or looks like one.
-
-        Args:
-            callers_first: whether the caller's own variable wins, as it does in a program.
-            unlock: see `resolve_all`, which finds the secrets that settings are built from.
-        """
-        known = self.list_settings()
-        if not (wanted := [name for name in (known if names is None else names) if name in known]):
-            return {}
-        from .dotenv.settings import read_settings
-
-        return (yield from read_settings(self, wanted, callers_first=callers_first, unlock=unlock))
-
-    def read_variables(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
-        """Return the outcomes of variables by name, whether they are declared or settings; raises as `resolve_all`."""
-        settings = yield from self.read_settings(names)
-        return settings | (
-            yield from self.resolve_all([name for name in names if name not in settings], files_first=True)
-        )
-
-    def list_inputs(self, names: Iterable[str]) -> list[str]:
-        """These variables, with each composed one replaced by those that it is made of.
-
-        Raises:
-            ArgumentValueError: a name is not declared.
-        """
-        names = list(names)
-        self.check_names(names)
+    def _collect_with_inputs(self, names: Collection[str]) -> dict[str, Declaration]:
+        """Return the declarations of these variables and of their direct and indirect inputs, in manifest order."""
         declared = self.manifest.declarations
-        needed = self._add_inputs({name: declared[name] for name in names})
-        return [name for name, declaration in needed.items() if declaration.compose is None]
-
-    def check_names(self, names: Sequence[str]) -> None:
-        """Like `check_declared`, but the error says so if a dotenv file sets the variable.
-
-        Raises:
-            ArgumentValueError: a name is not declared.
-        """
-        for name in names:
-            if name not in self.manifest.declarations and name in self.list_settings():
-                primary = self.dotenv.settings[name].find_primary_file(name)
-                raise ArgumentValueError(
-                    f"{name} is a setting in {primary and format_path(primary.path)}, and not declared in the manifest",
-                    hint=f"run `fw get {name}` to see its value, or edit the file to change it",
-                )
-        check_declared(self.manifest, names)
-
-    def require(self, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
-        """Raise one error for everything that is missing or not valid; see `requirement.require_values`."""
-        if self.manifest.groups or any(each.value is None for each in outcomes.values()):
-            from .requirement import require_values
-
-            require_values(self, outcomes, is_for_run=is_for_run)
-
-    def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
-        """The due dates of values whose declaration has a policy and whose store keeps dates."""
-        from .due_dates import find_due_dates
-
-        return find_due_dates(outcomes, self._sources)
-
-    def find_info(
-        self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
-    ) -> Flow[Info | None]:
-        """The store's information on the entry that has a value, such as its modification time and expiry."""
-        from .due_dates import find_entry_info
-
-        return find_entry_info(outcome, self._sources, {} if listed is None else listed)
-
-    def find_writable_store(self, declaration: Declaration) -> StoreSource | None:
-        """The store to which a new value goes; ``None`` if no source in the chain keeps values."""
-        return self._sources.find_writable_store(declaration)
-
-    def list_stores(self, declaration: Declaration) -> list[StoreSource]:
-        """The writable stores in its chain, in order."""
-        return [self._sources.open_store(name) for name in self.manifest.list_writable_sources(declaration)]
-
-    def list_entries(self, names: Iterable[str]) -> list[Ref]:
-        """Return the entries of the store in use that may hold these variables or their inputs; none is read."""
-        declared, sources = self.manifest.declarations, self.manifest.sources
-        return [
-            ref
-            for each in self._add_inputs({name: declared[name] for name in names if name in declared}).values()
-            for item in each.chain
-            if sources[item.source]["kind"] == "store" and each.foreign_entry is None
-            for ref in self._sources.open_store(item.source).list_refs(each)
-        ]
-
-    def open_sources(self, *, ask: bool = False, update_cache: bool = False) -> Mapping[str, Source]:
-        """Return the manifest's sources by name; nothing is connected yet. See `ProjectSources.open_all`."""
-        opened = self._sources.open_all(ask=ask, update_cache=update_cache)
-        if not self.is_nested:
-            return opened
-        env_sources = {
-            name: EnvironmentSource(name, source_keys.get("prefix", ""), self.environment)
-            for name, source_keys in self.manifest.sources.items()
-            if source_keys["kind"] == "env"
-        }
-        return ChainMap[str, Source](env_sources, opened)  # type: ignore[arg-type]  # it is only read
-
-    def read_forwarded(
-        self, declarations: Sequence[Declaration], deadline: Deadline
-    ) -> Flow[tuple[dict[str, ValueOutcome], list[Declaration]]]:
-        """Return the values that `fw project ssh` has forwarded, and the declarations that still need a search."""
-        from .sources.forwarded import read_forwarded
-
-        operations, declared = self.operations.until(deadline), self.manifest.declarations
-        values, rest = yield from read_forwarded(operations, self.manifest, declarations, self.environment)
-        return {
-            name: self._validate(declared[name], value, "the forwarded store", (), is_extracted=True)
-            for name, value in values.items()
-        }, rest
-
-    def describe_sources(self, declaration: Declaration) -> list[str]:
-        """The places of its chain's sources, in order; none is asked."""
-        opened = self.open_sources()
-        return [opened[item.source].describe_location(declaration) for item in declaration.chain]
-
-    # --- internals ----------------------------------------------------------------------------
-
-    def _search(
-        self,
-        declarations: Iterable[Declaration],
-        deadline: Deadline,
-        *,
-        mint: bool,
-        ask: bool,
-        callers_first: bool,
-        unlock: bool,
-    ) -> Flow[dict[str, ValueOutcome]]:
-        """The outcomes of these, except composed values that the caller has not set."""
-        to_query = list(declarations)
-        outcomes: dict[str, ValueOutcome] = {}
-        if self.manifest.dotenvs:
-            outcomes = self.dotenv.resolve_from_caller(to_query) if callers_first else {}
-            to_query = [self.dotenv.skip_stale(each) for each in to_query if each.variable not in outcomes]
-        if self.operations.name == FORWARDED_STORE and to_query:
-            forwarded, to_query = yield from self.read_forwarded(to_query, deadline)
-            outcomes |= forwarded
-        search = ChainSearch(self.open_sources(ask=ask, update_cache=mint), deadline)
-        found = yield from search.run([each for each in to_query if each.table.get("compose") is None])
-        if unlock and any(lookup.failure is not None and lookup.failure.is_protected for lookup in found.values()):
-            yield from self._sources.unlock_values(found.values(), deadline)
-        if self.manifest.reads_team:
-            self.differing_from_team += yield from self._sources.compare_with_team(search, found, deadline)
-        if any(lookup.value is not None and _has_reference(lookup.value) for lookup in found.values()):
-            from .sources.references import expand_references
-
-            operations = self.operations if unlock else self.operations.locked()
-            yield from expand_references(operations.until(deadline), found.values(), self._sources.may_reach)
-        for name, lookup in found.items():
-            for warning in lookup.warnings:
-                warn(warning, UnreadableWarning)
-            outcome = self._build_outcome(lookup.declaration, lookup.value, lookup.place, lookup.tried, lookup.failure)
-            if outcome.status is ValueStatus.WOULD_GENERATE and mint:
-                may_set = self._sources.may_set(lookup.declaration)
-                outcome = (yield from self._generate(outcome)) if may_set else reject_untrusted(outcome)
-            outcomes[name] = outcome
-        return outcomes
-
-    def _add_inputs(self, wanted: Mapping[str, Declaration]) -> dict[str, Declaration]:
-        """These, and the inputs of composed values, in the order of the files."""
-        declared = self.manifest.declarations
-        names, pending = set(wanted), list(wanted)
-        while pending:
-            compose = declared[pending.pop()].table.get("compose")
-            if compose is None:
+        collected = set(names)
+        unvisited = list(names)
+        while unvisited:
+            declaration = declared[unvisited.pop()]
+            template = declaration.table.get("compose")
+            if template is None:
                 continue
             from .manifest.composing import list_inputs
 
-            for name in list_inputs(compose):
-                if name not in names:
-                    names.add(name)
-                    pending.append(name)
-        return {name: declaration for name, declaration in declared.items() if name in names}
+            for input_name in list_inputs(template):
+                if input_name not in collected:
+                    collected.add(input_name)
+                    unvisited.append(input_name)
+        return {name: declaration for name, declaration in declared.items() if name in collected}
 
-    def _build_outcome(
-        self,
-        declaration: Declaration,
-        value: Secret | None,
-        place: str | None,
-        tried: Sequence[SourceAttempt],
-        failure: FactoryWagerError | None,
-    ) -> ValueOutcome:
-        """The outcome of a search."""
+    def _find_overrides(
+        self, declarations: Sequence[Declaration], *, callers_first: bool, files_first: bool
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of the variables that the caller or a dotenv line decides (steps 1 and 2).
+
+        Where a line wins, the outcome is "missing" until `DotenvSources.complete` reads the line's value.
+        """
+        # For the lines of step 2, this call already prefers the caller's variable.
+        overrides = yield from self.dotenv.resolve_from_files(self, declarations, files_first)
+        if callers_first:
+            undecided = [declaration for declaration in declarations if declaration.variable not in overrides]
+            overrides |= self.dotenv.resolve_from_caller(undecided)
+        return overrides
+
+    def _search_sources(
+        self, declarations: Sequence[Declaration], deadline: Deadline, *, mint: bool, ask: bool, unlock: bool
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes from the chains, the defaults and generation (steps 3 to 5). Nothing is composed yet."""
+        outcomes: dict[str, ValueOutcome] = {}
+        remaining = declarations
+        if self.operations.name == FORWARDED_STORE and declarations:
+            # Under `fw project ssh`, the user's own machine has already searched the chains.
+            outcomes, remaining = yield from self.read_forwarded(declarations, deadline)
+
+        sources = self.open_sources(ask=ask, update_cache=mint)
+        chain_search = ChainSearch(sources, deadline)
+        not_composed = [declaration for declaration in remaining if declaration.table.get("compose") is None]
+        lookups = yield from chain_search.run(not_composed)
+
+        # Unlocking, the comparison with the team and the expansion of references all update the lookups in place.
+        if unlock and any(lookup.failure is not None and lookup.failure.is_protected for lookup in lookups.values()):
+            yield from self._sources.unlock_values(lookups.values(), deadline)
+
+        if self.manifest.reads_team:
+            # The team's value replaces an outdated copy, or a value that the selected profile only inherits.
+            differing_names = yield from self._sources.compare_with_team(chain_search, lookups, deadline)
+            self.differing_from_team.extend(differing_names)
+
+        if any(lookup.value is not None and _has_reference(lookup.value) for lookup in lookups.values()):
+            from .sources.references import expand_references
+
+            operations = self.operations
+            if not unlock:
+                operations = operations.locked()
+            yield from expand_references(operations.until(deadline), lookups.values(), self._sources.may_reach)
+
+        for name, lookup in lookups.items():
+            for warning in lookup.warnings:
+                warn(warning, UnreadableWarning)
+            outcome = self._build_outcome(lookup)
+            if mint and outcome.status is ValueStatus.WOULD_GENERATE:
+                if self._sources.may_set(lookup.declaration):
+                    outcome = yield from self._generate(outcome)
+                else:
+                    outcome = reject_untrusted(outcome)
+            outcomes[name] = outcome
+        return outcomes
+
+    def _build_outcome(self, lookup: ChainLookup) -> ValueOutcome:
+        """Turn the result of searching one chain into an outcome, using the default if no source had a value."""
+        declaration = lookup.declaration
+        tried = lookup.tried
+
+        failure = lookup.failure
         if failure is not None:
-            problem = failure.message if failure.is_protected else describe_failure(place or "", failure)
-            return ValueOutcome(declaration, ValueStatus.FAILED, None, place, tried, problem, failure)
-        if value is not None:
-            return self._validate(declaration, value, place, tried)
+            problem = failure.message if failure.is_protected else describe_failure(lookup.place or "", failure)
+            return ValueOutcome(
+                declaration, ValueStatus.FAILED, source=lookup.place, tried=tried, problem=problem, error=failure
+            )
+
+        if lookup.value is not None:
+            return self._validate(declaration, lookup.value, lookup.place, tried)
+
         default = declaration.default
         if default is not None and self.may_default(declaration):
-            return self._validate(declaration, Secret(default), "the default", tried, ValueStatus.DEFAULTED)
-        if self._sources.can_generate(declaration):
-            return ValueOutcome(
-                declaration, ValueStatus.WOULD_GENERATE, None, None, tried, "it has not been generated yet"
+            return self._validate(
+                declaration, Secret(default), place="the default", tried=tried, status=ValueStatus.DEFAULTED
             )
+
+        if self._sources.can_generate(declaration):
+            problem = "it has not been generated yet"
+            return ValueOutcome(declaration, ValueStatus.WOULD_GENERATE, tried=tried, problem=problem)
+
+        # A value that `fw run` would get from a prompt or a lease does not count as missing.
         per_run_status = self._sources.find_per_run_status(declaration)
         if per_run_status is not None:
-            return ValueOutcome(declaration, per_run_status, None, None, tried)
-        return self._report_missing(declaration, tried, None)
+            return ValueOutcome(declaration, per_run_status, tried=tried)
+
+        return self._report_missing(declaration, tried, problem=None)
+
+    def may_default(self, declaration: Declaration) -> bool:
+        """Return whether a variable may use its default. In a production profile, a secret may not."""
+        if not declaration.secret:
+            return True
+        return _PRODUCTION_PROFILES.isdisjoint(self.manifest.profiles)
+
+    def _generate(self, outcome: ValueOutcome) -> Flow[ValueOutcome]:
+        """Generate and store the value that an outcome lacks, and return the new outcome."""
+        declaration = outcome.declaration
+        try:
+            value, place = yield from self._sources.generate(declaration)
+        except FactoryWagerError as error:
+            problem = f"could not generate a value: {error}"
+            return ValueOutcome(declaration, ValueStatus.FAILED, tried=outcome.tried, problem=problem, error=error)
+        return self._validate(declaration, value, place, outcome.tried)
+
+    def _report_missing(
+        self, declaration: Declaration, tried: Sequence[SourceAttempt], problem: str | None
+    ) -> ValueOutcome:
+        """Return the outcome of a variable that has no value."""
+        is_required = self.manifest.requires(declaration)
+        status = ValueStatus.MISSING_REQUIRED if is_required else ValueStatus.MISSING_OPTIONAL
+        return ValueOutcome(declaration, status, tried=tried, problem=problem)
 
     def _validate(
         self,
@@ -524,16 +382,25 @@ class Resolver:
         *,
         is_extracted: bool = False,
     ) -> ValueOutcome:
+        """Extract the declared part of a value, check it against the declaration, and return the outcome.
+
+        An invalid value is wiped, and its outcome says what is wrong.
+
+        Args:
+            tried: the sources that were asked first and had no value.
+            status: the outcome's status if the value is valid. Nothing is extracted from a ``DEFAULTED`` value.
+            is_extracted: whether the declaration's ``line``, ``field`` and ``encoding`` have already been applied.
+        """
+        is_in_stored_form = status is ValueStatus.RESOLVED and not is_extracted
         try:
-            if (
-                status is ValueStatus.RESOLVED
-                and not is_extracted
-                and not conversion.is_delivered_as_stored(declaration)
-            ):
+            if is_in_stored_form and not conversion.is_delivered_as_stored(declaration):
                 extracted = conversion.extract_value(declaration, _copy_bytes(value))
                 value.wipe()
                 value = Secret(extracted)
-            if not conversion.accepts_any_text(declaration) or not _is_plain_text(value):
+
+            # The full check needs a copy outside of locked memory, which most values can do without.
+            is_plainly_valid = conversion.accepts_any_text(declaration) and _is_plain_text(value)
+            if not is_plainly_valid:
                 conversion.validate_value(declaration, _copy_bytes(value))
                 if "jwt" in declaration.type:
                     from .requirement import warn_of_expiry
@@ -544,31 +411,317 @@ class Resolver:
 
             value.wipe()
             problem = describe_invalid(declaration.variable, place, str(error))
-            return ValueOutcome(declaration, ValueStatus.INVALID, None, place, tried, problem)
+            return ValueOutcome(declaration, ValueStatus.INVALID, source=place, tried=tried, problem=problem)
         return ValueOutcome(declaration, status, value, place, tried)
 
-    def may_default(self, declaration: Declaration) -> bool:
-        return not declaration.secret or _PROFILES_WITHOUT_DEFAULTS.isdisjoint(self.manifest.profiles)
+    # --- other ways to read values --------------------------------------------------------------
 
-    def _report_missing(
-        self, declaration: Declaration, tried: Sequence[SourceAttempt], problem: str | None
-    ) -> ValueOutcome:
-        status = ValueStatus.MISSING_REQUIRED if self.manifest.requires(declaration) else ValueStatus.MISSING_OPTIONAL
-        return ValueOutcome(declaration, status, None, None, tried, problem)
+    def resolve_for_program(
+        self,
+        names: Sequence[str],
+        *,
+        mint: bool = False,
+        ask: bool = False,
+        callers_first: bool = False,
+        unlock: bool = True,
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes for a program that is about to start: those of `resolve_all` with ``files_first``.
 
-    def _generate(self, outcome: ValueOutcome) -> Flow[ValueOutcome]:
-        """Generate the value, and store it at once."""
-        declaration = outcome.declaration
+        If an outer `fw run` has delivered a value that cannot be read again without a prompt, that value is reused.
+        """
+        resolve = partial(
+            self.resolve_all, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock, files_first=True
+        )
+        has_reusable_values = self.is_nested and bool(self.inheritance.reusable)
+        if not has_reusable_values:
+            return (yield from resolve(names))
+
+        check_declared(self.manifest, names)
+
+        # Try the variables of the outer run first, with a resolver that never prompts.
+        quiet_operations = self.operations.unprompted()
+        quiet_operations.interactive = False
+        quiet_resolver = self.with_operations(Resolver, quiet_operations)
+        quiet_resolver.inheritance = self.inheritance
+        # The list is shared, so that the differences that either resolver finds end up in this one.
+        quiet_resolver.differing_from_team = self.differing_from_team
         try:
-            value, place = yield from self._sources.generate(declaration)
-        except FactoryWagerError as error:
-            problem = f"could not generate a value: {error}"
-            return ValueOutcome(declaration, ValueStatus.FAILED, None, None, outcome.tried, problem, error)
-        return self._validate(declaration, value, place, outcome.tried)
+            outcomes = yield from self.inheritance.resolve_reusable(quiet_resolver, names, callers_first=callers_first)
+        finally:
+            quiet_resolver.close()
+
+        remaining_names = [name for name in names if name not in outcomes]
+        remaining_outcomes = yield from resolve(remaining_names)
+        outcomes |= remaining_outcomes
+        return {name: outcomes[name] for name in self.manifest.declarations if name in outcomes}
+
+    def predict_run(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+        """Return outcomes whose ``source`` is the place from which a program under `fw run` would get each value."""
+        outcomes = yield from self.resolve_for_program(names, callers_first=True)
+        for name, outcome in outcomes.items():
+            if outcome.value is not None and self.dotenv.read_caller_value(name) is not None:
+                outcomes[name] = self._validate(
+                    outcome.declaration, outcome.value, place=f"env (${name})", tried=(), is_extracted=True
+                )
+            else:
+                # The program's own dotenv loader may find a value that is missing here.
+                outcomes[name] = self.dotenv.prefer_file(outcome)
+        return outcomes
+
+    def read_variables(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of these variables, each of which may be declared or a setting.
+
+        Raises:
+            ArgumentValueError: a name is neither, or a profile requires a reason and the caller gave none.
+        """
+        setting_outcomes = yield from self.read_settings(names)
+        other_names = [name for name in names if name not in setting_outcomes]
+        declared_outcomes = yield from self.resolve_all(other_names, files_first=True)
+        return setting_outcomes | declared_outcomes
+
+    def read_settings(
+        self, names: Iterable[str] | None = None, *, callers_first: bool = False, unlock: bool = True
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """Return the outcomes of settings. Pass them to `require` to raise their errors.
+
+        The selected profile's file, such as ``.env.production``, wins over the base file. An outcome's ``source`` is
+        the file's path, and its declaration is marked ``secret`` if the value is built from a secret or looks like one.
+
+        Args:
+            names: the variables to read, of which all but settings are ignored; ``None`` for all settings.
+            callers_first: whether the caller's own variable wins, as it does in a program.
+            unlock: whether to unlock the protected secrets that a setting is built from.
+        """
+        setting_names = self.list_settings()
+        if names is None:
+            names = setting_names
+        requested_names = [name for name in names if name in setting_names]
+        if not requested_names:
+            return {}
+        from .dotenv.settings import read_settings
+
+        return (yield from read_settings(self, requested_names, callers_first=callers_first, unlock=unlock))
+
+    def read_forwarded(
+        self, declarations: Sequence[Declaration], deadline: Deadline
+    ) -> Flow[tuple[dict[str, ValueOutcome], list[Declaration]]]:
+        """Return the outcomes that `fw project ssh` has forwarded, and the declarations that still need a search."""
+        from .sources.forwarded import read_forwarded
+
+        operations = self.operations.until(deadline)
+        declared = self.manifest.declarations
+        values, remaining = yield from read_forwarded(operations, self.manifest, declarations, self.environment)
+        outcomes = {}
+        for name, value in values.items():
+            outcomes[name] = self._validate(
+                declared[name], value, place="the forwarded store", tried=(), is_extracted=True
+            )
+        return outcomes, remaining
+
+    # --- questions about outcomes ---------------------------------------------------------------
+
+    def require(self, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
+        """Raise one error for all missing or invalid values and violated groups; see `requirement.require_values`."""
+        if self.manifest.groups or any(outcome.value is None for outcome in outcomes.values()):
+            from .requirement import require_values
+
+            require_values(self, outcomes, is_for_run=is_for_run)
+
+    def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
+        """Return when each value is due to be replaced, if its declaration has a policy and its store keeps dates."""
+        from .due_dates import find_due_dates
+
+        return find_due_dates(outcomes, self._sources)
+
+    def find_info(
+        self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
+    ) -> Flow[Info | None]:
+        """Return the metadata, such as the modification time, of the store entry that holds an outcome's value.
+
+        Args:
+            listed: a cache of listings, by source and service. Pass the same one to list each service only once.
+        """
+        from .due_dates import find_entry_info
+
+        if listed is None:
+            listed = {}
+        return find_entry_info(outcome, self._sources, listed)
+
+    # --- questions about variables and sources, which read no stored value ----------------------
+
+    def list_settings(self) -> Collection[str]:
+        """Return the names of the variables that an imported file sets and the manifest does not declare."""
+        if not self.manifest.dotenvs:
+            return ()
+        return self.dotenv.settings.keys()
+
+    def check_names(self, names: Sequence[str]) -> None:
+        """Check that all these variables are declared.
+
+        Raises:
+            ArgumentValueError: a name is not declared. For a setting, the message says which file sets it.
+        """
+        for name in names:
+            if name not in self.manifest.declarations and name in self.list_settings():
+                layout = self.dotenv.settings[name]
+                file = layout.find_primary_file(name)
+                path = format_path(file.path) if file else None
+                raise ArgumentValueError(
+                    f"{name} is a setting in {path}, and not declared in the manifest",
+                    hint=f"run `fw get {name}` to see its value, or edit the file to change it",
+                )
+        check_declared(self.manifest, names)
+
+    def list_inputs(self, names: Iterable[str]) -> list[str]:
+        """Return these variables, with each composed one replaced by its inputs.
+
+        Raises:
+            ArgumentValueError: a name is not declared.
+        """
+        names = list(names)
+        self.check_names(names)
+        declarations = self._collect_with_inputs(names)
+        return [name for name, declaration in declarations.items() if declaration.compose is None]
+
+    def list_entries(self, names: Iterable[str]) -> list[Ref]:
+        """Return the entries of the selected store that may hold these variables or their inputs."""
+        declared_names = [name for name in names if name in self.manifest.declarations]
+        declarations = self._collect_with_inputs(declared_names)
+        entries: list[Ref] = []
+        for declaration in declarations.values():
+            for chain_item in declaration.chain:
+                is_selected_store = self.manifest.sources[chain_item.source]["kind"] == "store"
+                if is_selected_store and declaration.foreign_entry is None:
+                    store = self._sources.open_store(chain_item.source)
+                    entries.extend(store.list_refs(declaration))
+        return entries
+
+    def list_stores(self, declaration: Declaration) -> list[StoreSource]:
+        """Return the writable stores in a variable's chain, in order."""
+        source_names = self.manifest.list_writable_sources(declaration)
+        return [self._sources.open_store(name) for name in source_names]
+
+    def find_writable_store(self, declaration: Declaration) -> StoreSource | None:
+        """Return the store that gets a variable's new value, or ``None`` if no source in its chain is writable."""
+        return self._sources.find_writable_store(declaration)
+
+    def describe_sources(self, declaration: Declaration) -> list[str]:
+        """Return the places in which a variable's value is looked for, in the order of its chain."""
+        sources = self.open_sources()
+        return [sources[chain_item.source].describe_location(declaration) for chain_item in declaration.chain]
+
+    def open_sources(self, *, ask: bool = False, update_cache: bool = False) -> Mapping[str, Source]:
+        """Return the manifest's sources by name, without connecting to any. See `ProjectSources.open_all`."""
+        sources = self._sources.open_all(ask=ask, update_cache=update_cache)
+        if not self.is_nested:
+            return sources
+
+        # Replace the ``env`` sources, which would also see the variables that `fw` has set.
+        env_sources: dict[str, Source] = {}
+        for name, source_table in self.manifest.sources.items():
+            if source_table["kind"] == "env":
+                prefix = source_table.get("prefix", "")
+                env_sources[name] = EnvironmentSource(name, prefix, self.environment)
+        return ChainMap[str, Source](env_sources, sources)  # type: ignore[arg-type]  # nothing writes to the map
+
+    def describe_choice(self, modes: Collection[str] = ()) -> str:
+        """Return the selected profiles, dotenv modes and store as text, which is empty if all are the defaults."""
+        return describe_choice(self.manifest, self.settings, modes)
+
+    def is_inherited(self, name: str) -> bool:
+        """Return whether a variable may come only from the environment. That happens only in `BrokeredResolver`."""
+        return False
+
+    # --- restricting this resolver --------------------------------------------------------------
+
+    def limit_environment(self, variables: Mapping[str, str]) -> None:
+        """Treat only these variables as the caller's own. Call this before any other method.
+
+        The programs that sources start still get the whole environment.
+        """
+        from .inheritance import InheritedEnvironment
+
+        self.inheritance = InheritedEnvironment(variables)
+        # This makes `environment` and the ``env`` sources read from `inheritance`.
+        self.is_nested = True
+
+    def exclude_served_file(self, path: str) -> None:
+        """Never look for values in this file, because this process serves the file's contents itself."""
+        served_path = identify_path(path)
+        self._sources.served_path = served_path
+        for layout in self.dotenv.layouts:
+            layout.ignored = served_path
+
+    # --- opening related resolvers, each of which must be closed --------------------------------
+
+    def open_members(self) -> Iterator[Resolver]:
+        """Yield a resolver for each imported app below this project's folder that has its own manifest."""
+        for folder in self.project.list_member_folders():
+            try:
+                member = self.open_directory(folder, profile=None)
+            except ArgumentValueError as error:
+                # The paths in the message are relative to the app's folder.
+                error.message = f"{format_path(folder)}: {error.message}"
+                raise
+            if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
+                yield member
+
+    def open_directory(self, directory: str, profile: str | None) -> Resolver:
+        """Return a resolver for another folder of the repository, or for another profile.
+
+        Args:
+            profile: the profile to select. ``None`` keeps this resolver's profiles if the other project has them.
+
+        Raises:
+            NotFoundError, ArgumentValueError, AccessDeniedError: the project cannot be loaded; see `load_project`.
+        """
+        if profile:
+            return self.open_profiles(directory, [profile])
+        current_profiles = [name for name in self.manifest.profiles if name != DEFAULT_PROFILE]
+        if profile is None and current_profiles:
+            # Loading fails if the other project lacks one of these profiles.
+            with suppress(ArgumentValueError):
+                return self.open_profiles(directory, current_profiles)
+        return self.open_profiles(directory, profiles=())
+
+    def open_profiles(self, directory: str, profiles: Sequence[str]) -> Resolver:
+        """Return a resolver for the project in a folder, with exactly these profiles."""
+        from ..model import __version__
+        from .project import load_project
+
+        project = load_project(directory, profiles, self._environment, __version__)
+
+        def is_allowed() -> bool:
+            from .trust import Trust
+
+            return Trust().is_allowed(project)
+
+        return self._derive_resolver(Resolver, project, self.operations, is_allowed)
+
+    def with_operations(self, kind: type[Resolver], operations: Operations) -> Resolver:
+        """Return a resolver of the class ``kind`` for the same project, which reads through other operations."""
+        resolver = self._derive_resolver(kind, self.project, operations, self.is_allowed)
+        resolver.dotenv = self.dotenv
+        return resolver
+
+    def _derive_resolver(
+        self, kind: type[Resolver], project: Project, operations: Operations, allowed: Callable[[], bool]
+    ) -> Resolver:
+        """Return a resolver that shares this one's configuration and open team files, but not ``ask`` or ``leases``."""
+        resolver = kind(
+            project,
+            operations,
+            environment=self._environment,
+            timeout=self._timeout,
+            allowed=allowed,
+            settings=self.settings,
+        )
+        resolver._sources.team_stores = self._sources.team_stores
+        return resolver
 
 
-def _warn_of_op_reference(outcome: ValueOutcome, value: Secret) -> None:
-    """Warn of a 1Password reference.  It is delivered all the same, because the command may be ``op run``."""
+def _warn_if_1password_reference(outcome: ValueOutcome, value: Secret) -> None:
+    """Warn if a value is an ``op://`` reference. It is still delivered, because the command may be ``op run``."""
     with value.bytes as view:
         if bytes(view[:5]) != b"op://":
             return
@@ -579,21 +732,23 @@ def _warn_of_op_reference(outcome: ValueOutcome, value: Secret) -> None:
 
 
 def _has_reference(value: Secret) -> bool:
-    """Whether a value contains a reference; no copy of it is made."""
+    """Return whether a value contains an ``fw://`` reference, without copying the value."""
     with value.bytes as view:
         return _REFERENCE.search(view) is not None
 
 
-def _copy_bytes(value: Secret) -> bytes:
-    with value.bytes as view:
-        return bytes(view)
-
-
 def _is_plain_text(value: Secret) -> bool:
-    """Whether it is text without a NUL; no copy of it is made."""
+    """Return whether a value is UTF-8 without a NUL byte, without copying the value."""
     with value.bytes as view:
-        if _NUL_OR_NON_ASCII.search(view) is None:  # ASCII needs no further expression, which saves 2% of `run`
+        # Most values are ASCII. Skipping the UTF-8 check for them saves 2% of the instructions of `fw run`.
+        if _NUL_OR_NON_ASCII.search(view) is None:
             return True
         from ..model.utf8 import is_utf8
 
         return 0 not in view and is_utf8(view)
+
+
+def _copy_bytes(value: Secret) -> bytes:
+    """Return a copy of a value in ordinary memory, which cannot be wiped."""
+    with value.bytes as view:
+        return bytes(view)
