@@ -74,11 +74,8 @@ def read_get_or_create_args(
     if isinstance(service, Mapping):
         make = service.get("make", MISSING) if make is MISSING else make
     elif default_service is not None and make is MISSING and name is not MISSING:
-        service, name, make = (
-            default_service,
-            service,
-            name,
-        )  # get_or_create("name", make) on a facade with a service of its own
+        # The call is get_or_create("name", make), on an object that has its own service.
+        service, name, make = default_service, service, name
     ref = read_ref("get_or_create", service, name, default_service)
     if not callable(make):
         raise ArgumentTypeError("Expected 'make' to be a function that returns the value")
@@ -143,11 +140,8 @@ def read_set_args(
         if unrestricted is MISSING:
             unrestricted = options.get("allowUnrestrictedAccess", options.get("allow_unrestricted_access", MISSING))
     elif default_service is not None and value is MISSING and name is not MISSING and service is not MISSING:
-        service, name, value = (
-            default_service,
-            service,
-            name,
-        )  # set("name", "value") on a facade with a service of its own
+        # The call is set("name", "value"), on an object that has its own service.
+        service, name, value = default_service, service, name
     service, name = _unpack("set", service, name, default_service)
     if not isinstance(service, str) or not isinstance(name, str):
         raise ArgumentTypeError(NOT_STRINGS)

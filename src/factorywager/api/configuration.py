@@ -39,9 +39,8 @@ class ServiceBoundBase:
         bound = getattr(self._secrets, "_service", None)  # a mock or a wrapper has none, or not a string
         default = bound if isinstance(bound, str) and bound else standard_names.SERVICE
         self._service = read_name(service if service is not None else default)
-        self._has_legacy_fallback = (
-            service is None and self._service != standard_names.SERVICE
-        )  # since 1.3; see `legacy`
+        # Kept since 1.3; see `legacy`.
+        self._has_legacy_fallback = service is None and self._service != standard_names.SERVICE
         self._has_project_fallback = service is None and not self._has_legacy_fallback  # see `in_project`
 
     def _ref(self, name: str) -> Ref:

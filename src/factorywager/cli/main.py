@@ -18,9 +18,8 @@ if TYPE_CHECKING:
     from .output import Output
     from .session import Session
 
-    CommandRunner: TypeAlias = Callable[
-        [Sequence[str], Output, bool], int
-    ]  # arguments; whether the process ends with them
+    # Takes the arguments, the output, and whether the process ends with this command.
+    CommandRunner: TypeAlias = Callable[[Sequence[str], Output, bool], int]
 
 EXIT_BUG: Final = 70  # sysexits(3): EX_SOFTWARE
 EXIT_INTERRUPTED: Final = 130  # 128 + SIGINT, as a shell reports it
@@ -48,9 +47,8 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
         # UTF-8 like stdout, instead of the ANSI code page
         sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")  # type: ignore[union-attr]
     _fill_standard_descriptors()
-    os._exit(
-        _run_and_report([*words, *sys.argv[1:]], ends_process=True, run=run or run_command_line)
-    )  # nothing of ours is buffered: see `output`
+    # Nothing needs flushing, because `output` does not buffer.
+    os._exit(_run_and_report([*words, *sys.argv[1:]], ends_process=True, run=run or run_command_line))
 
 
 def _fill_standard_descriptors() -> None:

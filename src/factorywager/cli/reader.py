@@ -84,9 +84,8 @@ def parse_options(options_class: type[O], words: Sequence[str], program: str, be
 
 _DASH_HINT: Final = "; if an argument starts with -, put -- before it"
 
-_SECRET_ARGUMENTS: Final = frozenset(
-    {"value", "token", "password"}
-)  # arguments that a word with a dash may have been meant for
+# A word that starts with a dash may have been meant for one of these arguments.
+_SECRET_ARGUMENTS: Final = frozenset({"value", "token", "password"})
 _MAX_ECHOED_LENGTH: Final = 24  # of an option that is repeated
 _SIMILARITY_CUTOFF: Final = 0.66  # of difflib's ratio: `--foo` is not near `--color`, and `--out` is near `--output`
 

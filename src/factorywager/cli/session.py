@@ -62,10 +62,8 @@ _OFFLINE_COMMANDS: Final = (
     "explain",
 )
 
-_KEY_SERVICES: Final = {
-    VAULT_KEYS_SERVICE: "an encrypted vault",
-    PROTECTION_SERVICE: "your protected secrets",
-}  # what each service's keys unlock
+# What each service's keys unlock.
+_KEY_SERVICES: Final = {VAULT_KEYS_SERVICE: "an encrypted vault", PROTECTION_SERVICE: "your protected secrets"}
 
 
 class Session(ABC):

@@ -57,9 +57,8 @@ def is_wordlike(text: str) -> bool | None:
     if 2 * sum(trigram in common for trigram in letters) > len(letters):
         return True
     longest = max((len(tuple(run)) for known, run in groupby(trigrams, common.__contains__) if known), default=0)
-    return longest >= (
-        _MIN_TRIGRAM_RUN if len(text) <= _SHORT else 2 * _MIN_TRIGRAM_RUN
-    )  # a word behind an abbreviation: `phpmyadmin`
+    # A word may follow an abbreviation, as in `phpmyadmin`.
+    return longest >= (_MIN_TRIGRAM_RUN if len(text) <= _SHORT else 2 * _MIN_TRIGRAM_RUN)
 
 
 def is_word(letters: str) -> bool:

@@ -56,9 +56,8 @@ _COLUMN_WORDS: Final = _words(
 )
 # Only these may precede "password" where the header row is still in doubt: `MyPassword` is more likely a value.
 _QUALIFIERS: Final = _words("admin current initial master new old previous root temp temporary wifi")
-_BOOLEAN_PREFIXES: Final = _words(
-    "has is no use uses needs require requires change reset show"
-)  # `HasPassword` is a switch
+# These words make a column a boolean, as in `HasPassword`.
+_BOOLEAN_PREFIXES: Final = _words("has is no use uses needs require requires change reset show")
 # 1Password 7 adds to the names of fields: `PIN(telephonePin)` on macOS, `2: PIN` on Windows.
 _DECORATION: Final = re.compile(r"(?<=\S)\(\w+\)\Z|\A(?:\S+ )?[0-9]+: ")
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\sA-Za-z0-9_.:/()-]+")
@@ -262,9 +261,8 @@ def parse_labelled_lines(text: str) -> list[LabelledValue]:
         found = _LABELLED.fullmatch(line[0])
         if found is not None:
             begin, end = (line.start() + at for at in found.span("value"))
-            if (
-                values and values[0].label in _KIND
-            ):  # a program wrote it, so a space after the colon is part of the value
+            # A program wrote this entry, so a space after the colon is part of the value.
+            if values and values[0].label in _KIND:
                 begin = line.start() + found.end("label") + 1
             is_secret = is_password_name(found["label"]) or says_secret(found["label"], found["value"]) is True
             values.append(LabelledValue(found["label"], begin, end, is_secret))

@@ -22,9 +22,8 @@ from .found import FoundValue, Slot, rewrite_values
 MAX_DEPTH: Final = 100  # nesting
 MAX_VALUES: Final = 200_000
 MAX_KEY_LENGTH: Final = 512  # characters of a value's whole key
-_MAX_RETRY_BYTES: Final = (
-    4 << 20
-)  # the most bytes that `drop_unsafe_slots` reads again to find the values that have no place
+# The most bytes that `drop_unsafe_slots` reads again to find the values that have no place.
+_MAX_RETRY_BYTES: Final = 4 << 20
 
 DUPLICATES_STAY_REMARK: Final = "duplicate lines with different values are not stored and stay in the file"
 UNREWRITABLE_REMARK: Final = "the value cannot be replaced without changing other parts of the file"
@@ -44,9 +43,8 @@ _CODE_PAGE: Final = (
 )
 _NOTEPAD: Final = f"{_SAVE} in Notepad: File, Save as, Encoding"
 _ON_WINDOWS: Final = sys.platform == "win32"  # which has no iconv, perl or tr
-_STRIP_MARK: Final = (
-    "remove the byte-order mark, for example with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
-)
+# Uses perl, because BSD sed has no \x.
+_STRIP_MARK: Final = "remove the byte-order mark, for example with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"
 REMOVE_BOM_HINT: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
 _REMOVE_NUL_HINT: Final = (
     "remove the character in an editor" if _ON_WINDOWS else "remove the character, for example with: tr -d '\\000'"

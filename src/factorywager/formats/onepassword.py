@@ -22,9 +22,8 @@ if TYPE_CHECKING:
 
 name = "1password"
 
-_MAX_EXPORT_SIZE: Final = (
-    64 << 20
-)  # bytes of export.data, because an archive may expand without limit; more than any vault
+# Bytes of export.data; more than any vault has. Without a limit, an archive could expand to any size.
+_MAX_EXPORT_SIZE: Final = 64 << 20
 
 _ACTIVE: Final = "active"
 _ARCHIVED: Final = "archived"

@@ -28,13 +28,8 @@ _SEPARATORS: Final = re.compile(r"[\s_-]")
 _DUPLICATE_SUFFIX: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
 _OPTIONS_PREFIX: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
 _SERVICE: Final = re.compile(r"[?& ]service=|\Aservice=")
-_UNPREFIXED_TLS_OPTIONS: Final = (
-    "sslmode",
-    "sslrootcert",
-    "ssl",
-    "tls",
-    "usessl",
-)  # apply to DB_HOST even without the prefix DB_
+# These apply to DB_HOST even without the prefix DB_.
+_UNPREFIXED_TLS_OPTIONS: Final = ("sslmode", "sslrootcert", "ssl", "tls", "usessl")
 
 
 class FoundLogin(NamedTuple):

@@ -17,9 +17,8 @@ from .parts import find_secret_parts
 
 MIN_MASKED_LENGTH: Final = 4  # bytes; a shorter value stands in any text by chance, and is not hidden
 PREFIX_BYTES: Final = MIN_MASKED_LENGTH  # bytes by which the beginning of a value is recognized
-_MIN_SUBSTRING_LENGTH: Final = (
-    8  # bytes; a shorter value is hidden as a whole word only, or `dev1` would hide half a log
-)
+# In bytes. A shorter value is hidden only as a whole word, or `dev1` would hide half a log.
+_MIN_SUBSTRING_LENGTH: Final = 8
 
 _PER_ESCAPE: Final = 16  # bytes of an escaped character at most, unless its backslashes were doubled five times
 _PER_LINE: Final = 8  # bytes between two lines of an encoding: `\\\\n`, quotes, indentation

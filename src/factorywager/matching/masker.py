@@ -97,9 +97,8 @@ class PurePythonFinder:
         return {each[0]: each for gram in seen & grams.keys() for each in grams[gram]}.values()
 
 
-_TAIL_BYTES: Final = (
-    256  # bytes at the end of a piece in which heads are looked up one by one: no engine is faster there
-)
+# In this many bytes at the end of a piece, heads are looked up one by one: no engine is faster there.
+_TAIL_BYTES: Final = 256
 _WORD: Final = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
 
 

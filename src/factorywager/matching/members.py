@@ -49,9 +49,8 @@ _FIELD: Final = re.compile(r"(?m)^(?P<name>[A-Za-z][A-Za-z0-9_ .-]{0,60}):[ \t]*
 # A user and a password, as in the file that OpenVPN's `--auth-user-pass` names.
 _TWO_LINES: Final = re.compile(r"(?P<user>[^\s=]{1,128})\r?\n(?P<password>[^\s=]{6,8192})")
 _QUOTES: Final = (b"'", b'"')
-_SAFE_UNQUOTED: Final = re.compile(
-    rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}"
-)  # never a number, a date or a word with a meaning
+# Never matches a number, a date or a word with a special meaning.
+_SAFE_UNQUOTED: Final = re.compile(rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}")
 _CONTROLS: Final = {"n": "\n", "r": "\r", "t": "\t"}
 
 MemberReader: TypeAlias = Callable[[Document], list[FoundValue]]

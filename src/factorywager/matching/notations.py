@@ -29,9 +29,8 @@ _OCTAL: Final = re.compile(_BACKSLASHES + rb"0?([0-3][0-7]{2})")
 _ESCAPED_SYMBOL: Final = re.compile(_BACKSLASHES + rb"([^A-Za-z0-9])", re.DOTALL)
 _ESCAPED_PERCENT: Final = re.compile(_BACKSLASHES + rb"%(?:25){0,8}([2-7][0-9A-Fa-f])")  # JSON in a query
 _CONTROL: Final = re.compile(rb"\\C-([@-_])")  # zsh's (q+)
-_ESCAPE: Final = re.compile(
-    rb"%u([dD][89abAB][0-9A-Fa-f]{2})%u([dD][c-fC-F][0-9A-Fa-f]{2})|%u([0-9A-Fa-f]{4})"
-)  # ECMA-262, B.2.1.1
+# From ECMA-262, B.2.1.1.
+_ESCAPE: Final = re.compile(rb"%u([dD][89abAB][0-9A-Fa-f]{2})%u([dD][c-fC-F][0-9A-Fa-f]{2})|%u([0-9A-Fa-f]{4})")
 _NAMED: Final = re.compile(rb"'?(?:\$')?" + _BACKSLASHES + rb"([abefnrtv])'{0,2}")  # zsh ends its quotes for them
 _ENTITY: Final = re.compile(_AMPERSAND + rb"(?:#0{0,8}([0-9]{1,7})|#[xX]0{0,8}([0-9A-Fa-f]{1,6})|([A-Za-z0-9]{2,31}));")
 # In single quotes of a shell; zsh leaves out quotes that would be empty.

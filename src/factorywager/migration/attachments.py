@@ -31,10 +31,8 @@ if TYPE_CHECKING:
 _VALUES: Final = "values"  # of a `PrecomputedEdit`, as its files need not have them
 _INODE: Final = "inode"  # of the first file's folder: it survives a move, but not a copy
 
-PUBLIC_NAMES: Final = (
-    BATCH_ATTACHMENT,
-    _INODE,
-)  # of `encode_attachments`: they hold no value, and are read without a prompt
+# These attachments of `encode_attachments` hold no value, and are read without a prompt.
+PUBLIC_NAMES: Final = (BATCH_ATTACHMENT, _INODE)
 
 
 def encode_attachments(plan: MigrationPlan, files: Sequence[FileRecord]) -> dict[str, bytes]:

@@ -29,9 +29,8 @@ from .earlier_entries import find_earlier_entries
 from .unparsed import find_unparsed_secrets
 
 _MIN_VALUE_LENGTH: Final = 8  # characters; a shorter value may occur in another one by chance
-_MAX_SEARCHED_VALUES: Final = (
-    200  # values that are searched for in the others; a longer list is no program's configuration
-)
+# The most values that are searched for in the others; a longer list is not a program's configuration.
+_MAX_SEARCHED_VALUES: Final = 200
 STRAY_SECRET: Final = "contains a secret in a comment, command, name or part of a value, which cannot be migrated"  # noqa: S105
 
 
@@ -176,9 +175,8 @@ def classify_value(source: ValueFile, found: FoundValue) -> Judgement:
     """
     judgement = judge_found_value(found, example=is_example(source.given_path or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
-    if (
-        is_variable and not judgement.must_stay and has_op_reference(found.value)
-    ):  # `op run` resolves it within a text too
+    # `op run` also resolves a reference within a longer text.
+    if is_variable and not judgement.must_stay and has_op_reference(found.value):
         return Judgement(judgement.suspicion, OP_UNRESOLVED, must_stay=True)
     return judgement
 

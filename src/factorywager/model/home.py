@@ -47,9 +47,8 @@ def default_vault_directory(settings: Settings | None = None) -> str:
         UnavailableError: the user has no home directory.
     """
     configured = (settings or Settings.current()).home
-    if configured == "~" or (
-        configured and configured.startswith(("~/", f"~{os.sep}"))
-    ):  # from where no shell has expanded it
+    # The setting may come from a place where no shell expands the tilde.
+    if configured == "~" or (configured and configured.startswith(("~/", f"~{os.sep}"))):
         configured = _require_user_home() + configured[1:]
     try:
         # Not `identify_path`: the names of a vault's pin and backups contain a digest of this spelling.

@@ -16,13 +16,11 @@ SCAN_SERVICE: Final = "com.factorywager.scan"  # the keys of scan's fingerprints
 MIGRATIONS_SERVICE: Final = "com.factorywager.migrations"  # the records of migrations, in a vault of their own
 AUDIT_SERVICE: Final = "com.factorywager.audit"  # the first seeds of audit logs, and where each log was
 HISTORY_SERVICE: Final = "com.factorywager.history"  # expiry dates, in the vaults of the history
-OFFLINE_SERVICE: Final = (
-    "com.factorywager.offline"  # which services were read as a whole, in the copies of servers' values
-)
+# Records which services were read as a whole, in the offline copies of remote stores.
+OFFLINE_SERVICE: Final = "com.factorywager.offline"
 ROTATIONS_SERVICE: Final = "com.factorywager.rotations"  # which machine rotates an entry of a store that several use
-SYNCS_SERVICE: Final = (
-    "com.factorywager.syncs"  # which runs of `sync` a store has seen, so that an older copy is recognized
-)
+# Records which runs of `sync` a store has seen, so that an older copy is recognized.
+SYNCS_SERVICE: Final = "com.factorywager.syncs"
 TEAM_KEYS_SERVICE: Final = "com.factorywager.team"  # the key that opens teams' files, and each team's keys as last seen
 AWS_SESSIONS_SERVICE: Final = "com.factorywager.aws"  # cached sessions of roles that require MFA
 PROTECTION_SERVICE: Final = "com.factorywager.protection"  # the keys of protected secrets

@@ -90,16 +90,14 @@ OFFLINE: Final = Setting(
 ALLOW_DISK: Final = Setting(
     "allow_disk", "`1`: pass `--allow-disk` to every `run` and `edit`; `0`: fail instead of asking"
 )
-DAEMON: Final = Setting(  # `cli/daemon/client.c` reads it
-    "ready", "`0`: disable the daemon"
-)
+# `cli/daemon/client.c` also reads this setting.
+DAEMON: Final = Setting("ready", "`0`: disable the daemon")
 DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
 
 # State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
-DELIVERED_VARIABLE: Final = (
-    "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.delivery_record`
-)
+# The variables that were set from a project; see `project.delivery_record`.
+DELIVERED_VARIABLE: Final = "FACTORYWAGER_DELIVERED"
 WATCH_MARK_VARIABLE: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
@@ -107,9 +105,8 @@ POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias 
 BROKER: Final = "FACTORYWAGER_BROKER"
 BROKER_HOSTS: Final = "FACTORYWAGER_BROKER_HOSTS"  # the hosts that have rules, for the script that Node preloads
 BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see running/agent_variables
-WITHHELD_VARIABLE: Final = (
-    "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
-)
+# Comma-separated variables that are for the store, not for `run`'s command.
+WITHHELD_VARIABLE: Final = "FACTORYWAGER_WITHHELD"
 SANDBOX_MARK: Final = "/run/factorywager-sandbox"  # exists in the sandbox; agents would filter out a variable
 
 SETTINGS: Final = (

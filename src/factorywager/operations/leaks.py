@@ -38,9 +38,8 @@ if TYPE_CHECKING:
 RECORD_KIND: Final = "leaks"
 FORMAT: Final = StoredFormat("a leak record", 1)
 
-REVOKED_SERVICE: Final = (
-    "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
-)
+# Another service of the same vault, with a record for each value under its fingerprint.
+REVOKED_SERVICE: Final = "revoked"
 REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
 _FINGERPRINT_KEY_REF: Final = Ref(REVOKED_SERVICE, "key")  # of these fingerprints
 _CHECKLIST: Final = Ref("incident", "checklist")  # see addons/rotation/checklist.py

@@ -77,9 +77,8 @@ def ensure_changes_file(environment: Mapping[str, str] = os.environ) -> str:
 
 _HASH_DIGITS: Final = 16  # hexadecimal digits of a hash
 _NONCE_BYTES: Final = 12  # bytes (RFC 8439, 2.8)
-_MAX_FORMER_LENGTH: Final = (
-    1 << 14
-)  # characters of former values; a variable has at most 128 KiB (execve(2)), an environment 2 MiB
+# Characters of former values. A variable has at most 128 KiB (execve(2)), and an environment 2 MiB.
+_MAX_FORMER_LENGTH: Final = 1 << 14
 
 
 class HookState(NamedTuple):

@@ -205,9 +205,8 @@ def describe_invalid(name: str, place: str | None, message: str) -> str:
         return f"the {'composed' if place == 'compose' else 'default'} value of {name} {message}"
     if detail == f"${name}":
         place = "the environment"
-    elif (
-        source.endswith(("dotenv", "dotenv-of-profile")) and detail
-    ):  # the file sources that `fw project init` declares
+    elif source.endswith(("dotenv", "dotenv-of-profile")) and detail:
+        # These are the file sources that `fw project init` declares.
         place = detail.removeprefix(get_current_directory() + os.sep)
     return f"{name} in {place and describe_place(place)} {message}"
 

@@ -95,9 +95,8 @@ class TeamCopies:
         """The pair of an entry; ``None`` if the entry is not the project's, or its variable is not shared."""
         if (pair := self._pairs.get((in_team, ref))) is not None or ref.name in self._unshared:
             return pair
-        return (
-            EntryPair(ref.name, ref, ref) if ref.service in self._manifest.services else None
-        )  # `sync` copies these too
+        # `sync` also copies the undeclared entries of the project's services.
+        return EntryPair(ref.name, ref, ref) if ref.service in self._manifest.services else None
 
     def find_differences(self, declarations: Iterable[Declaration]) -> Flow[list[TeamDifference]]:
         """The variables whose value in the user's store is not the team's.

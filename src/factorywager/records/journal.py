@@ -23,9 +23,8 @@ FORMAT: Final = StoredFormat("the run journal", 1)
 
 JOURNAL_SERVICE: Final = "ledger"  # of everything in the records' vault
 FINGERPRINT_KEY_REF: Final = Ref(JOURNAL_SERVICE, "fingerprint-key")
-PREVIOUS_FINGERPRINT_KEY_REF: Final = Ref(
-    JOURNAL_SERVICE, "fingerprint-key/earlier"
-)  # see `Fingerprints`; others begin with its name
+# Holds a previous key of `Fingerprints`. The names of further ones start with this name.
+PREVIOUS_FINGERPRINT_KEY_REF: Final = Ref(JOURNAL_SERVICE, "fingerprint-key/earlier")
 PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
 JOURNAL_PREFIX: Final = "journal/"
 

@@ -193,9 +193,8 @@ class JournalReader(Generic[Item]):
         found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda journal: journal.identity)]
         if (relocate := self.kind.relocate) is None:
             return found
-        homes = {
-            name: value for name, value in records.items() if name.endswith(_HOME_SUFFIX)
-        }  # those that can be read
+        # Includes only the paths that can be read.
+        homes = {name: value for name, value in records.items() if name.endswith(_HOME_SUFFIX)}
         relocations = [
             HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found
         ]

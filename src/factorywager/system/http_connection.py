@@ -14,9 +14,8 @@ from .http_message import ReceiveBuffer, ResponseHead, encode_request_head
 from .http_network import Proxy
 from .sockets import Socket, dial, dial_unix, encode_hostname
 
-_Selector: Final = getattr(
-    selectors, "PollSelector", selectors.SelectSelector
-)  # for one descriptor; epoll needs its own
+# Enough for one descriptor; epoll would need a descriptor of its own.
+_Selector: Final = getattr(selectors, "PollSelector", selectors.SelectSelector)
 
 
 class Endpoint(NamedTuple):

@@ -15,9 +15,8 @@ from ..flow.request import Deadline, Request
 from .child import ChildProcess
 
 _MAX_OUTPUT: Final = 1 << 20  # bytes
-IMPORT_PATH: Final = os.path.abspath(
-    f"{__file__}/../../.."
-)  # has this package; `python_argv` follows no ``PYTHONPATH``
+# The directory that contains this package; `python_argv` ignores ``PYTHONPATH``.
+IMPORT_PATH: Final = os.path.abspath(f"{__file__}/../../..")
 
 
 class Command(NamedTuple):

@@ -9,9 +9,8 @@ from typing import Final, TypeVar
 
 T = TypeVar("T")
 
-WAIT_TIMEOUT: Final = (
-    60.0  # seconds; only ever used up when a test fails, and a loaded machine stops for 20 now and then
-)
+# In seconds. Only a failing test waits this long, and a loaded machine sometimes stalls for 20.
+WAIT_TIMEOUT: Final = 60.0
 
 
 def eventually(condition: Callable[[], T], what: str, *, within: float = WAIT_TIMEOUT) -> T:

@@ -103,9 +103,8 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
             yield from _forget_offline_copy(operations, ref)
             # last: as long as the entry is there, the next call finds what has kept its values
             yield from operations.delete(ref, for_good=True)
-            if (
-                yield from _has_any_value(operations, ref, values)
-            ):  # a deletion only warns of what its history has kept
+            # A deletion only warns if the history has kept a version, so check.
+            if (yield from _has_any_value(operations, ref, values)):
                 raise operations.error(
                     PlatformError, "some previous versions could not be removed", ref, hint="try again"
                 )

@@ -153,12 +153,13 @@ class TeamCopyUpdater:
             old = session.run(read_entries(store_override, (other for _, other in refs.values()), errors))
             if not session.dry_run:
                 new = session.run(read_entries(changed_store, (ref for ref, other in refs.values() if other in old)))
+            # A pair that `copy` has reported counts as equal, because a protected target cannot be read.
             same = {
                 pair
                 for pair, (ref, other) in refs.items()
                 if ref in new
                 and (new[ref] == old[other] or {(changed_store.name, ref), (store_override.name, other)} <= reported)
-            }  # `copy` has named both; its target cannot be read if it is protected
+            }
             stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
         except FactoryWagerError as error:
             if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own

@@ -32,9 +32,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_NUMERIC_SUFFIX: Final = re.compile(
-    r"-\d+$"
-)  # the same store at another address: see `records.vaults.find_record_directory`
+# Marks the same store at another address; see `records.vaults.find_record_directory`.
+_NUMERIC_SUFFIX: Final = re.compile(r"-\d+$")
 
 
 class RecordVaultLocation(NamedTuple):

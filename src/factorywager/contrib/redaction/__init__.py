@@ -66,9 +66,8 @@ class Redactor:
                 self._values[name] = text.encode("utf-8", "surrogatepass")
             # A masker hides one text at a time, and a signal's handler may log while another text is being searched.
             # So each takes one that is free, or a copy, and none waits.
-            masker = Masker(
-                list_masked_forms(self._values), PurePythonFinder
-            )  # the engine of `scan` serves one thread at a time
+            # The engine of `scan` is not used, because it serves one thread at a time.
+            masker = Masker(list_masked_forms(self._values), PurePythonFinder)
             masker.mask_text(b"")  # makes the finder ready, which all share
             self._maskers: tuple[Masker, list[Masker]] = masker, []
             self.sources: dict[str, str] = {}  # names of files in tracebacks, as `errors` shows them

@@ -205,9 +205,8 @@ class ObjectWalk:
         items = read_attributes(value) if names else {}
         clean = {name: self(item) if name in names else item for name, item in items.items()}
         must_copy = not _are_identical(clean.values(), items.values())
-        if (
-            must_copy and self._names is None and not hasattr(kind, "__del__")
-        ):  # which would end what both objects share
+        # A copy's `__del__` would close what both objects share.
+        if must_copy and self._names is None and not hasattr(kind, "__del__"):
             copy = object.__new__(kind)
             set_attributes(copy, clean)
             if self._object(copy) is copy:

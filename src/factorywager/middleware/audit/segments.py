@@ -74,9 +74,8 @@ def list_segments(directory: str) -> list[Segment]:
         return []
     except OSError as error:
         raise FILE_ERRORS.translate(error, directory, "read") from None
-    plain = {
-        name for name in names if not name.endswith(COMPRESSED_SUFFIX)
-    }  # if a segment was being compressed, the uncompressed file counts
+    # If a segment was being compressed, the uncompressed file counts.
+    plain = {name for name in names if not name.endswith(COMPRESSED_SUFFIX)}
     wanted = [
         name
         for name in names

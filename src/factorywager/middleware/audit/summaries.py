@@ -23,9 +23,8 @@ from .reading import METADATA_OPS, LineKeys, find_window, read_processes, read_t
 from .segments import Segment, find_segment_start, list_segments
 from .summary_files import AuditAction, Occurrences, SegmentSummary, SummaryFiles, remove_orphans
 
-_SETTLE_NANOSECONDS: Final = (
-    3 * 10**9
-)  # nanoseconds: within one tick of a file system's clock, two writes get the same timestamp
+# Two writes within one tick of a file system's clock get the same timestamp.
+_SETTLE_NANOSECONDS: Final = 3 * 10**9
 _MAX_TIME: Final = 253_402_214_400 * 10**6  # the last day that a `datetime` can hold, in microseconds since 1970
 
 

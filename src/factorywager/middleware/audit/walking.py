@@ -21,9 +21,8 @@ from .segments import Segment, decompress_segment, find_segment_start, list_segm
 from .verified_segments import IntactSegment, VerifiedSegments, summarize_intact
 from .writing import read_log_state
 
-_PARALLEL_THRESHOLD: Final = (
-    1 << 25
-)  # bytes that one process checks faster than it can start workers and collect their results
+# One process checks this many bytes faster than it can start workers and collect their results.
+_PARALLEL_THRESHOLD: Final = 1 << 25
 
 
 def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:

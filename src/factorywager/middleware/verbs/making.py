@@ -125,9 +125,8 @@ class _AcquireCreationLock(Request[bool]):
 
     def perform(self) -> bool:
         creation_lock, thread_id = self._creation_lock, get_ident()
-        if (
-            creation_lock.thread == thread_id
-        ):  # also if a task of this thread's loop has it, which stands still meanwhile
+        # This is also true if another task of this thread's loop has the lock; that task cannot run meanwhile.
+        if creation_lock.thread == thread_id:
             return False
         creation_lock.lock.acquire(self._deadline).perform()
         creation_lock.thread = thread_id

@@ -46,12 +46,8 @@ if TYPE_CHECKING:
     from ...project.outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
-_FAILING_STATUSES: Final = (
-    "missing_required",
-    "would_generate",
-    "invalid",
-    "failed",
-)  # the statuses that fail the check
+# The statuses that fail the check.
+_FAILING_STATUSES: Final = ("missing_required", "would_generate", "invalid", "failed")
 _STATUS_LABELS: Final = {
     "resolved": "ok",
     "defaulted": "default",

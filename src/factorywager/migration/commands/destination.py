@@ -109,9 +109,8 @@ def find_destination(
         drafts = DeclarationDrafts(folder)
         for source in sources:
             drafts.add_value_file(source, example=False)
-        referenced_service = (
-            drafts.guess_service()
-        )  # where references in the files lead already: `init` chooses it, too
+        # The service to which references in the files already lead; `init` chooses it too.
+        referenced_service = drafts.guess_service()
         is_loose = {referenced_service, services.previous} <= {None, shared} and folder_services.find_folder_service(
             folder
         ) is None

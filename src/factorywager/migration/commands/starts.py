@@ -25,9 +25,8 @@ if TYPE_CHECKING:
     from .documents import StartCommandEdit
 
 _WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
-_DEFAULT_DOTENV_NAME: Final = re.compile(
-    r"\.env(?:\.local|\.development(?:\.local)?)?"
-)  # the files that programs read by default
+# The files that programs read by default.
+_DEFAULT_DOTENV_NAME: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")
 _MAX_LINES: Final = 5  # lines that are shown; --json has all of them
 
 

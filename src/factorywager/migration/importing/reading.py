@@ -135,9 +135,8 @@ def read_line(
 def has_literal_secret(written: str) -> bool:
     """Whether a value that is built from others also has a secret in plaintext: ``postgres://app:hunter2@${HOST}``."""
     text = written.strip("'\"`")
-    if (
-        judge_value("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None
-    ):  # a placeholder, if it is the password
+    # Substitutions become a placeholder, so that one in the password's position is not taken for a secret.
+    if judge_value("", _SUBSTITUTION.sub("xxxxxxxx", text)).suspicion is not None:
         return True
     rest = _SUBSTITUTION.sub("", text)
     return "://" not in rest and judge_value("", rest).suspicion is not None

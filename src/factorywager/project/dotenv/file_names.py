@@ -9,13 +9,8 @@ LOCAL_SUFFIX: Final = ".local"
 
 _USUAL_NAMES: Final = (".env", ".env.local")
 _SAMPLE_WORDS: Final = frozenset({"example", "sample", "template"})
-_EXAMPLE_WORDS: Final = _SAMPLE_WORDS | {
-    "dist",
-    "tmpl",
-    "tpl",
-    "defaults",
-    "schema",
-}  # only as a whole part: schema-registry.env
+# These count only as a whole part of a name: schema-registry.env is not an example.
+_EXAMPLE_WORDS: Final = _SAMPLE_WORDS | {"dist", "tmpl", "tpl", "defaults", "schema"}
 _OTHER_FORMATS: Final = (
     ".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".sh", ".js", ".cjs", ".mjs", ".ts", ".mts",
     ".py", ".php", ".rb", ".go", ".md", ".txt", ".enc", ".age", ".gpg", ".vault", ".keys", ".me",

@@ -22,9 +22,8 @@ _TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__t
 _TEST_PATTERN: Final = (
     r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
 )
-_NOT_A_TEST: Final = (
-    r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"  # a folder such as /tmp/test, and the shell's own `test`
-)
+# A folder such as /tmp/test, or the shell's own `test`.
+_NOT_A_TEST: Final = r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"
 _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
 _NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"

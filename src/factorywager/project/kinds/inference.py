@@ -54,11 +54,8 @@ def _guess_type(name: str, text: str) -> Any:
     return "host" if last in ("host", "hostname", "domain") else None
 
 
-_GENERIC_TOKEN_TYPES: Final = {
-    "JSON Web Token": "jwt",
-    "URL with a password": "url",
-    "private key": "pem",
-}  # of no one issuer
+# Tokens that do not belong to one issuer.
+_GENERIC_TOKEN_TYPES: Final = {"JSON Web Token": "jwt", "URL with a password": "url", "private key": "pem"}
 
 _SHAPES: Final = (
     (re.compile(r"-----BEGIN [A-Z0-9 ]+-----"), "pem"),

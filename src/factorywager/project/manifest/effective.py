@@ -66,10 +66,8 @@ def compile_files(
     """
     problems = [problem for layer in layers for problem in check.check_grammar(layer.tree)]
     if any(not problem.is_warning for problem in problems):
-        return None, [
-            *_check_required_version(layers, version),
-            *problems,
-        ]  # an unknown key may be that of a newer version
+        # An unknown key may belong to a newer version.
+        return None, [*_check_required_version(layers, version), *problems]
     all_profiles = profiles.collect_profiles(layers)
     active = profiles.list_active_profiles(all_profiles, selected or [DEFAULT_PROFILE])
     problems += profiles.check_inheritance(all_profiles, layers)

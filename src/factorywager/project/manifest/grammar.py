@@ -337,9 +337,8 @@ ROOT: Final = {
     ),
 }
 
-LOCAL_KEYS: Final = frozenset(
-    {"chain", "default", "deliver", "requests", "name", "docs", "about"}
-)  # what factorywager.local.toml may change
+# The keys that factorywager.local.toml may change.
+LOCAL_KEYS: Final = frozenset({"chain", "default", "deliver", "requests", "name", "docs", "about"})
 USER_TABLES: Final = frozenset({"sources", "defaults"})  # the tables of a user's own file
 
 BUILT_IN_SOURCES: Final = ("store", "env", "prompt")  # sources that need no declaration

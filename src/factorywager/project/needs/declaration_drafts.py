@@ -153,9 +153,8 @@ class DeclarationDrafts:
             draft.types.append(proposed)
         judgement = judge_value(name, found.value, secret=found.secret, example=example)
         if judgement.must_stay and "{{" in found.value and classify_name(name, "") is not True:
-            without_template = judge_value(
-                name, re.sub(r"\{\{[^{}]*\}\}", "", found.value)
-            )  # loaders pass {{…}} on as text
+            # Loaders pass {{…}} on as text.
+            without_template = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))
             judgement = without_template if without_template.exclusion_reason == "configuration" else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
@@ -292,9 +291,8 @@ def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[st
     if not _is_secret(name, draft, keys.get("type")):
         keys.setdefault("secret", False)
     is_in_service = draft.entry is not None and draft.entry.service == service
-    entry = (
-        draft.entry.name if draft.entry is not None and is_in_service else name_for_variable(service or "", name)
-    )  # as `migrate` does
+    # Name the entry as `migrate` does.
+    entry = draft.entry.name if draft.entry is not None and is_in_service else name_for_variable(service or "", name)
     if entry != variable_to_entry_name(name):
         keys.setdefault("name", entry)
     if keys.get("required") is True:
@@ -315,13 +313,8 @@ def _is_secret(name: str, draft: VariableDraft, kind: Any) -> bool:
 
 
 _WITH_PASSWORD: Final = re.compile(r"://[^\s/?#@]*:[^\s/?#@]+@")  # a URL with a password, even if only an example's
-_NON_SECRET_TYPES: Final = (
-    "bool",
-    "port",
-    "host",
-    "email",
-    "path",
-)  # types of which nothing is secret, unless its name says so
+# A value of these types is not a secret, unless its name says so.
+_NON_SECRET_TYPES: Final = ("bool", "port", "host", "email", "path")
 _URL: Final = re.compile(r"(?i)(?:url|uri|dsn)s?\Z")
 
 

@@ -12,9 +12,8 @@ from ...system.processes import Command, ProcessResult, RunProcess, find_program
 
 AGE_HEADERS: Final = (b"age-encryption.org/v1", b"-----BEGIN AGE ENCRYPTED FILE-----")
 
-_PASSED_VARIABLES: Final = frozenset(
-    {"PATH", "HOME"}
-)  # age looks for its plugins in the one, and they for their files in both
+# age looks for its plugins in PATH, and they look for their files in both.
+_PASSED_VARIABLES: Final = frozenset({"PATH", "HOME"})
 
 
 def decrypt_age_file(

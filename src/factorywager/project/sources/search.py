@@ -49,9 +49,8 @@ class ChainLookup:
         self.service = answer.services.get(name)
         failure = answer.failures.get(name)
         if failure is not None:
-            if (
-                failure.is_protected or not item.continues_on_failure
-            ):  # a protected secret has a value, so no other may replace it
+            # A protected secret has a value, so no other source may replace it.
+            if failure.is_protected or not item.continues_on_failure:
                 self.failure, self.place, self.source = failure, place, source
                 return
             self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")

@@ -23,11 +23,8 @@ from ...operations.follow import read, reject_reserved_service
 from ..manifest.compiled import Declaration, Manifest
 from .source import SourceAnswer
 
-_BULK_READ_STORES: Final = (
-    "k8s",
-    "doppler",
-    "infisical",
-)  # one request reads a service, so a second spelling costs nothing
+# These stores read a service in one request, so a second spelling costs nothing.
+_BULK_READ_STORES: Final = ("k8s", "doppler", "infisical")
 
 
 class StoreSource:

@@ -19,9 +19,8 @@ from ...model.settings import Settings
 from .connection import NO_BUS_HINT, make_unreachable_error
 
 _RUNTIME: Final = "/run/user"  # pam_systemd(8) makes a directory there for each user who is logged in
-USER_BUS_MARK: Final = (
-    "user-bus"  # a file in `vault_directory_without_env`: the keyring of this HOME is on the bus in that directory
-)
+# A file in `vault_directory_without_env`. It says that this HOME's keyring is on the bus in that directory.
+USER_BUS_MARK: Final = "user-bus"
 
 
 class BusAddress(NamedTuple):

@@ -112,9 +112,8 @@ class BlockingBus(Bus):
             self.send_without_reply(ping())  # its reply wakes the thread that reads, which may be the one that waits
 
     def send_without_reply(self, call: MethodCall) -> None:
-        if (
-            self.is_inherited or self._reentry_guard.is_entered
-        ):  # here: a collected object's `close`, in the middle of this thread's call
+        # The guard is entered if a collected object's `close` runs in the middle of this thread's call.
+        if self.is_inherited or self._reentry_guard.is_entered:
             return
         if not self._writing.acquire(timeout=_SECONDS_TO_POST):
             return
@@ -148,9 +147,8 @@ class BlockingBus(Bus):
             except BlockingIOError:
                 if not self._wait(_WRITE, deadline):
                     error = deadline.error("the session bus did not accept any data")
-                    self._end(
-                        make_disconnected_error()
-                    )  # half a message is sent: the bus could not understand what follows
+                    # Half a message was sent, so the bus could not understand what follows.
+                    self._end(make_disconnected_error())
                     raise error from None
             except OSError:
                 self._end(make_disconnected_error())

@@ -181,9 +181,8 @@ CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | _COMMON_FLAGS | _fl
 APPEND_FLAGS: Final = os.O_WRONLY | os.O_APPEND | _COMMON_FLAGS
 LOCK_FILE_FLAGS: Final = os.O_RDWR | os.O_CREAT | _COMMON_FLAGS | _flags("O_NOFOLLOW")
 TERMINAL_FLAGS: Final = os.O_RDWR | _COMMON_FLAGS
-WRITE_ACCESS_MASK: Final = (
-    os.O_WRONLY | os.O_RDWR
-)  # one of them is in the flags of each descriptor that can be written to
+# Every writable descriptor has one of these flags.
+WRITE_ACCESS_MASK: Final = os.O_WRONLY | os.O_RDWR
 
 BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"  # of UTF-8
 

@@ -111,9 +111,8 @@ class FileDraft(NamedTuple):
             raise self._translate_error(error) from None
         # From here on the draft's name may hold the only copy of another program's work.
         try:
-            if (
-                os.path.islink(self.draft_path) or self._read(self.draft_path) != expected
-            ):  # a link leads to a file that is not ours
+            # A link leads to a file that is not ours.
+            if os.path.islink(self.draft_path) or self._read(self.draft_path) != expected:
                 _exchange(self.draft_path, self.path)
                 self.remove()
                 raise self._make_conflict_error()

@@ -112,9 +112,8 @@ def _remove(path: str, spare: str) -> None:
         with suppress(OSError):
             if _is_pipe(path):
                 os.rename(path, spare)  # it cannot be found from here on
-            descriptor = os.open(
-                spare, os.O_RDWR | os.O_NONBLOCK | os.O_CLOEXEC
-            )  # does not wait for a writer (fifo(7))
+            # Opened this way, the pipe does not wait for a writer (fifo(7)).
+            descriptor = os.open(spare, os.O_RDWR | os.O_NONBLOCK | os.O_CLOEXEC)
             os.unlink(spare)
             time.sleep(_LAST_READERS)
             os.close(descriptor)

@@ -187,11 +187,8 @@ class Supervisor:
             number, sender = _wait_for_signal(signals)
             if number != signal.SIGCHLD and not self._is_echo(sender):
                 if number in _TERMINATING_SIGNALS:
-                    self.should_restart, self._kill_at, self._is_ending = (
-                        False,
-                        None,
-                        True,
-                    )  # it is its user who ends it
+                    # The user is ending the program.
+                    self.should_restart, self._kill_at, self._is_ending = False, None, True
                 self._forward_signal(number, sender, probe)
 
     def _is_echo(self, sender: int) -> bool:
@@ -262,9 +259,8 @@ class Supervisor:
         if sender in (self._child, self._watched):
             return  # the program has signalled its parent, which is not itself
         if self._session is not None:
-            is_delivered = (
-                number == signal.SIGWINCH and not sender
-            )  # the kernel tells it of its own terminal's new size
+            # The kernel tells the program when its own terminal is resized.
+            is_delivered = number == signal.SIGWINCH and not sender
         else:
             is_delivered = probe.group_received(number)
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):

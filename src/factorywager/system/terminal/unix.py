@@ -19,10 +19,8 @@ _MAX_LINE_LENGTH = 4096
 
 _PATH = "/dev/tty"
 
-_BRACKETED_PASTE_ON, _BRACKETED_PASTE_OFF = (
-    "\x1b[?2004h",
-    "\x1b[?2004l",
-)  # xterm's control sequences, "Bracketed Paste Mode"
+# From xterm's control sequences, "Bracketed Paste Mode".
+_BRACKETED_PASTE_ON, _BRACKETED_PASTE_OFF = "\x1b[?2004h", "\x1b[?2004l"
 
 # Seconds in which the rest of a paste follows its first line, on a terminal that does not mark pastes.  Our choice: a
 # person who has pressed Enter does not notice them.
@@ -67,9 +65,8 @@ class Terminal:
         with NoEcho(
             self._descriptor,
             on_echo_off=lambda: self.write(f"{_BRACKETED_PASTE_ON if use_bracketed_paste else ''}{question}"),
-            on_restore=lambda: self.write(
-                f"{_BRACKETED_PASTE_OFF}\n" if use_bracketed_paste else "\n"
-            ),  # the one that was typed was not shown
+            # The newline that was typed was not echoed.
+            on_restore=lambda: self.write(f"{_BRACKETED_PASTE_OFF}\n" if use_bracketed_paste else "\n"),
         ) as no_echo:
             return self._read_hidden(deadline, no_echo)
 

@@ -52,9 +52,8 @@ class WindowsClipboard:
         """
         with self._open():
             self._user.EmptyClipboard()
-            self._set(
-                self._user.RegisterClipboardFormatW(_EXCLUDE_FORMAT), bytes(4)
-            )  # first: there is no moment without it
+            # This format comes first, so that the value is never on the clipboard without it.
+            self._set(self._user.RegisterClipboardFormatW(_EXCLUDE_FORMAT), bytes(4))
             self._set(_TEXT, f"{value.reveal()}\0".encode("utf-16-le"))
         self._changes = self._user.GetClipboardSequenceNumber()
 

@@ -68,9 +68,8 @@ def _is_delivered_as_stored(session: Session, name: str, declaration: Declaratio
     """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
     manifest = current.project(session).manifest
     if not declaration.table.keys().isdisjoint(("line", "field", "encoding", "expand")):
-        return (
-            name == declaration.table.get("name") != variable_to_entry_name(declaration.variable)
-        )  # the whole entry is meant
+        # The entry's own name, as opposed to the variable's, means the whole entry.
+        return name == declaration.table.get("name") != variable_to_entry_name(declaration.variable)
     if session.options.store is not None and session.store != FORWARDED_STORE:
         return True
     if manifest.dotenvs and _is_inherited(manifest, entry_ref):

@@ -11,9 +11,8 @@ from .code import MODE_FILES, STANDARD_FILES
 from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
-_LoaderCommands = Iterator[
-    tuple[str, list[str], Caveat | None]
-]  # a loader, its files as they are written, and a caveat
+# Each item is a loader, its files as they are written, and a caveat.
+_LoaderCommands = Iterator[tuple[str, list[str], Caveat | None]]
 
 _SCRIPT: Final = re.compile(
     r"(?:GNUm|[Mm])akefile|\.?[Jj]ustfile|Taskfile[\w.]*\.ya?ml|Procfile[\w.]*|\.envrc|\.?mise[\w.]*\.toml|.+\.(?:sh|bash|zsh|mk)"

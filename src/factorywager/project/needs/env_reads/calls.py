@@ -45,9 +45,8 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
 
 
 php = _make_reader(
-    LanguageSyntax(
-        (*_C_COMMENTS, ("#", "\n")), (StringSyntax('"'), StringSyntax("'"))
-    ),  # on one line, as an apostrophe of HTML ends there
+    # Strings are limited to one line, so that an apostrophe in HTML hides no more than that.
+    LanguageSyntax((*_C_COMMENTS, ("#", "\n")), (StringSyntax('"'), StringSyntax("'"))),
     r"(?<![\w$>:])(?:getenv|env)\(|\$_ENV\[",
 )
 java = _make_reader(

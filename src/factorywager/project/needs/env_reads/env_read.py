@@ -29,9 +29,8 @@ _AMBIENT_NAMES: Final = _words(
     "CGO_ENABLED CARGO_HOME JAVA_HOME DJANGO_SETTINGS_MODULE NEXT_RUNTIME NEXT_PHASE VERCEL VERCEL_ENV VERCEL_URL "
     "NETLIFY CLOUDFLARE_INCLUDE_PROCESS_ENV"
 )
-_AMBIENT_PATTERN: Final = re.compile(
-    r"(?:LC|XDG|BASH|GITHUB|RUNNER|CI|npm_config|npm_package|PYTEST)_[A-Za-z0-9_]+"  # but their tokens: see below
-)
+# Names that also match `_CREDENTIAL_NAME`, such as GITHUB_TOKEN, are not ambient.
+_AMBIENT_PATTERN: Final = re.compile(r"(?:LC|XDG|BASH|GITHUB|RUNNER|CI|npm_config|npm_package|PYTEST)_[A-Za-z0-9_]+")
 _CREDENTIAL_NAME: Final = re.compile(r".*(?:TOKEN|PASSWORD|SECRET|KEY)")
 
 

@@ -45,9 +45,8 @@ _OPTIONAL_MARKER: Final = re.compile(r"\b(?:optional|nullish|default|devDefault|
 _ASSIGNMENT: Final = re.compile(r"\s*(?:=(?![=>])|\+=)")
 _FALLBACK: Final = re.compile(r"\s*\)?\s*(?:\?\?|\|\||\?[^.?])|\s*(?:[=!]==?)")
 _DELETED: Final = re.compile(r"\bdelete\s+\Z")
-_VITE_BUILT_INS: Final = frozenset(
-    ("MODE", "BASE_URL", "PROD", "DEV", "SSR")
-)  # Vite sets them (vite.dev, "Env Variables")
+# Vite sets these (vite.dev, "Env Variables").
+_VITE_BUILT_INS: Final = frozenset(("MODE", "BASE_URL", "PROD", "DEV", "SSR"))
 
 
 def find_reads(text: str) -> Iterator[EnvRead]:

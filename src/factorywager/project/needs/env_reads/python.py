@@ -53,12 +53,8 @@ _PREFILTER_WORDS: Final = (
     "expandvars",
 )
 _IN_TEXT: Final = re.compile(r"\$(?:\{(\w+)\}|(\w+))", re.ASCII)
-_LIBRARY_FUNCTIONS: Final = (
-    "resolve",
-    "resolve_all",
-    "secret",
-    "database",
-)  # this library's functions that take declarations
+# This library's functions that take declarations.
+_LIBRARY_FUNCTIONS: Final = ("resolve", "resolve_all", "secret", "database")
 
 
 def find_reads(text: str) -> Iterator[EnvRead]:
