@@ -26,9 +26,8 @@ def get(operations: Operations, ref: Ref, *, follow_references: bool = False) ->
     if value is None:
         return None
     warn(
-        f"{ref} was not found, so {legacy_ref} is used instead, as in version 1.3. Run `fw set "
-        f"{format_ref_arguments(ref)}` to store "
-        f"the secret, or pass service={legacy_ref.service!r}",
+        f"{ref} was not found, so {legacy_ref} is used instead, as in version 1.3. "
+        f"Run `fw set {format_ref_arguments(ref)}` to store the secret, or pass service={legacy_ref.service!r}",
         FutureWarning,
     )
     return operations.text(legacy_ref, (yield from follow(operations, value)) if follow_references else value)

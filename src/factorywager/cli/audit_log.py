@@ -93,8 +93,8 @@ def describe_verdict(verdict: LogVerdict) -> list[str]:
     best = verdict.confirmed_by
     if best is None:
         lines.append(
-            f"{verdict.records:,} records are intact; without a checkpoint, deletion of the newest records cannot be "
-            f"detected"
+            f"{verdict.records:,} records are intact; "
+            "without a checkpoint, deletion of the newest records cannot be detected"
         )
     else:
         location, anchor = best

@@ -47,10 +47,10 @@ _QUALIFIERS: Final = _words(
 # KEY after one of these names no secret.
 _NON_SECRET_KEY_KINDS: Final = _words(
     "public recv foreign ref parameter option sort partition hash range cache group object host lookup idempotency "
-    "routing map event query row "
-    "unique record column index publishable anon site translation message i18n locale metric label tag field "
-    "config setting sorting primary order dedup dedupe bucket registry hot short shortcut home arrow up down left "
-    "right enter space page path prefix fingerprint context project issue compare distribution document result"
+    "routing map event query row unique record column index publishable anon site translation message i18n locale "
+    "metric label tag field config setting sorting primary order dedup dedupe bucket registry hot short shortcut home "
+    "arrow up down left right enter space page path prefix fingerprint context project issue compare distribution "
+    "document result"
 )
 # A token after one of these names is not a secret, but a place in a list, or what makes a request unique.
 _NON_SECRET_TOKEN_KINDS: Final = _words(

@@ -137,8 +137,8 @@ def make_reentry_error(what: str) -> ConflictError:
     """Create the error for a re-entrant call, which would otherwise deadlock."""
     return ConflictError(
         f"this thread is already using {what}",
-        hint="if a signal handler made this call, set a flag in the handler and use the store after the interrupted "
-        "call returns",
+        hint="if a signal handler made this call, "
+        "set a flag in the handler and use the store after the interrupted call returns",
     )
 
 

@@ -322,8 +322,8 @@ def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
         begin, end = last.span
         if text[begin : begin + 1] == "`" and _LINE_BREAK.search(text, begin, end):
             yield (
-                "only Node, Bun and npm's dotenv accept backtick quotes; python-dotenv and docker compose cannot "
-                "read this value"
+                "only Node, Bun and npm's dotenv accept backtick quotes; "
+                "python-dotenv and docker compose cannot read this value"
             )
             return
         yield from _describe_dialects(text[begin:end])

@@ -55,8 +55,8 @@ def list_violations(ref: Ref, value: Secret) -> Iterator[str]:
         kind = _detect_config_format(view)
     if kind is not None:
         yield (
-            f"the value of {ref} looks like {kind}, not a credential; keep configuration in a file and store only its "
-            f"secrets"
+            f"the value of {ref} looks like {kind}, not a credential; "
+            "keep configuration in a file and store only its secrets"
         )
 
 

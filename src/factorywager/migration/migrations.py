@@ -376,8 +376,8 @@ class Migrator:
     def _make_plan(self, job: MigrationJob, fingerprints: Fingerprints) -> Flow[MigrationPlan]:
         if self._records is None and job.treatment is not FileTreatment.KEEP:
             raise ArgumentValueError(
-                f"cannot remove values from the files: the {self._operations.name} store is lost when this process "
-                f"exits",
+                "cannot remove values from the files: "
+                f"the {self._operations.name} store is lost when this process exits",
                 hint="keep the values in the files (treatment=keep), or choose another store (FACTORYWAGER_STORE)",
             )
         plan = yield from plans.make_plan(
@@ -512,8 +512,7 @@ def _select_forgettable(
     if not force and any(journal.is_unfinished for journal in found):
         raise ConflictError(
             "cannot forget an interrupted migration; nothing was deleted",
-            hint="finish it with `fw secret migrate --resume`, undo it with `fw secret migrate --undo`, or run "
-            "`fw secret migrate --forget "
-            "--force` to leave its files and secrets as they are",
+            hint="finish it with `fw secret migrate --resume`, undo it with `fw secret migrate --undo`, "
+            "or run `fw secret migrate --forget --force` to leave its files and secrets as they are",
         )
     return found

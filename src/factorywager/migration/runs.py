@@ -83,8 +83,8 @@ class MigrationSelector(NamedTuple):
         if not journals:
             raise NotFoundError(
                 message,
-                hint="migrations are kept for 30 days; if you migrated to another store, select it "
-                "(FACTORYWAGER_STORE)",
+                hint="migrations are kept for 30 days; "
+                "if you migrated to another store, select it (FACTORYWAGER_STORE)",
             )
         in_folder = "" if self.folder is None else " in this folder"
         for_service = "" if self.service is None else f" for the service {self.service}"

@@ -139,8 +139,8 @@ def reject_reserved_service(operations: Operations, service: str) -> None:
     if is_reserved(service):
         raise operations.error(
             AccessDeniedError,
-            "this service is reserved for FactoryWager's internal use and cannot be read through a reference or a "
-            "project",
+            "this service is reserved for FactoryWager's internal use "
+            "and cannot be read through a reference or a project",
             service,
         )
 

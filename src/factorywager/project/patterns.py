@@ -44,8 +44,8 @@ def match_pattern(pattern: str, text: str) -> bool:
         raise InvalidValueError(f"could not be checked against its pattern ({error})") from None
     if output not in (b"0", b"1"):
         raise InvalidValueError(
-            f"could not be checked: matching its pattern took more than {TIME_LIMIT} s (avoid nested repetition such "
-            f"as `(a+)*`)"
+            f"could not be checked: matching its pattern took more than {TIME_LIMIT} s "
+            "(avoid nested repetition such as `(a+)*`)"
         )
     return output == b"1"
 

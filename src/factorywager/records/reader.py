@@ -353,8 +353,8 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(
-            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the "
-            f"{kind.singular}",
+            f"the {store.name} store is lost when this process exits, "
+            f"so it cannot keep a record of the {kind.singular}",
             hint="choose a different store with FACTORYWAGER_STORE",
         )
     records = JournalReader.from_operations(operations, kind)

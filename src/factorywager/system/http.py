@@ -231,8 +231,8 @@ class HttpRequest(Request[HttpResponse]):
             return error.translate(host, hint)
         if isinstance(error, ssl.SSLCertVerificationError):
             hint = self._client.untrusted_hint or (
-                "if the certificate is signed by a private CA, point to the CA's PEM file, for example with "
-                "SSL_CERT_FILE"
+                "if the certificate is signed by a private CA, "
+                "point to the CA's PEM file, for example with SSL_CERT_FILE"
             )
             return PlatformError(describe_tls_error(error, host), hint=hint)
         if isinstance(error, TLS_EOF_ERRORS):

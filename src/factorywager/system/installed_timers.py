@@ -82,8 +82,8 @@ def _read_agent(path: Path, raw: bytes) -> InstalledTimer:
 
     agent = plistlib.loads(raw)
     diagnosis = (
-        f"its errors are in {agent.get('StandardErrorPath')}, and macOS may deny it a folder such as Documents or an "
-        f"external disk"
+        f"its errors are in {agent.get('StandardErrorPath')}, "
+        "and macOS may deny it a folder such as Documents or an external disk"
     )
     argv, variables = agent["ProgramArguments"], agent.get("EnvironmentVariables", {})
     if "StandardErrorPath" not in agent:

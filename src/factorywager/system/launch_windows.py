@@ -38,9 +38,8 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
     for name, value in environment.items():
         if len(name) + len(value) + 2 > MAX_TEXT_LENGTH:
             raise NotStartedError(
-                f"{name} is too long ({len(value):,} characters): Windows allows {MAX_TEXT_LENGTH - 2:,} for "
-                "a variable's "
-                "name and value together",
+                f"{name} is too long ({len(value):,} characters): "
+                f"Windows allows {MAX_TEXT_LENGTH - 2:,} for a variable's name and value together",
                 NOT_EXECUTABLE,
                 "pass large values as files: set `as` for the variable in factorywager.toml",
             )

@@ -34,6 +34,6 @@ def warn_of_invalid_value(session: Session, ref: Ref, value: Secret) -> None:
         if (problem := find_value_problem(declaration, value)) is not None:
             session.get_cached(make_reported_variables).add(declaration.variable)
             session.output.warning(
-                f"{declaration.variable} {problem}; `fw run` will fail until you fix the value or its rule in the "
-                f"manifest"
+                f"{declaration.variable} {problem}; "
+                "`fw run` will fail until you fix the value or its rule in the manifest"
             )

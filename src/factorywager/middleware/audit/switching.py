@@ -180,9 +180,8 @@ def read_seed(operations: BaseOperations, state: LogState) -> Flow[bytes]:
             NotFoundError,
             "the audit log's key is not in this store, so the log cannot be verified or resumed",
             ref,
-            hint=f"set FACTORYWAGER_STORE to {state.store}, where the key was saved, or move "
-            f"{get_log_directory()} elsewhere "
-            f"to start a new log",
+            hint=f"set FACTORYWAGER_STORE to {state.store}, where the key was saved, "
+            f"or move {get_log_directory()} elsewhere to start a new log",
         )
     with secret.lease() as view:
         return bytes.fromhex(bytes(view).decode())

@@ -125,9 +125,8 @@ def apply_selection(
     ]
     if chosen and destination.previous_service is not None:
         session.output.warning(
-            f"secrets migrated from this folder earlier are in the service {destination.previous_service}; use "
-            f"--service to "
-            f"read them"
+            f"secrets migrated from this folder earlier are in the service {destination.previous_service}; "
+            "use --service to read them"
         )
     left = list_skipped_values(sources, chosen)
     named = frozenset((*options.only, *selection.names))

@@ -167,8 +167,8 @@ class ImportReport:
         else:
             lines = (
                 [
-                    f"Only {done} of {len(self.job_progresses)} parts of the import finished. To undo them: fw "
-                    "import --undo"
+                    f"Only {done} of {len(self.job_progresses)} parts of the import finished. "
+                    "To undo them: fw import --undo"
                 ]
                 if done
                 else []
@@ -254,8 +254,8 @@ class ImportReport:
         yield from describe_replaced(batch.jobs, self.job_progresses, dry_run=dry_run)
         if updated:
             yield (
-                f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} to suit your "
-                f"dotenv loader."
+                f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} "
+                "to suit your dotenv loader."
             )
         if self._waiting_plans:
             files = join_names(each.file.display_path for plan in self._waiting_plans for each in plan.waiting)

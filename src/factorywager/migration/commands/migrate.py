@@ -296,9 +296,9 @@ def _would_overwrite(
     foreign = find_entries_of_other_folders(plan, session.run(migrations.list_journals())) if plan.conflicts else []
     if foreign:
         session.output.warning(
-            f"{choice.service} already has a different value for {format_name_list(foreign)}, so this folder uses its "
-            f"own "
-            f"service, {fallback.service} (to overwrite instead, add `--service {choice.service} --force`)"
+            f"{choice.service} already has a different value for {format_name_list(foreign)}, "
+            f"so this folder uses its own service, {fallback.service} "
+            f"(to overwrite instead, add `--service {choice.service} --force`)"
         )
     return bool(foreign)
 
@@ -344,8 +344,7 @@ def check_interrupted(session: Session, paths: set[str], journals: Sequence[Jour
     for draft_path in list_unknown_drafts(paths, journals):
         session.output.warning(
             f"{draft_path} may contain plaintext secrets from an interrupted migration to another store; "
-            "resume it with "
-            f"`--resume --store NAME`, or delete the file"
+            "resume it with `--resume --store NAME`, or delete the file"
         )
 
 

@@ -179,8 +179,8 @@ class MigrateReport:
         if plan is not None and plan.moves:
             if self._given is None:
                 yield (
-                    "The values are still in your environment. Remove them from where they are set, such as your "
-                    "shell profile."
+                    "The values are still in your environment. "
+                    "Remove them from where they are set, such as your shell profile."
                 )
             for source in self._sources:
                 encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
@@ -229,8 +229,8 @@ class MigrateReport:
                     found.append(source.given_path or "")
         if found:
             yield (
-                f"The values are still in the git history of {', '.join(found)}. Run `fw scan` to see which ones to "
-                f"rotate."
+                f"The values are still in the git history of {', '.join(found)}. "
+                "Run `fw scan` to see which ones to rotate."
             )
 
     def _own_services(self) -> Sequence[str]:

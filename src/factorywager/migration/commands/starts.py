@@ -89,9 +89,8 @@ class StartAdvice(NamedTuple):
         if self.exclusive_file:
             other = self.exclusive_file.replace(_WRANGLER_FILE, ".env")
             yield (
-                f"Move the remaining settings from {self.exclusive_file} to {other}, then delete "
-                f"{self.exclusive_file}: `wrangler dev` "
-                f"ignores other sources while that file exists."
+                f"Move the remaining settings from {self.exclusive_file} to {other}, "
+                f"then delete {self.exclusive_file}: `wrangler dev` ignores other sources while that file exists."
             )
         lines = self.edits
         if lines:

@@ -228,8 +228,8 @@ class UndoReport:
             yield f"{kept} {_join(edited)}, which was edited after the import. Delete it if you no longer need it."
         if needed := [name for name, item in files if item.reason == "needed"]:
             yield (
-                f"{kept} {_join(needed)}: the rest of the import still needs it. To undo that too, run the command "
-                f"in its folder."
+                f"{kept} {_join(needed)}: the rest of the import still needs it. "
+                "To undo that too, run the command in its folder."
             )
         reported = {name for name, item in files if item.outcome != "kept" or item.reason is not None}
         left = [format_path(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]

@@ -218,8 +218,8 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed_content for move in moves)
         suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
         yield (
-            f"{file.display_path} is tracked by git: once you commit this change, your teammates will need fw "
-            f"too{suffix}"
+            f"{file.display_path} is tracked by git: "
+            f"once you commit this change, your teammates will need fw too{suffix}"
         )
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]

@@ -82,8 +82,8 @@ def require_flat(file: DecryptedFile) -> ValueFile:
     filename = file.source.given_path or ""
     if not file.is_flat:
         raise ArgumentValueError(
-            f"cannot import {filename}: it has nested values, sections or several documents, which are not environment "
-            f"variables",
+            f"cannot import {filename}: it has nested values, sections or several documents, "
+            "which are not environment variables",
             hint=f"run `fw secret migrate {quote_argument(filename)}` to copy its values to the store",
         )
     return file.source

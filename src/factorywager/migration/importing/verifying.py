@@ -50,8 +50,8 @@ def check_contents(plan: FolderPlan) -> None:
         actual = {**environment, **dotenv.read_values(after, file.display_path, environment)}
         if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
-                f"moving the secrets would change the value of {changed[0]} in {file.display_path}; nothing was "
-                f"imported",
+                f"moving the secrets would change the value of {changed[0]} in {file.display_path}; "
+                "nothing was imported",
                 hint=f"move {changed[0]} below the variables that it is built from, or exclude those with --except",
             )
 

@@ -105,8 +105,8 @@ def _check_servers(old: McpConfig, new: McpConfig, values: dict[str, str]) -> No
     for before, after in pairs:
         if before.argv != after.argv or any(after.env.get(name) != value for name, value in before.env.items()):
             raise ConflictError(
-                f"cannot rewrite the server {before.name} in {old.given_path} without changing its values; nothing was "
-                f"imported",
+                f"cannot rewrite the server {before.name} in {old.given_path} without changing its values; "
+                "nothing was imported",
                 hint=f"import the other servers with `--except {before.name}`",
             )
 

@@ -78,9 +78,8 @@ class LineReader:
                     found |= yield from self._read_shadowed(source, file, line.name, skipped)
             if skipped:
                 self._request.warn(
-                    f"skipped {', '.join(skipped)} in {format_path(file.path)} (protected); add `--profile "
-                    f"{file.mode}` if the "
-                    f"command uses that file"
+                    f"skipped {', '.join(skipped)} in {format_path(file.path)} (protected); "
+                    f"add `--profile {file.mode}` if the command uses that file"
                 )
         finally:
             if not is_same:

@@ -100,9 +100,8 @@ class VariableRouter:
             return not (is_contested or self._is_skipped(layout, primary))
         if line.is_uncommented_uri:
             self._advise(
-                f"{primary.format_location(name)} sets {name} to the text fw://…, which a dotenv loader may take for "
-                f"the "
-                f"value; put the # back"
+                f"{primary.format_location(name)} sets {name} to the text fw://…, "
+                "which a dotenv loader may take for the value; put the # back"
             )
         elif line.form == "value" and not is_stored:
             if is_required or not _is_moved_in_mode(layout, name):
@@ -110,16 +109,14 @@ class VariableRouter:
             return self._can_set_from_line(layout, line) or (not is_required and self.allows_setting(layout, name))
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
-                f"{_format_path(primary)} has a placeholder value for {name}, so your dotenv loader would expand "
-                "the $ in the "
-                f"stored value",
+                f"{_format_path(primary)} has a placeholder value for {name}, "
+                "so your dotenv loader would expand the $ in the stored value",
                 hint="run `fw setup` to update the file",
             )
         elif line.form == "value" and line.text.strip("'\"") and self._is_development(layout):
             self._mention(
                 f"{name} has only a sample in {primary.format_location(name)}, so the command gets the stored value; "
-                f"use "
-                f"`fw run --except {name}` to keep the sample"
+                f"use `fw run --except {name}` to keep the sample"
             )
         return self._allows_override(layout, name, primary)
 

@@ -240,9 +240,8 @@ def _check_owner(path: str, status: os.stat_result, errors: FileErrors) -> None:
     if sys.platform != "win32" and status.st_uid != os.geteuid():
         raise AccessDeniedError(
             f"{path} is owned by another user (user {status.st_uid})",
-            hint="if you trust the file, run the command as that user (in a container, pass `--user "
-            f"{status.st_uid}`), "
-            f"or change its owner with chown",
+            hint="if you trust the file, run the command as that user "
+            f"(in a container, pass `--user {status.st_uid}`), or change its owner with chown",
             store=errors.store,
         )
     if os.name != "nt" and status.st_mode & stat.S_IWOTH:

@@ -66,8 +66,8 @@ def run(session: Session, options: Options) -> Result[None]:
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
-            f"Committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.CHECKPOINT_GIT_REF}` "
-            f"to share it."
+            f"Committed the checkpoint as {commit[:12]}; "
+            f"run `git push REMOTE {checkpoint_storage.CHECKPOINT_GIT_REF}` to share it."
         )
     if options.output is not None:
         write_atomically(options.output, note.encode(), 0o644)

@@ -284,8 +284,8 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             value.wipe()
     count = format_count(len(refs), "protected secret")
     notes = [
-        f"{options.past_or_would('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of "
-        f"{count}."
+        f"{options.past_or_would('replaced', 'replace').capitalize()} "
+        f"the key, passphrase and recovery sheet of {count}."
     ]
     added = {
         option.details["path"] for old in records.active for option in old.unlock_options if "path" in option.details

@@ -84,8 +84,8 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
         clearing = "it will not be cleared"
         if seconds:
             clearing = (
-                f"the clipboard will be cleared in {seconds} seconds, even if you copy something else, unless you "
-                f"log out first"
+                f"the clipboard will be cleared in {seconds} seconds, "
+                "even if you copy something else, unless you log out first"
             )
         return f"sent to your terminal's clipboard (OSC 52, which some terminals ignore); {clearing}"
     clearing = f"which will be cleared in {seconds} seconds" if seconds else "which will not be cleared"

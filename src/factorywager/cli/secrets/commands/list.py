@@ -132,8 +132,8 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
             notes.append(format_sentence(format_service_hint(legacy_service)))
         elif not options.all_writers and list_foreign_entries(session):
             notes.append(
-                "Other applications have entries in this service; list them with --all-writers, or copy them with `fw "
-                "secret adopt`."
+                "Other applications have entries in this service; "
+                "list them with --all-writers, or copy them with `fw secret adopt`."
             )
         elif list_refs_for_hints(session):
             notes.append("Run `fw list --all` to see the secrets in other services.")

@@ -54,6 +54,5 @@ def run(session: Session, options: Options) -> Result[Purged]:
         },
         text="\n".join(["Purging does not reach everything:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
         summary=f"{options.past_or_would('removed', 'remove').capitalize()} {label} "
-        f"from {describe_store(session.store)}: "
-        f"{versions}{runs}.",
+        f"from {describe_store(session.store)}: {versions}{runs}.",
     )

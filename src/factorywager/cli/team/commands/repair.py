@@ -32,8 +32,8 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
     if repair.lost and failure is None and not options.dry_run:
         failure = CorruptError(
             "some lines of the team file could not be restored",
-            hint="look for them with `git log -p`, or set the listed secrets again; another member may still have "
-            "their values",
+            hint="look for them with `git log -p`, or set the listed secrets again; "
+            "another member may still have their values",
             store="team",
         )
     files = join_with_and([format_path(path) for path in repair.paths]) if repair.paths[1:] else "the team file"
