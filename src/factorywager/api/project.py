@@ -85,7 +85,8 @@ class ProjectCall:
         self._mint = options.get("mint", False)
 
     def open_resolver(self) -> Flow[Resolver]:
-        """
+        """Load the project, and create the resolver of its variables.
+
         Raises:
             NotFoundError: there is no project.
             ArgumentValueError: the project's files have a mistake.

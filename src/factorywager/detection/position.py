@@ -32,8 +32,8 @@ _ARGUMENTS: Final = re.compile(rb"[\"']([^\s\"']{6,200})[\"']")
 class CredentialPosition:
     """A pattern for a position where a credential is expected.
 
-    Attributes:
-        description: its description in reports.
+    Args:
+        what: the position's description in reports.
         marks: literals, one of which occurs at every such position.
         rest: a regular expression for the text after the marker. It captures the value in a group named ``double``,
             ``single``, ``back`` or ``bare``, or several values in ``arguments``. All repetitions are bounded.

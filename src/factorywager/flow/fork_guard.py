@@ -40,8 +40,7 @@ class ForkGuard:
 
     Attributes:
         forked_in_section: whether this process was forked inside a section anyway, either by the thread that was in it
-        (a signal
-            handler) or because the section did not end in time.
+            (a signal handler) or because the section did not end in time.
     """
 
     __slots__ = ("_forking_threads", "_inside", "forked_in_section")

@@ -194,9 +194,8 @@ class Judgement(NamedTuple):
 
     Attributes:
         suspicion: why it is probably a secret; ``None`` if it is not.
-        exclusion_reason: a few words for what it is instead: ``configuration``, ``a placeholder``, ``a reference of
-        …``; empty
-            for what is probably a secret.
+        exclusion_reason: a few words for what it is instead: ``configuration``, ``a placeholder``,
+            ``a reference of …``; empty for what is probably a secret.
         must_stay: whether it must stay in its place, because a program that reads it replaces it by something else.
 
     .. versionadded:: 1.4

@@ -121,7 +121,7 @@ def make_cached_get_many(
             owner = default_service if service is None else service
             try:
                 found = lookup_all(owner, names)
-            except TypeError:  # what is not a key is not a name either, and `slow` raises that
+            except TypeError:  # what is not a key is not a name either, and `uncached` raises that
                 found = None
             if found is not None:
                 return found if wrap is None else wrap(str(owner), tuple(names), found)

@@ -108,9 +108,10 @@ def parse(text: str) -> Reference:
 
 
 def _percent_decode(text: str) -> str:
-    """
+    """Decode the percent escapes in a part of a reference.
+
     Raises:
-        UnicodeDecodeError: it is not the percent-encoding of text.
+        UnicodeDecodeError: the escaped bytes are not UTF-8.
     """
     if "%" not in text:
         return text

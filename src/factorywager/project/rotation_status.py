@@ -19,9 +19,11 @@ if TYPE_CHECKING:
 
 
 class RotationStatus(NamedTuple):
-    """Attributes:
-    state: of a rotation that is under way; ``None`` if there is none.
-    due: when the manifest requires a new value; aware, UTC.
+    """Whether a secret is being rotated, and when it must be.
+
+    Attributes:
+        state: of a rotation that is under way; ``None`` if there is none.
+        due: when the manifest requires a new value; aware, UTC.
     """
 
     state: str | None

@@ -127,7 +127,7 @@ def read_raw(filename: str, deadline: Deadline) -> Flow[bytes]:
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError, TooLongError, DeadlineError: see
-        `read_value_file`.
+            `read_value_file`.
     """
     return (yield from read_user_file_flow(filename, CREDENTIALS_FILE, deadline)).raw
 

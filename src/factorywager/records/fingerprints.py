@@ -29,10 +29,9 @@ class Fingerprints:
     """Fingerprints under one key.
 
     Args:
-        copy_key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this
-        object,
+        key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this object,
             so that its fingerprints mean nothing to a later run.
-        earlier: previous keys, which some stored fingerprints may still use.
+        previous_keys: earlier keys, which some stored fingerprints may still use.
 
     .. versionadded:: 1.4
     """

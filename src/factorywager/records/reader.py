@@ -385,7 +385,8 @@ def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[
 
 
 def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
-    """
+    """Return the records, after checking that all of them could be read.
+
     Raises:
         CorruptError: one of them cannot be read; a missing path of the home directory does not matter.
     """

@@ -51,7 +51,7 @@ class HistoryStore:
     Args:
         store: an OS keyring, which also keeps the archive's key.
         keeps_versions: whether to archive replaced values. Versions that are already archived can always be read and
-        restored.
+            restored.
 
     .. versionadded:: 1.4
     """

@@ -52,10 +52,11 @@ class Envelope(NamedTuple):
 
     @classmethod
     def parse(cls, stored: Secret) -> Envelope:
-        """
+        """Parse the stored form of a protected value, without decrypting it.
+
         Raises:
-            UnavailableError: a newer version wrote it.
-            CorruptError: it is damaged.
+            UnavailableError: a newer version wrote the value.
+            CorruptError: the value is damaged.
         """
         with stored.bytes as view:
             number, _, text = bytes(view[len(PROTECTED_PREFIX) :]).partition(b":")
@@ -68,9 +69,10 @@ class Envelope(NamedTuple):
         return cls(key_id, file)
 
     def decrypt(self, key: PrivateKey, ref: Ref) -> Secret:
-        """
+        """Decrypt the value, and check that it was encrypted for ``ref``.
+
         Raises:
-            CorruptError: it is damaged, or belongs to another entry.
+            CorruptError: the value is damaged, or belongs to another entry.
         """
         try:
             owner, _, value = decrypt(self.file, [key]).partition(b"\n")

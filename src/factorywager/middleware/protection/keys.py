@@ -128,10 +128,11 @@ class KeyRecord(NamedTuple):
 
     @classmethod
     def decode(cls, name: str, stored: Secret) -> KeyRecord:
-        """
+        """Decode the key record that is stored under ``name``.
+
         Raises:
-            UnavailableError: a newer version wrote it.
-            CorruptError: it is damaged.
+            UnavailableError: a newer version wrote the record.
+            CorruptError: the record is damaged.
         """
         try:
             document = json.loads(stored.reveal())

@@ -39,8 +39,7 @@ class StartAdvice(NamedTuple):
         start: the command that starts the project in the file's folder; ``None`` if it is not known.
         edits: the lines to change in tools that `run_prefix` cannot reach.
         undeclared: variables that the manifest does not declare, so that `run_prefix` does not give them; ``None`` if
-        there is
-            no project.
+            there is no project.
         exclusive_file: the file, if its programs ignore other sources while it exists (Wrangler's ``.dev.vars``).
     """
 

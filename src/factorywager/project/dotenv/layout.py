@@ -86,7 +86,7 @@ class DotenvLayout:
     """The dotenv files around one ``[dotenv]`` table.  Each is read once, when it is first needed.
 
     Args:
-        search_root: the root of the repository or project; no folder above it is searched.
+        top: the root of the repository or project; no folder above it is searched.
         folders: further folders whose files count, such as the current one and those of members.
         contents: the bytes that files are about to get, by real path.
     """

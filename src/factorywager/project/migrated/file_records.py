@@ -43,7 +43,7 @@ class FileRecord(NamedTuple):
 
     Attributes:
         given: as the user named it; ``None`` for the environment.
-        path: as `Source.path`.
+        path: as `ValueFile.path`.
         format: its name.
         service: the one to which its values go.
         treatment: the treatment of the values in it.

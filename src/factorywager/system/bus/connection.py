@@ -32,8 +32,8 @@ NO_BUS_HINT: Final = (
 
 # Every open socket, so that only `release_socket` closes one.  The collector finalizes the members of a reference cycle
 # in any order, on any thread.  A socket that it closed before its bus would leave its descriptor, which another
-# connection may
-# have by then, in the loop's list of what it reads; and the bus would take that connection's reader out of the list.
+# connection may have by then, in the loop's list of what it reads; and the bus would take that connection's reader out
+# of the list.
 _SOCKETS: Final[set[socket.socket]] = set()
 
 

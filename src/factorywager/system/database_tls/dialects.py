@@ -42,9 +42,10 @@ class Dialect(NamedTuple):
         return self.engine == "postgresql" and self.syntax != "ado"
 
     def check_name(self, name: str, source: str) -> None:
-        """
+        """Check the name of a TLS option, if it comes from a PostgreSQL URL.
+
         Raises:
-            ArgumentValueError: it is a misspelling of an option of a PostgreSQL URL.
+            ArgumentValueError: the name is a misspelling of an option of a PostgreSQL URL.
             LookupError: no PostgreSQL client has this option in URLs.
         """
         if not self.is_libpq or self.syntax == "members" or name in _POSTGRESQL_URL_NAMES:

@@ -52,7 +52,7 @@ class FileErrors(NamedTuple):
 
         Args:
             follows_links: whether the call that failed follows symbolic links; if not, ELOOP means that ``path`` is
-            one.
+                one.
         """
         number = error.errno or 0
         if number in _FULL:

@@ -248,9 +248,10 @@ def check_private(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
 
 
 def _check_regular(status: os.stat_result) -> None:
-    """
+    """Check that a file is a regular one.
+
     Raises:
-        OSError: it is a pipe, a device, a directory.
+        OSError: the file is a pipe, a device or a directory.
     """
     if not stat.S_ISREG(status.st_mode):
         raise OSError(errno.EINVAL, "not a regular file")

@@ -42,7 +42,8 @@ class ExecStatusPipe:
         self._read, self._write = os.pipe()
 
     def wait(self, program: Program) -> None:
-        """
+        """Wait until the child has executed the program, or reported why it could not.
+
         Raises:
             NotStartedError: the program cannot be started.
         """
@@ -99,8 +100,7 @@ def fork_child(child: Callable[[], NoReturn], *, dies_with_parent: bool = True) 
     Args:
         child: what the child does.
         dies_with_parent: whether the child dies when this process does, whatever ends it.  Without us its output would
-        be lost;
-            and `kill -9` of a command, which we stand for, ends the command.
+            be lost; and `kill -9` of a command, which we stand for, ends the command.
     """
     if sys.platform == "win32":
         raise NotImplementedError

@@ -37,9 +37,10 @@ class OutputWriter:
         self._decoder = codecs.getincrementaldecoder("utf-8")()
 
     def write(self, data: bytes, *, is_last: bool = False) -> None:
-        """
+        """Write all of ``data``, as text if it is UTF-8 and the stream is a console.
+
         Raises:
-            OSError: it cannot be written.
+            OSError: the stream cannot be written.
         """
         if self._show is not None:
             pending = self._decoder.getstate()[0]

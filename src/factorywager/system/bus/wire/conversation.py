@@ -282,7 +282,7 @@ class Router:
 
         Args:
             closes_on_overflow: whether the connection ends if there are more than can be kept; else the subscription
-            does.
+                does.
         """
         subscription = Subscription(accepts, closes_on_overflow)
         self._subscriptions.append(subscription)
