@@ -20,7 +20,7 @@ from ..flow.verb import verb
 from ..model import Ref, Secret
 from ..model.operation import ANONYMOUS_CALLER, Caller, Verb
 from ..model.settings import Settings, may_prompt
-from ..operations import Operations, make_unlocker
+from ..operations import Operations, make_offline_middleware, make_unlocker
 from ..stores.choice import StoreChoice
 from ..stores.registry import open_store_lazily
 from ..stores.store import Options, Store, checked_expiry
@@ -370,8 +370,6 @@ def make_offline_cache(seconds: float | None = None) -> OfflineMiddleware | None
     """Return the encrypted offline cache with this lifetime, or ``None`` if it is off. Defaults to the settings."""
     if seconds is None and (seconds := Settings.current().offline) is None:
         return None
-    from ..operations import make_offline_middleware
-
     return make_offline_middleware(read_seconds("offline", seconds))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args, get_type_hints
 
 from ..errors import ArgumentTypeError, CorruptError, NotFoundError
 from ..flow import Flow, blocking
@@ -141,7 +141,6 @@ def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsFie
             fields.append(SettingsField(key, variable, each.annotation, each.is_required()))
         return fields
     import dataclasses
-    from typing import get_type_hints
 
     if not dataclasses.is_dataclass(model):
         raise ArgumentTypeError(f"Expected a dataclass or a pydantic model, not {model.__name__}")
@@ -191,8 +190,6 @@ def _convert_for_dataclass(field: SettingsField, outcome: ValueOutcome) -> Any:
         CorruptError: the text is not of the field's type.
         ArgumentTypeError: a text cannot be converted to the field's type.
     """
-    from typing import Literal, get_args
-
     assert outcome.value is not None
     wanted = _without_none(field.annotation)
     if wanted is Secret:
@@ -275,7 +272,6 @@ def _is_text(annotation: Any) -> bool:
 def _without_none(annotation: Any) -> Any:
     """``X`` of ``X | None``."""
     from types import NoneType
-    from typing import get_args
 
     others = [each for each in get_args(annotation) if each is not NoneType]
     return others[0] if len(others) == 1 and NoneType in get_args(annotation) else annotation

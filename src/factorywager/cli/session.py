@@ -23,7 +23,7 @@ from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.paths import get_current_directory
 from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, describe_store, escape_text, is_reserved, validate_name
-from ..model.settings import SERVICE, Settings, is_behind_broker
+from ..model.settings import SERVICE, Settings, is_behind_broker, is_sandboxed
 from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
 
 if TYPE_CHECKING:
@@ -236,7 +236,6 @@ class Session(ABC):
         """
         from ..middleware.stack import NewProjectMiddleware, SelectedMiddleware
         from ..model.operation import Caller
-        from ..model.settings import is_sandboxed
         from ..operations import Operations
 
         guard = SelectedMiddleware(self.find_guard)

@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
-from ..errors import FactoryWagerError
+from ..errors import BestPracticeWarning, FactoryWagerError, warn
 from ..model.paths import identify_path
 from ..model.reference import is_reference
-from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
+from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE, is_behind_broker, may_prompt
 from ..project.dotenv.layout import MAX_DOTENV_BYTES
 from ..system.files.reading import read_regular_file
 
@@ -144,7 +144,6 @@ class _DotEnv(main.DotEnv):
 
 
 def _warn_of_op(variables: dict[bytes, bytes]) -> None:
-    from ..errors import BestPracticeWarning, warn
     from ..model.op_references import describe_unresolved, has_op_reference
 
     if names := [os.fsdecode(name) for name, value in variables.items() if has_op_reference(os.fsdecode(value))]:
@@ -154,7 +153,6 @@ def _warn_of_op(variables: dict[bytes, bytes]) -> None:
 def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
     from ..flow import blocking
-    from ..model.settings import is_behind_broker, may_prompt
     from ..operations import Operations, make_unlocker
     from ..running.references import find_references, resolve_references
     from ..stores.registry import open_store_lazily

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model import __version__
-from ..model.home import cache_directory
+from ..model.home import cache_directory, user_home
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..system.files.reading import read_trusted_file
@@ -75,8 +75,6 @@ class Project(NamedTuple):
             return None
         path = path.replace("{profile}", self.manifest.profiles[-1])
         if path.startswith("~/"):
-            from ..model.home import user_home
-
             path = os.path.join(user_home() or "", path[2:])
         return os.path.normpath(os.path.join(self.manifest.directory("sources", source) or self.root, path))
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import AccessDeniedError
 from ..model.operation import Verb
 from ..model.ref import DEMO_SERVICE
-from ..model.settings import DEFAULT_SERVICE
+from ..model.settings import DEFAULT_SERVICE, Settings
 from .manifest.compiled import READ_ONLY_KINDS
 from .service_owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
 
@@ -182,7 +182,6 @@ class ServiceGuard:
         )
 
     def _format_allow_command(self) -> str:
-        from ..model.settings import Settings
         from .hints import HintBuilder
 
         return HintBuilder(Settings.current()).format_command("allow", project=self.project)

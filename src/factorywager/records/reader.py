@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol
 
-from ..errors import CorruptError
+from ..errors import ArgumentValueError, CorruptError
 from ..flow import Flow, Work
 from ..model import Ref, Secret
 from ..model.home import records_directory
@@ -347,7 +347,6 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
     Raises:
         ArgumentValueError: the store's entries end with this process.
     """
-    from ..errors import ArgumentValueError
     from ..stores.abilities import Lasting
 
     store = yield from operations.serving(operations.terms())

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from ..errors import ConflictError, PlatformError
+from ..flow import Deadline, Flow
 from ..model.paths import identify_path
-from .processes import Command, find_program
-
-if TYPE_CHECKING:
-    from ..flow import Deadline, Flow
+from .processes import Command, RunProcess, find_program
 
 _MAX_FILE_SIZE: Final = 64 << 20  # bytes of a committed file that is read whole
 _SETTINGS: Final = ("-c", "core.fsmonitor=false", "-c", "core.quotePath=false", "-c", "log.showSignature=false")
@@ -54,9 +53,6 @@ def git_command(*arguments: str, repository: str | None = None) -> Command:
 
 def read_committed_file(path: str, deadline: Deadline, commit: str = "HEAD") -> Flow[bytes | None]:
     """A file as a commit has it, by default the last one; ``None`` if that does not have it."""
-    from ..errors import PlatformError
-    from .processes import RunProcess
-
     directory, name = os.path.split(identify_path(path))
     try:
         command = git_command("cat-file", "blob", f"{commit}:./{name}")._replace(directory=directory)
@@ -82,9 +78,6 @@ def parse_blobs(output: bytes) -> dict[str, bytes]:
 
 def read_deleted_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     """A file as it was before a commit of this branch deleted it; ``None`` if none did."""
-    from ..errors import PlatformError
-    from .processes import RunProcess
-
     directory, name = os.path.split(identify_path(path))
     try:
         command = git_command("--literal-pathspecs", "rev-list", "-1", "HEAD", "--", name)._replace(directory=directory)
@@ -112,9 +105,6 @@ def is_ignored(path: str, deadline: Deadline) -> Flow[bool]:
 
 def list_files_named(directory: str, names: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
     """The paths of the files with these names, in or below a directory, that git does not ignore; none without git."""
-    from ..errors import PlatformError
-    from .processes import RunProcess
-
     patterns = [f":(glob)**/{name}" for name in names]
     try:
         command = git_command("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *patterns)
@@ -127,9 +117,6 @@ def list_files_named(directory: str, names: Sequence[str], deadline: Deadline) -
 
 def _ask_about_file(path: str, deadline: Deadline, *arguments: str) -> Flow[int | None]:
     """The exit status of a command on one file; ``None`` without git."""
-    from ..errors import PlatformError
-    from .processes import RunProcess
-
     directory, name = os.path.split(identify_path(path))
     try:
         finished = yield RunProcess(git_command(*arguments, "--", name)._replace(directory=directory), deadline)
@@ -144,10 +131,6 @@ def reject_tracked(path: str) -> None:
     Raises:
         ConflictError: git tracks it, whether it is there or not.
     """
-    from ..errors import ConflictError, PlatformError
-    from ..flow import Deadline
-    from .processes import RunProcess
-
     directory, name = os.path.split(identify_path(path))  # a link leads to the file that will hold them
     try:
         command = git_command("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(

@@ -128,9 +128,7 @@ class Supervisor:
             fork_child(self._relay_remaining, dies_with_parent=False)
 
     def _relay_remaining(self) -> NoReturn:
-        from threading import Thread
-
-        threads = [Thread(target=relay.resume) for relay in self._unfinished_relays]
+        threads = [threading.Thread(target=relay.resume) for relay in self._unfinished_relays]
         for thread in threads:
             thread.start()
         for thread in threads:

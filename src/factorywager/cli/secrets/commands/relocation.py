@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
-from ....model import Ref
+from ....model import Ref, Secret
 from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable, variable_to_entry_name
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
@@ -276,8 +276,6 @@ def _confirm_losses(
 def _dry_run(
     session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, is_move: bool
 ) -> None:
-    from ....model import Secret
-
     session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
     if is_move:
         session.run(old.operations.delete(old.ref))
