@@ -95,4 +95,11 @@ class SyncBase(ServiceBoundBase):
     def _open(self) -> ServiceSync:
         from ..addons.sync.library import ServiceSync
 
-        return ServiceSync(self._secrets, self._service, self._other, self._remote_service, self._prefix, self._owner)
+        return ServiceSync(
+            self._secrets,
+            self._service,
+            self._other,
+            remote_service=self._remote_service,
+            prefix=self._prefix,
+            owner=self._owner,
+        )

@@ -157,7 +157,14 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explic
     except UnicodeDecodeError:
         return None
     begin = found.start(group)
-    return Assignment(name, text, begin, begin + len(value), group not in ("bare", "whole"), is_explicit)
+    return Assignment(
+        name=name,
+        value=text,
+        begin=begin,
+        end=begin + len(value),
+        quoted=group not in ("bare", "whole"),
+        is_explicit=is_explicit,
+    )
 
 
 def _fits_context(found: re.Match[bytes], before: bytes) -> bool:

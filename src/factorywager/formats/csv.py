@@ -70,12 +70,12 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     values = list(_values(document, chosen))
     found_values = [
         FoundValue(
-            join_key_path(value.path),
-            value.field.text,
-            document.line_number_at(value.field.begin),
-            (document.make_slot(value.field.begin, value.field.end, value.write),),
-            value.remarks,
-            value.secret,
+            key=join_key_path(value.path),
+            value=value.field.text,
+            line=document.line_number_at(value.field.begin),
+            slots=(document.make_slot(value.field.begin, value.field.end, value.write),),
+            remarks=value.remarks,
+            secret=value.secret,
         )
         for value in values
     ]

@@ -142,14 +142,14 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
         if _is_in_backticks(document.text, begin, string):
             value = value.translate(_UNESCAPE_TABLE)
         yield _Line(
-            binding.key,
-            binding.value or "",
-            value,
-            document.line_number_at(begin + len(string) - len(string.lstrip())),
-            None if binding.value is None else _span(begin, string),
-            tuple(atom.name for atom in variables if atom.default is None and atom.name not in known),
-            tuple(atom.name for atom in variables if atom.name in defined_here),
-            _origin([atom.name for atom in variables if atom.name not in defined_here], environment),
+            variable=binding.key,
+            raw=binding.value or "",
+            value=value,
+            line=document.line_number_at(begin + len(string) - len(string.lstrip())),
+            span=None if binding.value is None else _span(begin, string),
+            unresolved=tuple(atom.name for atom in variables if atom.default is None and atom.name not in known),
+            file_references=tuple(atom.name for atom in variables if atom.name in defined_here),
+            origin=_origin([atom.name for atom in variables if atom.name not in defined_here], environment),
         )
         known[binding.key] = value
         defined_here.add(binding.key)

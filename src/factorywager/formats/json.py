@@ -84,7 +84,17 @@ def read_leaves(document: Document) -> list[FoundValue]:
         remarks = tuple(_remarks(document, occurrences))
         secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
         found_values.append(
-            FoundValue(key, values[key], line, places, remarks, secret, beside, overridden_values=others, title=title)
+            FoundValue(
+                key=key,
+                value=values[key],
+                line=line,
+                slots=places,
+                remarks=remarks,
+                secret=secret,
+                label=beside,
+                overridden_values=others,
+                title=title,
+            )
         )
     return add_accounts_to_titles(found_values, items.accounts)
 

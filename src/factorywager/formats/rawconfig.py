@@ -118,7 +118,9 @@ def _options(text: str) -> Iterator[_Option]:
             pair = _OPTION.fullmatch(content)
             if pair is not None:
                 at = begin + pair.start("value")
-                option = _Option(section, pair["option"].lower(), at, end, indent, False)
+                option = _Option(
+                    section=section, name=pair["option"].lower(), begin=at, end=end, indent=indent, commented=False
+                )
     if option is not None:
         yield option
 

@@ -192,7 +192,14 @@ class _Script:
             return _Word(at, end, listed[1], self._text[begin : end - 1], begin, is_computed=True)
         if assignment is None:
             return _Word(at, max(end, at + 1))
-        return _Word(at, end, assignment[1], value.replace("\r\n", "\n"), begin, is_computed)
+        return _Word(
+            begin=at,
+            end=end,
+            variable=assignment[1],
+            value=value.replace("\r\n", "\n"),
+            value_begin=begin,
+            is_computed=is_computed,
+        )
 
     def _value(self, at: int) -> tuple[int, str, bool]:
         """Return the end of the word at ``at``, its unquoted text, and whether the shell computes any of it."""

@@ -61,7 +61,17 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             field = fields.get(leaf.path, UNLABELLED_FIELD)
             line = document.line_number_at(leaf.begin)
             label = name or field.name or _find_variable(leaf.path)
-            found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, label))
+            found_values.append(
+                FoundValue(
+                    key=key,
+                    value=values[key],
+                    line=line,
+                    slots=(place,),
+                    remarks=remarks,
+                    secret=field.secret,
+                    label=label,
+                )
+            )
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 

@@ -267,12 +267,12 @@ class _LeafCollector:
         leaf = YamlLeaf(
             path,
             value,
-            begin,
-            end,
-            tag == _TEXT,
-            None,
-            name,
-            custom_tag or (self._open[-1].tag if self._open else None),
+            begin=begin,
+            end=end,
+            is_text=tag == _TEXT,
+            alias_of=None,
+            name=name,
+            tag=custom_tag or (self._open[-1].tag if self._open else None),
         )
         if event.anchor is not None:
             self._anchored[event.anchor] = leaf

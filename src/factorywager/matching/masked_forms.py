@@ -137,7 +137,7 @@ def _forms(name: str, value: bytes) -> Iterator[MaskedForm]:
             yield from _list_utf_16_forms(name, value)
         elif mode is not MatchMode.TEXT:
             if len(text) >= (_MIN_SUBSTRING_LENGTH if mode not in BASES else MIN_MASKED_LENGTH):
-                yield MaskedForm(text, name, 0, False, mode, separator)
+                yield MaskedForm(text, name, mode=mode, separator=separator)
         elif len(text) >= _MIN_SUBSTRING_LENGTH:
             yield _text(name, text)
             for line in text.splitlines():

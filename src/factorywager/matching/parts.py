@@ -136,12 +136,18 @@ def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int
         full_name = ".".join(filter(None, (name, part.name)))
         is_part_secret = part.is_secret and (is_secret or is_fully_parsed)
         yield SecretPart(
-            full_name, part.text, begin, end, partial(_replace_within, replace, part), is_part_secret, part.is_certain
+            name=full_name,
+            text=part.text,
+            begin=begin,
+            end=end,
+            replace=partial(_replace_within, replace, part),
+            is_secret=is_part_secret,
+            is_certain=part.is_certain,
         )
     if not is_fully_parsed:
-        yield SecretPart(name, found.value, begin, end, replace, is_secret)
+        yield SecretPart(name=name, text=found.value, begin=begin, end=end, replace=replace, is_secret=is_secret)
     elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
-        yield SecretPart(name, found.value, begin, end, replace, False)
+        yield SecretPart(name=name, text=found.value, begin=begin, end=end, replace=replace, is_secret=False)
 
 
 def _is_address(found: FoundValue) -> bool:

@@ -100,15 +100,15 @@ def build_file_records(plan: MigrationPlan, accesses: Mapping[str, Permissions])
     unknown_owner = Permissions(0o600)
     return [
         FileRecord(
-            source.given_path,
-            source.path,
-            None if source.format is None else source.format.name,
-            plan.service,
-            plan.treatment,
-            fingerprints.compute("file", source.raw),
-            fingerprints.compute("file", after[source.path]) if source.path in after else None,
-            accesses[source.path].mode if source.path else None,
-            tuple(entries[each]),
+            given=source.given_path,
+            path=source.path,
+            format=None if source.format is None else source.format.name,
+            service=plan.service,
+            treatment=plan.treatment,
+            before=fingerprints.compute("file", source.raw),
+            after=fingerprints.compute("file", after[source.path]) if source.path in after else None,
+            mode=accesses[source.path].mode if source.path else None,
+            entries=tuple(entries[each]),
             owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
             provider=plan.provider,
         )

@@ -72,7 +72,9 @@ def recompute_rewrite(
         )
         values_by_key = source.by_key()
         steps = [
-            MigrationStep(source, values_by_key[each.key], each.name, Secret(""), "unchanged", each.hash)
+            MigrationStep(
+                source, values_by_key[each.key], each.name, Secret(""), state="unchanged", fingerprint=each.hash
+            )
             for each in file.entries
         ]
         plan = build_plan_from_steps(

@@ -215,7 +215,16 @@ def build_plan_from_steps(
     edit: PrecomputedEdit | None = None,
 ) -> MigrationPlan:
     """The plan of these steps.  See `make_plan` for its errors."""
-    plan = MigrationPlan(service, treatment, steps, (), fingerprints, provider, declared, edit=edit)
+    plan = MigrationPlan(
+        service,
+        treatment,
+        steps,
+        rewrites=(),
+        fingerprints=fingerprints,
+        provider=provider,
+        declared=declared,
+        edit=edit,
+    )
     return plan._replace(rewrites=_build_rewrites(plan) if edit is None else _list_edited(steps, edit))
 
 

@@ -157,7 +157,16 @@ def _list_remaining_steps(
                 _require_all_stored(file, stored, fingerprints)
             continue
         if not file.entries:  # only the form of its lines changes
-            steps.append(MigrationStep(unchanged_files[number], FoundValue("", ""), "", Secret(b""), "reference", ""))
+            steps.append(
+                MigrationStep(
+                    unchanged_files[number],
+                    FoundValue("", ""),
+                    name="",
+                    value=Secret(b""),
+                    state="reference",
+                    fingerprint="",
+                )
+            )
         by_key = unchanged_files[number].by_key()
         for note in file.entries:
             if edit_values is None:

@@ -157,7 +157,9 @@ def read_dotenvs(
             raw = drafts.read(path)
         if raw is not None:
             project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
-            file = FileWithPlaceholders(path, raw, split_statements(raw), (), loaders, project, is_dotenv=True)
+            file = FileWithPlaceholders(
+                path, raw, split_statements(raw), placeholders=(), loaders=loaders, project=project, is_dotenv=True
+            )
             files.append(file._replace(placeholders=_find_placeholders(file, folder)))
     return files
 

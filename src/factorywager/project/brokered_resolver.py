@@ -55,4 +55,4 @@ class BrokeredResolver(Resolver):
             f"`fw agent run` did not pass {name} to this program",
             hint=f"run `fw agent rule add {name}` in another terminal, or restart with `--give {name}`",
         )
-        return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), error.message, error)
+        return ValueOutcome(declaration, ValueStatus.FAILED, problem=error.message, error=error)

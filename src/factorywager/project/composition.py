@@ -46,7 +46,7 @@ class ValueComposer:
                 size += 0 if outcome.value is None else len(outcome.value)
                 check_length(size)
             except TooLongError as error:
-                outcome = ValueOutcome(needed[name], ValueStatus.FAILED, None, None, (), error.message, error)
+                outcome = ValueOutcome(needed[name], ValueStatus.FAILED, problem=error.message, error=error)
             outcomes[name] = outcome
 
     def _compose(
@@ -63,7 +63,7 @@ class ValueComposer:
                 values[name] = text.decode()
             except UnicodeDecodeError:
                 problem = f"it depends on {name}, which is not valid UTF-8"
-                return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
+                return ValueOutcome(declaration, ValueStatus.INVALID, problem=problem)
         assert declaration.compose is not None
         return self._validate(declaration, Secret(compose_value(declaration.compose, values)), "compose", ())
 
@@ -75,20 +75,17 @@ class ValueComposer:
                     f"it depends on {dependency.name}, "
                     f"which {'is protected' if dependency.is_protected else 'could not be read'}"
                 )
-                return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, dependency.error)
+                return ValueOutcome(declaration, ValueStatus.FAILED, problem=problem, error=dependency.error)
             case ValueStatus.INVALID:
                 return ValueOutcome(
                     declaration,
                     ValueStatus.INVALID,
-                    None,
-                    None,
-                    (),
-                    f"it depends on {dependency.name}, which is invalid",
+                    problem=f"it depends on {dependency.name}, which is invalid",
                 )
             case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
                 action = _PENDING_ACTIONS[dependency.status]
                 problem = f"it depends on {dependency.name}, which would be {action}"
-                return ValueOutcome(declaration, dependency.status, None, None, (), problem)
+                return ValueOutcome(declaration, dependency.status, problem=problem)
         return self._report_missing(declaration, (), f"it depends on {dependency.name}, which is missing")
 
 

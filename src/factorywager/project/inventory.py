@@ -299,14 +299,14 @@ class Inventory:
         return [
             ValueLocation(
                 each,
-                "store",
-                f"{prefix}{entry.ref})",
-                resolver,
-                source,
-                source.operations,
-                entry.ref,
-                entry.info,
-                entry.is_protected,
+                kind="store",
+                description=f"{prefix}{entry.ref})",
+                resolver=resolver,
+                source=source,
+                operations=source.operations,
+                ref=entry.ref,
+                info=entry.info,
+                is_protected=entry.is_protected,
                 error=entry.error,
             )
             for each, service, names in usual + shadowed

@@ -190,10 +190,10 @@ def _read_values(resolver: Resolver, names: Sequence[str], key: Fingerprints) ->
             None if origin == "dotenv" else fingerprints.get(name),
             origins.list_places(name),
             origins.is_own(name),
-            origins.list_secrets(name),
-            origins.list_own_secrets(name),
-            origins.list_inherited(name),
-            origins.list_unset(name),
+            secrets=origins.list_secrets(name),
+            own_secrets=origins.list_own_secrets(name),
+            inherited=origins.list_inherited(name),
+            unset=origins.list_unset(name),
         )
     return values
 

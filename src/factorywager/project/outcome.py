@@ -111,4 +111,6 @@ def reject_untrusted(outcome: ValueOutcome) -> ValueOutcome:
         f"credentials elsewhere",
         hint="review the manifest, then run `fw allow`",
     )
-    return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)
+    return ValueOutcome(
+        outcome.declaration, ValueStatus.FAILED, tried=outcome.tried, problem=error.message, error=error
+    )

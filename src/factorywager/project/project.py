@@ -128,12 +128,12 @@ def load_project(
         document["root"],
         Manifest(document["manifest"]),
         document["digest"],
-        document["warnings"],
-        [path for path, status in files.items() if status is not None],
-        [path for path, status in files.items() if status is None],
-        document["directory"],
-        document["profiles"],
-        document["branch"],
+        warnings=document["warnings"],
+        existing_paths=[path for path, status in files.items() if status is not None],
+        missing_paths=[path for path, status in files.items() if status is None],
+        directory=document["directory"],
+        profiles=document["profiles"],
+        branch=document["branch"],
     )
 
 

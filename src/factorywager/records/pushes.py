@@ -224,16 +224,16 @@ def _read_file(path: str) -> list[PushRecord]:
                 PushTarget(
                     row["host"], row["folder"], tuple(row["profiles"]), row["environment"], tuple(row["arguments"])
                 ),
-                row["label"],
-                row["root"],
-                row["scope"],
-                row["complete"],
-                {
+                label=row["label"],
+                root=row["root"],
+                scope=row["scope"],
+                is_complete=row["complete"],
+                secrets={
                     name: PushedSecret(**fields, lines=_decode_lines(row.get("lines", {}).get(name)))
                     for name, fields in row["secrets"].items()
                 },
-                _decode_repository(row.get("repository")),
-                _decode_destination(row.get("destination")),
+                repository=_decode_repository(row.get("repository")),
+                destination=_decode_destination(row.get("destination")),
                 entries={name: [Ref(*ref) for ref in refs] for name, refs in row.get("entries", {}).items()},
                 skipped={name: str(origin) for name, origin in row.get("skipped", {}).items()},
             )

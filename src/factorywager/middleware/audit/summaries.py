@@ -112,7 +112,13 @@ def _begin_summary(data: bytes, start: RatchetStep) -> SegmentSummary:
     """Return an empty summary for a segment."""
     position = find_segment_start(data, start)
     return SegmentSummary(
-        "", 0, _hash_prefix(data, 0), start if position is None else position.step, array("q"), {}, b"{}"
+        stamp="",
+        size=0,
+        digest=_hash_prefix(data, 0),
+        step=start if position is None else position.step,
+        times=array("q"),
+        actions={},
+        programs=b"{}",
     )
 
 
@@ -133,7 +139,13 @@ def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: Ratch
         actions[action] = _pack_occurrences([*earlier, *pairs])
     times = summary.times + read_times(lines)
     return SegmentSummary(
-        "", end, _hash_prefix(data, end), summary.step, times, actions, SegmentSummary.encode_programs(programs)
+        stamp="",
+        size=end,
+        digest=_hash_prefix(data, end),
+        step=summary.step,
+        times=times,
+        actions=actions,
+        programs=SegmentSummary.encode_programs(programs),
     )
 
 

@@ -119,7 +119,17 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
     ref = Ref(AUDIT_SERVICE, name)
     yield from operations.internally("the audit log").set(ref, Secret(seed.hex()))
-    new = LogState(name, first_step(seed), INITIAL_MAC, 1, 0, 0, 0, 0, store.name)
+    new = LogState(
+        name,
+        first_step(seed),
+        INITIAL_MAC,
+        segment=1,
+        size=0,
+        anchored_number=0,
+        anchored_at=0,
+        flags=0,
+        store=store.name,
+    )
     if operations.caller.rehearsing:
         return new
     log = AuditLog(path)
@@ -154,7 +164,15 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
     get_log_format().check_version(head.members.get("format"))
     store = yield from operations.serving(operations.terms())
     state = LogState(
-        head.members["log"], first_step(bytes(SEED_BYTES)), INITIAL_MAC, len(segments), 0, 0, 0, 0, store.name
+        head.members["log"],
+        first_step(bytes(SEED_BYTES)),
+        INITIAL_MAC,
+        segment=len(segments),
+        size=0,
+        anchored_number=0,
+        anchored_at=0,
+        flags=0,
+        store=store.name,
     )
     position = RecordPosition(first_step((yield from read_seed(operations, state))), INITIAL_MAC)
     for segment in segments:

@@ -165,13 +165,13 @@ def _verify_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnc
     unaccepted = [fault for fault in faults if _normalize_fault(fault) not in known]
     best = max(stored_anchors[1:], key=lambda stored: stored.anchor.number, default=None)
     return LogVerdict(
-        records,
-        end,
-        unaccepted,
-        None if unaccepted else best,
-        {},
-        notes,
-        [fault for fault in faults if fault not in unaccepted],
+        records=records,
+        end=end,
+        faults=unaccepted,
+        confirmed_by=None if unaccepted else best,
+        unavailable_anchors={},
+        notes=notes,
+        accepted=[fault for fault in faults if fault not in unaccepted],
     )
 
 

@@ -116,7 +116,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     base = "" if usage is None else _find_manifest_directory(session)
     is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
     inherited = {} if outcomes is None or is_restricted else _find_inherited(session, _list_present(outcomes))
-    report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
+    report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing=differing, warnings=warnings)
     summary = report.summarize(len(names), failed=failure is not None)
     summary += f"; also checked {format_count(count, 'app')}" if count else ""
     findings = [] if is_restricted else report.lines(verbose=options.verbose)  # then the error says it all

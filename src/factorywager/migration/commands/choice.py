@@ -68,12 +68,12 @@ def choose_values(
         CanceledError: the user did not answer.
     """
     selection = MigrationSelection(
-        options.all,
-        options.secrets or not options.from_env,  # an environment belongs to other programs too
-        dict(options.map),
-        tuple(dict.fromkeys(options.only)) or None,
-        options.without,
-        _find_declared_entries(session, destination),
+        include_all=options.all,
+        secrets=options.secrets or not options.from_env,  # an environment belongs to other programs too
+        names=dict(options.map),
+        only=tuple(dict.fromkeys(options.only)) or None,
+        without=options.without,
+        entries=_find_declared_entries(session, destination),
         references=options.declare,
     )
     chosen = select_values(sources, selection, destination.service)

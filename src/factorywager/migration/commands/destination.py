@@ -117,7 +117,11 @@ def find_destination(
         if is_loose and not options.declare and services.derived is not None:
             hint = _advise_on_conflict(folder, cwd, is_new=services.previous is None)
             own_service = MigrationDestination(
-                services.derived, services.derived, folder, None, referenced_service or services.previous, hint
+                service=services.derived,
+                base_service=services.derived,
+                folder=folder,
+                previous_service=referenced_service or services.previous,
+                conflict_hint=hint,
             )
             return MigrationDestination(
                 shared, shared, folder, conflict_hint=hint, separate_service=services.derived, fallback=own_service
@@ -137,7 +141,15 @@ def find_destination(
         if base == shared
         else _advise_on_conflict(folder, cwd, is_new=project is None and services.previous is None)
     )
-    return MigrationDestination(service, base, folder, project, former, advice, services.find_alternative(service))
+    return MigrationDestination(
+        service=service,
+        base_service=base,
+        folder=folder,
+        project=project,
+        previous_service=former,
+        conflict_hint=advice,
+        separate_service=services.find_alternative(service),
+    )
 
 
 def _advise_on_conflict(folder: str, cwd: str, *, is_new: bool) -> str:

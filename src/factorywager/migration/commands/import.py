@@ -263,9 +263,9 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
         _read_selection(options),
         survey.top,
         files,
-        provider,
-        profile,
-        options.only,
+        provider=provider,
+        profile=profile,
+        forced=options.only,
         loaded_mode_files=survey.list_loaded_mode_files(),
     )
 

@@ -251,12 +251,12 @@ def _migrate(
         chosen,
         options.treatment,
         options.force,
-        destination.separate_service,
-        provider,
-        project.declared,
-        [*project.files, *(_plan_service_record(session, destination) if paths else ())],
-        options.declare,
-        destination.conflict_hint,
+        alternative_service=destination.separate_service,
+        provider=provider,
+        declared=project.declared,
+        manifest_changes=[*project.files, *(_plan_service_record(session, destination) if paths else ())],
+        follows_references=options.declare,
+        conflict_hint=destination.conflict_hint,
     )
     if job.manifest_changes:  # a manifest, or the record of the folder's service
         session.new_services.add(job.service)

@@ -71,7 +71,14 @@ class StartAdvice(NamedTuple):
             start = None  # the command is typed here, and that one works only there
         exclusive_file = source.given_path if file.startswith(_WRANGLER_FILE) else None
         command = "fw " + prefix.replace("{}", quote_argument(source.given_path or ""))
-        return cls(where, command, start, edits, undeclared, exclusive_file)
+        return cls(
+            folder=where,
+            run_prefix=command,
+            start=start,
+            edits=edits,
+            undeclared=undeclared,
+            exclusive_file=exclusive_file,
+        )
 
     @property
     def has_project(self) -> bool:

@@ -207,7 +207,12 @@ def _classify_line(file: ImportFile, found: FoundValue, reading: ParsedValue) ->
             file, found, reading._replace(value=found.value), "a reference", "not taken", must_stay=False
         )
     return ImportCandidate(
-        file, found, reading, reason, judgement.exclusion_reason or "not taken", judgement.must_stay or not found.value
+        file,
+        found,
+        reading,
+        secret_reason=reason,
+        skip_reason=judgement.exclusion_reason or "not taken",
+        must_stay=judgement.must_stay or not found.value,
     )
 
 

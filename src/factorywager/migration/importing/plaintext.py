@@ -210,7 +210,9 @@ def _read_file(path: str, examples: CommittedExamples, *, is_selected: bool) -> 
         if (source := (yield from _read_source(path, "dotenv"))) is not None:
             in_git = find_worktree_root(os.path.dirname(path)) is not None
             committed = (yield from read_committed_file(path, Deadline(_READ_TIMEOUT))) if in_git else None
-            return ImportFile(path, source, (), committed, examples, is_selected)
+            return ImportFile(
+                path, source, readers=(), committed_content=committed, examples=examples, is_selected=is_selected
+            )
     return None
 
 

@@ -112,7 +112,16 @@ class AdditionFinder:
             path = (with_line or [path for path in usable if path in self._files] or usable)[0]
             may_replace = layout is not None and _has_sample(resolver.dotenv.layouts[-1], name)
             obstacle = _find_obstacle(project, profile, path, tracked)
-            additions.append(Addition(path, name, obstacle or value, project, bool(declaration.expand), may_replace))
+            additions.append(
+                Addition(
+                    path=path,
+                    variable=name,
+                    value=obstacle or value,
+                    project=project,
+                    is_template=bool(declaration.expand),
+                    may_replace=may_replace,
+                )
+            )
         return additions
 
     def _read_delivered(self, resolver: Resolver, profile: str) -> Flow[dict[str, Secret | str]]:

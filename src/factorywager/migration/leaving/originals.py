@@ -87,7 +87,17 @@ def read_imported_files(
             original = yield from read_backup(records, fingerprints, journal, number)
         edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(number))
         path = identify_path(record.path)
-        files.append(ImportedFile(journal.identity, path, record, fingerprints, original, edited, declared))
+        files.append(
+            ImportedFile(
+                run=journal.identity,
+                path=path,
+                record=record,
+                fingerprints=fingerprints,
+                original=original,
+                edited=edited,
+                declared=declared,
+            )
+        )
     return files
 
 

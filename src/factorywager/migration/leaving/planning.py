@@ -343,7 +343,9 @@ def _begin_write(addition: Addition) -> WriteBack:
     project = addition.project
     loaders = next((table.loaders for table in project.manifest.dotenvs if table.directory == project.directory), None)
     raw = drafts.read(addition.path) if os.path.isfile(addition.path) else None
-    file = FileWithPlaceholders(addition.path, raw or b"", (), (), loaders, project, is_dotenv=True)
+    file = FileWithPlaceholders(
+        addition.path, raw or b"", statements=(), placeholders=(), loaders=loaders, project=project, is_dotenv=True
+    )
     return WriteBack(file, file.raw, [], {})
 
 

@@ -154,7 +154,9 @@ def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collec
             problem = "the value is not valid text; fix it, then import again"
         elif path == server.get_argv_path(0):
             problem = obstacle or "it is part of the command's name; pass it in a variable, then import again"
-        yield McpToken(server.name, make_display_key(name), path, value, reason, problem)
+        yield McpToken(
+            server=server.name, name=make_display_key(name), path=path, value=value, reason=reason, problem=problem
+        )
 
 
 def _list_env_and_arguments(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
@@ -222,7 +224,7 @@ def _find_outside_command(
         )
     elif server and inner[0] in ("env", "environment"):
         problem = "it must be a string, and the server needs a `command`; fix the entry, then import again"
-    yield McpToken(server, make_display_key(name), path, value, reason, problem)
+    yield McpToken(server=server, name=make_display_key(name), path=path, value=value, reason=reason, problem=problem)
 
 
 def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
@@ -238,7 +240,14 @@ def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
         pairs += [("", word) for word in _WORD.findall(comment) if identify_token(word) or "://" in word]
         for name, value in pairs:
             if reason := _find_secret_reason(config, name, value):
-                yield McpToken("", f"line {number}", (), value, reason, "a comment contains a secret; delete it")
+                yield McpToken(
+                    server="",
+                    name=f"line {number}",
+                    path=(),
+                    value=value,
+                    reason=reason,
+                    problem="a comment contains a secret; delete it",
+                )
                 break
 
 

@@ -145,5 +145,14 @@ def build_initial_manifest(
     has_team = os.path.isfile(os.path.join(directory, TEAM_FILE))
     places = drafts.list_places()
     return InitialManifest(
-        path, name, service, sources, declarations, places, drafts.groups, files, drafts.profiles, has_team
+        path=path,
+        project=name,
+        service=service,
+        file_sources=sources,
+        declarations=declarations,
+        places=places,
+        groups=drafts.groups,
+        files=files,
+        profiles=drafts.profiles,
+        has_team=has_team,
     )

@@ -291,7 +291,14 @@ class ProjectSources:
             return AbsentSource(name, path)
         identity_location = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
         identity = partial(self._read_credential, name, identity_location)
-        return FileSource(name, path, find_worktree_root(root) or root, self._environment, self._allowed, identity)
+        return FileSource(
+            name=name,
+            path=path,
+            root=find_worktree_root(root) or root,
+            environment=self._environment,
+            allowed=self._allowed,
+            identity=identity,
+        )
 
     def _open_lease(self, name: str, source_keys: Mapping[str, Any]) -> Source:
         from ..manifest.policy import parse_duration

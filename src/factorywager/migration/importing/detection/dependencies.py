@@ -144,7 +144,9 @@ def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
         needs["bun"] = ""
     language = "node" if path.endswith("package.json") else "php"
     scripts = tuple(line for line in lines if isinstance(line, str) and len(line) < 2000)
-    return PackageManifest(path, os.path.dirname(path), language, needs, name, scripts)
+    return PackageManifest(
+        path=path, folder=os.path.dirname(path), language=language, dependencies=needs, name=name, scripts=scripts
+    )
 
 
 def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Iterator[LoaderUse]:

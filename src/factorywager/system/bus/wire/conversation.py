@@ -41,7 +41,14 @@ MAX_QUEUED_BYTES: Final = 16 * 1024 * 1024
 
 def make_bus_call(method: str, *texts: str) -> MethodCall:
     """A call of the bus itself."""
-    return MethodCall("/org/freedesktop/DBus", BUS_NAME, BUS_NAME, method, "s" * len(texts), texts)
+    return MethodCall(
+        path="/org/freedesktop/DBus",
+        name=BUS_NAME,
+        interface=BUS_NAME,
+        method=method,
+        signature="s" * len(texts),
+        arguments=texts,
+    )
 
 
 def hello() -> MethodCall:
