@@ -2,7 +2,10 @@
 
 `typing.NamedTuple` compiles every annotation that is a string, and with ``from __future__ import annotations`` all are.
 `collections.namedtuple` compiles a constructor and makes five functions for each class.  Here all functions are
-inherited, which saves 10 % of the instructions of `factorywager get`: modules that it imports use this class.
+inherited, which saves 10 % of the instructions of `factorywager get`.
+
+Use this class in modules that are loaded on the way to a secret: by `get`, `run`, `export`, the shell hook, a
+credential helper or the library's first read. Everywhere else, use `typing.NamedTuple`.
 """
 
 from __future__ import annotations

@@ -6,11 +6,10 @@ import os
 import tomllib
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
 from ...model import Ref, __version__
-from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path, identify_path
 from ...model.plurals import join_first
 from ...project.location import MANIFEST_NAME, PYPROJECT, is_within

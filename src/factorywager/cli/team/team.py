@@ -7,12 +7,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
 
 from ...errors import ConflictError, StoreError, UnavailableError
 from ...flow import Flow, Work
 from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
 from ...model.operation import Verb
 from ...operations import Operations
 from ...stores.store import Options, Store, Terms

@@ -5,9 +5,8 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
-from ...model.named_tuple import NamedTuple
 from ...model.paths import identify_path, make_relative_path
 
 _LOCATION: Final = re.compile(r"(.+?):([0-9]+)(?::([0-9]+))?")

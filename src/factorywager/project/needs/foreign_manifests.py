@@ -6,10 +6,9 @@ Values, ciphertexts and defaults are never copied.  A default only makes its var
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ...errors import CorruptError
-from ...model.named_tuple import NamedTuple
 from ..manifest.tree import ManifestTree, parse_manifest
 from .env_reads.env_read import VARIABLE_NAME
 

@@ -6,12 +6,11 @@ import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
-from ...model.named_tuple import NamedTuple
 from ...model.paths import identify_path, make_relative_path
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from enum import IntEnum
+from typing import NamedTuple
 
 from ...errors import PlatformError
-from ...model.named_tuple import NamedTuple
 
 
 class TlsMode(IntEnum):

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Final
-
-from ....model.named_tuple import NamedTuple
+from typing import Any, Final, NamedTuple
 
 
 def _words(text: str) -> frozenset[str]:

@@ -10,9 +10,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from functools import cache
-from typing import Final
-
-from ....model.named_tuple import NamedTuple
+from typing import Final, NamedTuple
 
 BLANK: Final = "\0"
 _NOT_NEWLINE: Final = re.compile(r"[^\n]")
