@@ -15,11 +15,12 @@ ROOT = Path(factorywager.__file__).parent
 
 def trees(pattern: str = "") -> Mapping[str, ast.Module]:
     """Those in whose text the pattern is found, because parsing all takes seconds; by path: ``flow/forks.py``."""
-    return {name: _parsed(text) for name, text in _texts().items() if re.search(pattern, text)}
+    return {name: _parsed(text) for name, text in texts().items() if re.search(pattern, text)}
 
 
 @cache
-def _texts() -> Mapping[str, str]:
+def texts() -> Mapping[str, str]:
+    """The text of every module, by path."""
     return {path.relative_to(ROOT).as_posix(): path.read_text("utf-8") for path in sorted(ROOT.rglob("*.py"))}
 
 
