@@ -11,7 +11,6 @@ import pytest
 
 from factorywager.cli.protect import sheets
 from factorywager.cli.protect.sheet_text import find_sheets
-from factorywager.cli.protect.slip39_wordlist import WORDS
 
 
 def write_rows(cells: list[str], width: int = 4) -> str:
@@ -67,7 +66,7 @@ def test_a_sheet_is_found(sheet: sheets.Sheet, layout: str) -> None:
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_a_wrong_word_is_located(sheet: sheets.Sheet, layout: str) -> None:
     for title, at in zip(TITLES, (0, 2, 19, *random.sample(range(20), 2)), strict=True):
-        other = random.choice([word for word in WORDS if word != sheet.words[at]])
+        other = random.choice([word for word in sheets.load_wordlist() if word != sheet.words[at]])
         for typed, problem in (("xyzzy", "misspelled"), (other, "wrong")):
             words = [*sheet.words[:at], typed, *sheet.words[at + 1 :]]
             found, draft = find_sheets(title + LAYOUTS[layout](words) + END)

@@ -7,15 +7,20 @@ from __future__ import annotations
 
 import json
 import random
+import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
+from shamir_mnemonic import Share, rs1024
 
 from factorywager.cli.protect.sheet_text import find_sheets
-from factorywager.cli.protect.sheets import Sheet, recover_key
+from factorywager.cli.protect.sheets import Sheet, decode_sheet, load_wordlist, locate_error, new_sheets, recover_key
+from factorywager.errors import ArgumentValueError, AuthenticationError, UnavailableError
 
 RECORDED = json.loads((Path(__file__).parent / "recorded/sheets.json").read_text())
+FIRST, SECOND, THIRD = next(record["sheets"] for record in RECORDED if len(record["sheets"]) == 3)
 
 
 def read_sheets(lines: list[str]) -> list[Sheet]:
@@ -36,3 +41,64 @@ def test_the_sheets_of_a_release_give_their_key(record: dict[str, Any]) -> None:
     assert str(recover_key([*sheets, sheets[0]]).public) == record["public_key"]
     if "printed" in record:
         assert read_sheets(record["printed"]) == sheets
+
+
+def index_words(mnemonic: str) -> list[int]:
+    return [load_wordlist().index(word) for word in mnemonic.split()]
+
+
+def change_share(mnemonic: str, **fields: Any) -> str:
+    return replace(Share.from_mnemonic(mnemonic), **fields).mnemonic()
+
+
+def set_padding(mnemonic: str) -> str:
+    """Set a bit before the value, which must be zero, and correct the checksum."""
+    indexes = index_words(mnemonic)[:-3]
+    indexes[4] |= 1 << 9
+    indexes += rs1024.create_checksum(indexes, b"shamir_extendable")
+    return " ".join(load_wordlist()[index] for index in indexes)
+
+
+FOREIGN = (ArgumentValueError, "not a FactoryWager recovery sheet")
+MISMATCHED = (AuthenticationError, "these recovery sheets are not from the same set")
+REJECTED = {
+    "padding": ([set_padding(FIRST)], FOREIGN),
+    "two groups": ([change_share(FIRST, group_count=2)], FOREIGN),
+    "a second group": ([change_share(FIRST, group_index=1)], FOREIGN),
+    "more groups needed than exist": ([change_share(FIRST, group_threshold=2)], FOREIGN),
+    "one sheet twice": ([FIRST, FIRST], (AuthenticationError, "1 more recovery sheet is needed")),
+    "another identifier": ([change_share(FIRST, identifier=1), SECOND], MISMATCHED),
+    "another threshold": ([change_share(FIRST, member_threshold=3), SECOND], MISMATCHED),
+    "another value": ([FIRST, change_share(SECOND, value=bytes(16))], MISMATCHED),
+    "another value on a spare sheet": ([FIRST, SECOND, change_share(THIRD, value=bytes(16))], MISMATCHED),
+}
+
+
+@pytest.mark.parametrize("case", REJECTED)
+def test_an_error_has_our_text_and_no_cause(case: str) -> None:
+    """The library's errors quote words, so none may stay attached to ours."""
+    lines, (error_class, message) = REJECTED[case]
+    with pytest.raises(error_class) as caught:
+        recover_key(decode_sheet(index_words(line)) for line in lines)
+    assert caught.value.message == message
+    assert caught.value.__cause__ is None
+    assert caught.value.__context__ is None
+
+
+def test_a_new_sheet_has_the_parameters_of_the_releases() -> None:
+    _, (sheet,) = new_sheets(1, 1)
+    share = Share.from_mnemonic(" ".join(sheet.words))
+    assert (share.extendable, share.iteration_exponent, share.group_count) == (True, 0, 1)
+
+
+def test_a_wrong_word_is_located_in_each_position() -> None:
+    for position in range(20):
+        indexes = index_words(FIRST)
+        indexes[position] ^= random.randrange(1, 1024)
+        assert locate_error(indexes) == position
+
+
+def test_a_missing_library_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "shamir_mnemonic", None)
+    with pytest.raises(UnavailableError, match="shamir-mnemonic package is required"):
+        new_sheets(1, 1)

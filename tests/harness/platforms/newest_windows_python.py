@@ -19,6 +19,7 @@ PLATFORM = ("--only-binary=:all:", "--platform=win_amd64", "--implementation=cp"
 """The options that make pip choose wheels for it."""
 
 _PACKAGES = ("cryptography", "apsw-sqlite3mc", "python-dotenv", "argcomplete", "scramp", "bcrypt", "pyyaml", "wcwidth")
+_PACKAGES += ("shamir-mnemonic",)
 _PACKAGES += ("hyperscan", "zstandard", "pyrage", "django")  # for the start pages
 _BREAK_WINE = ("api-ms-win-*", "ucrtbase.dll", "_wmi.pyd")  # Wine has its own C library, and its WMI crashes
 

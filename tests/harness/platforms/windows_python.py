@@ -29,6 +29,7 @@ _COMPILER = "x86_64-w64-mingw32-gcc"
 _SAME = ("cryptography", "apsw-sqlite3mc", "jeepney", "python-dotenv", "argcomplete", "hypothesis", "keyring", "pytest")
 _SAME += ("pytest-timeout", "pytest-xdist", "execnet", "pydantic", "pydantic-settings", "hyperscan", "zstandard")
 _SAME += ("h11", "hpack", "hyperframe", "scramp", "bcrypt", "pyyaml", "wcwidth", "mcp", "httpx", "pyrage")
+_SAME += ("shamir-mnemonic",)
 # pip evaluates the markers of dependencies for this system, whatever --platform says
 _ONLY_WINDOWS = ("pywin32-ctypes==0.2.3", "colorama==0.4.6", "pywin32==312")
 

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import Final, NamedTuple
 from unicodedata import normalize
 
-from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, has_valid_checksum, locate_error
-from .slip39_wordlist import WORDS
+from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, has_valid_checksum, load_wordlist, locate_error
 
-_VALUES: Final = {word[:4]: value for value, word in enumerate(WORDS)}  # four letters identify a word
 _THIRD_WORD_VALUE: Final = 0  # the third word of every sheet is the first of the list: there is only one group
 
 # Keys and dates, then a number, then a word.
@@ -60,6 +59,12 @@ class SheetDraft(NamedTuple):
     ordinal: int = 1
 
 
+@cache
+def _map_prefixes() -> dict[str, int]:
+    """Map the first four letters of each word, which identify it, to its index in the word list."""
+    return {word[:4]: value for value, word in enumerate(load_wordlist())}
+
+
 def split_words(text: str) -> list[SheetWord]:
     """Return the words of a text, with their numbers."""
     words: list[SheetWord] = []
@@ -68,7 +73,7 @@ def split_words(text: str) -> list[SheetWord]:
         number = None
         for digits, letters in _TOKEN.findall(line):
             if letters and letters != "word":  # as in "word 7: …"
-                found.append((_VALUES.get(letters[:4]), number))
+                found.append((_map_prefixes().get(letters[:4]), number))
             number = int(digits) if 0 < len(digits) <= 2 and 1 <= int(digits) <= SHEET_LENGTH else None
         other = sum(value is None and number is None for value, number in found)
         is_prose = other > 1 and 2 * sum(value is None for value, _ in found) > len(found)

@@ -3,39 +3,31 @@
 The 16-byte secret is written as twenty words, or split into N sheets of which any M recover it. The words are SLIP-0039
 shares, with one group and no passphrase, so other programs can read them too. Source:
 https://github.com/satoshilabs/slips/blob/master/slip-0039.md
+
+shamir-mnemonic does the cryptography. Its errors quote the words of a sheet, so ours are raised after its error has
+been suppressed: ``raise ... from None`` would keep it in ``__context__``.
 """
 
 from __future__ import annotations
 
-import hmac
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import date
 from functools import cache
-from hashlib import pbkdf2_hmac
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from ...errors import ArgumentValueError, AuthenticationError
+from ...errors import ArgumentValueError, AuthenticationError, UnavailableError
 from ...formats.age.keys import PrivateKey, derive_key
-from .slip39_wordlist import WORDS
 
 SECRET_BYTES: Final = 16
 SHEET_LENGTH: Final = 20  # words
-MAX_SHEETS: Final = 16  # sheets
+MAX_SHEETS: Final = 16  # of one set
 COLUMNS: Final = 4  # of a printed sheet
 
-_BITS: Final = 10  # of a word
-_VALUE_BITS: Final = 130  # 13 words
-_CUSTOMIZATION: Final = list(b"shamir_extendable")
-_CHECKSUM_WORDS: Final = 3  # words
-_GENERATOR: Final = (
-    0xE0E040, 0x1C1C080, 0x3838100, 0x7070200, 0xE0E0009, 0x1C0C2412, 0x38086C24, 0x3090FC48, 0x21B1F890, 0x3F3F120,
-)  # fmt: skip
-
-_DIGEST, _SECRET = 254, 255  # where on the polynomials these lie; sheets lie from 0 on
-_DIGEST_BYTES: Final = 4
-_ROUNDS: Final = 4
-_ITERATIONS: Final = 2500  # of each round, which the exponent doubles
+_WORD_BITS: Final = 10
+_CHECKSUM_WORDS: Final = 3
+_CUSTOMIZATION: Final = b"shamir_extendable"  # what the checksum of an extendable share starts from
 
 
 class Sheet(NamedTuple):
@@ -44,7 +36,7 @@ class Sheet(NamedTuple):
     Attributes:
         identifier: random, the same on all sheets of a secret.
         exponent: SLIP-0039's iteration exponent, which slows passphrase guessing. Our sheets have no passphrase.
-        number: of the sheet, from 0 on.
+        number: the sheet's position in its set, from 0.
         threshold: how many sheets are enough.
     """
 
@@ -56,53 +48,77 @@ class Sheet(NamedTuple):
 
     @property
     def words(self) -> list[str]:
-        """Twenty words."""
-        packed = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.threshold - 1
-        packed = packed << _VALUE_BITS | int.from_bytes(self.value)
-        data = [packed >> _BITS * at & 1023 for at in reversed(range(SHEET_LENGTH - _CHECKSUM_WORDS))]
-        check = _polymod([*_CUSTOMIZATION, *data, *[0] * _CHECKSUM_WORDS]) ^ 1
-        return [
-            WORDS[each] for each in (*data, *(check >> _BITS * at & 1023 for at in reversed(range(_CHECKSUM_WORDS))))
-        ]
+        """The sheet's twenty words."""
+        share = _import_shamir().Share(
+            identifier=self.identifier,
+            extendable=True,
+            iteration_exponent=self.exponent,
+            group_index=0,
+            group_threshold=1,
+            group_count=1,
+            index=self.number,
+            member_threshold=self.threshold,
+            value=self.value,
+        )
+        return list(share.words())
+
+
+def load_wordlist() -> Sequence[str]:
+    """Return SLIP-0039's 1,024 words, each of which is identified by its first four letters."""
+    words: Sequence[str] = _import_shamir().wordlist.WORDLIST
+    return words
+
+
+def _import_shamir() -> Any:
+    """Import the library on first use: that costs almost as much as a whole `get`."""
+    try:
+        import shamir_mnemonic
+    except ImportError:
+        raise UnavailableError(
+            "the shamir-mnemonic package is required for recovery sheets", hint="reinstall FactoryWager"
+        ) from None
+    return shamir_mnemonic
 
 
 def split_secret(secret: bytes, needed: int = 1, count: int = 1) -> list[Sheet]:
-    """Sheets for a secret.
+    """Split a secret into ``count`` sheets.
 
     Args:
-        needed: how many of them are enough; fewer reveal nothing about it.
+        needed: how many sheets recover the secret; fewer reveal nothing about it.
     """
-    value = _apply_cipher(secret, range(_ROUNDS), 0)
-    shares = {at: os.urandom(SECRET_BYTES) for at in range(needed - 2)}
-    if needed > 1:
-        random_part = os.urandom(SECRET_BYTES - _DIGEST_BYTES)
-        known = {**shares, _DIGEST: _digest(random_part, value) + random_part, _SECRET: value}
-        shares |= {at: _interpolate(at, known) for at in range(len(shares), count)}
-    identifier = int.from_bytes(os.urandom(2)) >> 1
-    return [Sheet(identifier, 0, at, needed, share) for at, share in (shares or {0: value}).items()]
+    (mnemonics,) = _import_shamir().generate_mnemonics(
+        group_threshold=1, groups=[(needed, count)], master_secret=secret, extendable=True, iteration_exponent=0
+    )
+    return [_parse_mnemonic(mnemonic) for mnemonic in mnemonics]
 
 
 def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
-    """The secret.
+    """Recover the secret from its sheets.
 
     Raises:
-        AuthenticationError: more sheets are needed, or these are of different secrets.
+        AuthenticationError: more sheets are needed, or the sheets belong to different secrets.
     """
     first, *others = sheets
-    if any(each[:2] != first[:2] or each.threshold != first.threshold for each in others):
+    if len({(sheet.identifier, sheet.exponent, sheet.threshold) for sheet in (first, *others)}) > 1:
         raise _mismatched_sheets_error()
-    value = first.value
-    if first.threshold > 1:
-        shares = {each.number: each.value for each in (first, *others)}
-        if (missing := first.threshold - len(shares)) > 0:
-            raise AuthenticationError(
-                f"{missing} more recovery {'sheet is' if missing == 1 else 'sheets are'} needed",
-                hint=f"provide any {first.threshold} different sheets from the set",
-            )
-        value, digest = _interpolate(_SECRET, shares), _interpolate(_DIGEST, shares)
-        if digest[:_DIGEST_BYTES] != _digest(digest[_DIGEST_BYTES:], value):
-            raise _mismatched_sheets_error()
-    return _apply_cipher(value, reversed(range(_ROUNDS)), first.exponent)
+    if first.threshold == 1:
+        others = []  # it is complete, and there is no digest to check others against
+    distinct = list({sheet.number: sheet for sheet in (first, *others)}.values())
+    missing = first.threshold - len(distinct)
+    if missing > 0:
+        raise AuthenticationError(
+            f"{missing} more recovery {'sheet is' if missing == 1 else 'sheets are'} needed",
+            hint=f"provide any {first.threshold} different sheets from the set",
+        )
+    shamir = _import_shamir()
+    mnemonics = [" ".join(sheet.words) for sheet in distinct]
+    # The library takes no spare sheets. Each one takes the last place in turn, so that its digest is checked.
+    common = mnemonics[: first.threshold - 1]
+    with suppress(shamir.MnemonicError):
+        for last in mnemonics[len(common) :]:
+            encrypted = shamir.recover_ems(shamir.decode_mnemonics([*common, last]))
+        return bytes(encrypted.decrypt(passphrase=b""))
+    raise _mismatched_sheets_error()
 
 
 def _mismatched_sheets_error() -> AuthenticationError:
@@ -132,100 +148,67 @@ def decode_sheet(data: Sequence[int]) -> Sheet:
     """Decode twenty valid words.
 
     Raises:
-        ArgumentValueError: they are a share of another program.
+        ArgumentValueError: the words are a share of another program.
     """
-    packed = 0
-    for each in data[:-_CHECKSUM_WORDS]:
-        packed = packed << _BITS | each
-    head, value = packed >> _VALUE_BITS, packed & (1 << _VALUE_BITS) - 1
-    if head >> 8 & 0xFFF or value >> 8 * SECRET_BYTES:
-        raise ArgumentValueError("not a FactoryWager recovery sheet")
-    return Sheet(head >> 25, head >> 20 & 15, head >> 4 & 15, (head & 15) + 1, value.to_bytes(SECRET_BYTES))
+    wordlist = load_wordlist()
+    return _parse_mnemonic(" ".join(wordlist[index] for index in data))
+
+
+def _parse_mnemonic(mnemonic: str) -> Sheet:
+    shamir = _import_shamir()
+    with suppress(shamir.MnemonicError):
+        share = shamir.Share.from_mnemonic(mnemonic)
+        if share.group_count == 1 and share.group_index == 0:
+            return Sheet(
+                identifier=share.identifier,
+                exponent=share.iteration_exponent,
+                number=share.index,
+                threshold=share.member_threshold,
+                value=share.value,
+            )
+    raise ArgumentValueError("not a FactoryWager recovery sheet")
 
 
 def _compute_error(values: Sequence[int | None]) -> int:
-    return _polymod([*_CUSTOMIZATION, *(value or 0 for value in values)]) ^ 1
+    """Return the bits in which the last three words differ from the checksum of the others."""
+    indexes = [value or 0 for value in values]
+    checksum = _import_shamir().rs1024.create_checksum(indexes[:-_CHECKSUM_WORDS], _CUSTOMIZATION)
+    error = 0
+    for expected, written in zip(checksum, indexes[-_CHECKSUM_WORDS:], strict=True):
+        error = error << _WORD_BITS | (expected ^ written)
+    return error
 
 
 @cache
 def _map_errors() -> dict[int, int]:
     """Map each checksum error that one wrong word can cause to the index of that word.
 
-    The checksum is linear: a wrong word adds what its difference alone would give.
+    The checksum is linear: each wrong bit changes the error in the same way, whatever the other bits are.
     """
-    found: dict[int, int] = {}
-    for at in range(SHEET_LENGTH):
-        sums = [0]
-        for bit in range(_BITS):
-            alone = _polymod([1 << bit, *[0] * (SHEET_LENGTH - 1 - at)], 0)
-            sums += [each ^ alone for each in sums]
-        found |= dict.fromkeys(sums[1:], at)
-    return found
-
-
-def _polymod(values: Sequence[int], check: int = 1) -> int:
-    for value in values:
-        top = check >> 20
-        check = (check & 0xFFFFF) << 10 ^ value
-        for at, part in enumerate(_GENERATOR):
-            check ^= part if top >> at & 1 else 0
-    return check
-
-
-def _apply_cipher(value: bytes, rounds: Iterable[int], exponent: int) -> bytes:
-    """SLIP-0039's cipher under an empty passphrase."""
-    left, right = value[: SECRET_BYTES // 2], value[SECRET_BYTES // 2 :]
-    for number in rounds:
-        mask = pbkdf2_hmac("sha256", bytes([number]), right, _ITERATIONS << exponent, len(right))
-        left, right = right, bytes(one ^ other for one, other in zip(left, mask, strict=True))
-    return right + left
-
-
-def _digest(random_part: bytes, value: bytes) -> bytes:
-    return hmac.digest(random_part, value, "sha256")[:_DIGEST_BYTES]
-
-
-# --- Shamir's scheme: each byte lies on a polynomial over GF(256) -------------------------------
-
-
-def _build_tables() -> tuple[list[int], dict[int, int]]:
-    powers, value = [], 1
-    for _ in range(255):
-        powers.append(value)
-        value ^= value << 1  # times x + 1
-        value ^= 0x11B if value & 0x100 else 0  # modulo x^8 + x^4 + x^3 + x + 1
-    return powers, {power: at for at, power in enumerate(powers)}
-
-
-_POWERS, _LOGS = _build_tables()
-
-
-def _interpolate(x: int, shares: Mapping[int, bytes]) -> bytes:
-    """The point at ``x`` of the polynomials through these points (Lagrange)."""
-    if x in shares:
-        return shares[x]
-    result = bytes(SECRET_BYTES)
-    for at, share in shares.items():
-        others = [other for other in shares if other != at]
-        factor = sum(_LOGS[x ^ other] - _LOGS[at ^ other] for other in others)
-        result = bytes(
-            total ^ (_POWERS[(_LOGS[byte] + factor) % 255] if byte else 0)
-            for total, byte in zip(result, share, strict=True)
-        )
-    return result
+    baseline = _compute_error([0] * SHEET_LENGTH)
+    positions: dict[int, int] = {}
+    for position in range(SHEET_LENGTH):
+        errors = [0]
+        for bit in range(_WORD_BITS):
+            values = [0] * SHEET_LENGTH
+            values[position] = 1 << bit
+            change = _compute_error(values) ^ baseline
+            errors += [error ^ change for error in errors]
+        positions |= dict.fromkeys(errors[1:], position)
+    return positions
 
 
 def new_sheets(needed: int, count: int) -> tuple[PrivateKey, list[Sheet]]:
-    """A new key, and the sheets for it, of which ``needed`` are enough."""
+    """Create a key and ``count`` sheets, any ``needed`` of which recover it."""
     secret = os.urandom(SECRET_BYTES)
     return _derive_key(secret), split_secret(secret, needed, count)
 
 
 def recover_key(sheets: Iterable[Sheet]) -> PrivateKey:
-    """The key that sheets stand for.
+    """Recover the key from its sheets.
 
     Raises:
-        AuthenticationError: they do not belong together.
+        AuthenticationError: more sheets are needed, or the sheets belong to different keys.
     """
     return _derive_key(combine_sheets(sheets))
 
@@ -235,7 +218,7 @@ def _derive_key(secret: bytes) -> PrivateKey:
 
 
 def format_sheets(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
-    """The sheets, each as a text of its own."""
+    """Return the printable sheets, separated by two empty lines."""
     return "\n\n\n".join(_format_sheet(key, sheet, len(sheets)) for sheet in sheets)
 
 

@@ -35,8 +35,7 @@ from ....system.files.reading import FileKind, decode_file_text, describe_path, 
 from ....system.pinentry import find_pinentry
 from ...output import write_stderr
 from ..sheet_input import prompt_for_sheets, read_sheet_file
-from ..sheets import format_words, new_sheets
-from ..slip39_wordlist import WORDS
+from ..sheets import format_words, load_wordlist, new_sheets
 
 if TYPE_CHECKING:
     from ...session import Session
@@ -73,7 +72,8 @@ def create_key(
     has_passphrase: bool = True,
 ) -> KeyRecord:
     """Store a new key with a new recovery sheet, after checking that each unlock option works."""
-    key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
+    key = PrivateKey(os.urandom(32))
+    sheet_key, (sheet,) = new_sheets(1, 1)
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
     unlock_options = [
         *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
@@ -146,7 +146,7 @@ def _ask_new_passphrase(session: Session, path: str | None) -> Passphrase:
     if path is not None:
         answer = read_passphrase_file(path)
     else:
-        suggestion = "-".join(secrets.choice(WORDS) for _ in range(_SUGGESTED_WORDS))
+        suggestion = "-".join(secrets.choice(load_wordlist()) for _ in range(_SUGGESTED_WORDS))
         write_stderr(f"Choose a long passphrase, such as this random one:\n  {suggestion}")
         answer = session.prompts.new_secret("New passphrase for protected values")
     if len(answer) < _MIN_PASSPHRASE_LENGTH:
