@@ -20,6 +20,7 @@
     linking.py    plans the edits that give a stored secret its line; rewriting.py makes their text
     relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets
+    member_variables.py  the plain variables that the apps of a monorepo can share
     line_reader.py  the stored values behind the lines of other profiles, files and apps
     dry_run.py    what `run` would warn of or reject, without a program
     preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman

@@ -1,12 +1,38 @@
-"""Compute the variables that deliver imported secrets at the precedence that their dotenv lines had.
+"""Compute the variables that a program gets from a project whose dotenv files were imported.
 
-`run`, `export`, the shell hook and `load` all take them from here.
+`fw import` moves secrets from dotenv files to the store. The program must still end up with the values that its own
+dotenv library, the *loader*, gave it before. `run`, `export`, the shell hook and `load` all get their variables here.
+
+Example::
+
+    # API_KEY=fw://com.example.shop/api-key      a *comment*, which stands for a stored secret
+    DATABASE_URL=${FW_DATABASE_URL_7F3A9C1E}     a *reference* to a stored secret; .env.test sets DATABASE_URL too
+    PORT=3000                                    a *setting*, which is not in the store or the manifest
+
+With this ``.env``, the program gets ``API_KEY`` as a *plain variable*, which is one under the secret's own name. A
+plain ``DATABASE_URL`` would override ``.env.test``. So the program gets ``FW_DATABASE_URL_7F3A9C1E`` instead, and its
+loader chooses between the two files.
+
+A delivery has these steps:
+
+1. `relax_requirements` finds the declared secrets that the program can do without.
+2. `compute_variables` chooses the plain variables, and sets the variables of the references. It does so first for the
+   project, and then for its members. It also adds the scripts that some loaders need to expand a reference.
+3. `read_settings` returns the settings, such as ``PORT``, to which no loader could give another value.
+
+Other terms:
+
+- The *caller* is the process that started `fw`, usually a shell. Its variables normally win over stored values.
+- A *layout* is the set of dotenv files of one folder.
+- A *mode* is the ``test`` in ``.env.test``. A file without a mode is a *base file*, which every mode loads.
+- A line is *shadowed* if the ``.local`` twin of its file overrides it. Its value has a separate entry in the store.
+- A *member* is an app of a monorepo that is below the project's folder and has its own manifest.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from itertools import chain, count
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError, FactoryWagerError
@@ -39,16 +65,16 @@ class DeliveryRequest(NamedTuple):
     Attributes:
         environment: the caller's variables.
         warn: shows a warning to the user.
-        argv: the command, if it is known.
-        level: as for `project.delivery.list_deliverable`.
-        requested: the variables that the user asked for by name; they are set whatever the files say.
-        may_deliver: whether the program may get a variable's value from another profile, file or app.
+        argv: the program's command line, or nothing if that is not known.
+        level: where the values go, such as ``run`` or ``shell``. A declaration's ``deliver`` key can forbid a level.
+        requested: the variables that the user asked for by name. They are set whatever the files say.
+        may_deliver: tells by a variable's name whether the program may get it from another profile, file or member.
         callers_first: whether the caller's variables win over stored values.
-        is_hook: whether it is the shell hook, which never prompts, and skips members that the user has not allowed.
+        is_hook: whether the shell hook is asking. It never prompts, and skips members that the user has not allowed.
         advise: shows a suggestion about the files, which the program's values do not depend on.
-        includes_members: whether the program gets the secrets of the apps below too.
-        mention: shows a fact that needs no action, once; ``None`` saves the search for such facts.
-        may_edit: whether a comment may become a reference; see `relinking`.
+        includes_members: whether the program gets the secrets of the members too.
+        mention: shows a fact that needs no action, once. With ``None``, the delivery does not search for such facts.
+        may_edit: whether the delivery may rewrite a comment in a dotenv file as a reference.
     """
 
     environment: Mapping[str, str]
@@ -68,133 +94,658 @@ class DeliveryRequest(NamedTuple):
 def make_name_filter(
     manifest: Manifest, visible: Collection[str], only: Collection[str], excluded: Collection[str], *, is_scoped: bool
 ) -> Callable[[str], bool]:
-    """`DeliveryRequest.may_deliver` for a program that sees these of the project's own declarations."""
-    seen = frozenset(visible)
+    """Return a function for `DeliveryRequest.may_deliver`.
+
+    Args:
+        visible: the variables of the manifest that the program may get. The other arguments decide on the variables
+            that the manifest does not declare.
+        only: the names that were given with ``--only``.
+        excluded: the names that were given with ``--except``.
+        is_scoped: whether ``--scope`` was given.
+    """
+    visible_names = frozenset(visible)
 
     def may_deliver(name: str) -> bool:
         if name in manifest.declarations:
-            return name in seen
-        return name in only if only or is_scoped else name not in excluded
+            return name in visible_names
+        if only or is_scoped:
+            return name in only
+        return name not in excluded
 
     return may_deliver
 
 
 class DotenvDelivery:
-    """The variables for one program.
+    """Computes the variables for one program.
 
-    Call `relax_requirements` before the outcomes are checked, then `compute_variables`.
+    A private method that takes a ``resolver`` works for both the project and a member. ``self._resolver`` is always
+    that of the project.
 
     Attributes:
-        variables: all that are to be set.
-        unset: the caller's variables that only hold what a shell made of a reference.
-        router: decides on the plain variables.
-        declared_elsewhere: the names that other profiles and apps declare.
-        protected: the variables that were skipped for a shell, whose hook never prompts.
-        modes: those whose files gave plain variables, because the command evidently runs in them.
-        services: of the apps of a monorepo that gave plain variables, by variable.
+        variables: the variables to set, both plain ones and those of references.
+        unset: the caller's variables to remove. They are stale: a shell has loaded the dotenv file without the
+            secrets, so they hold an empty text or an unexpanded reference.
+        modes: the modes whose files gave plain variables, because the command evidently runs in them.
+        services: for each plain variable that comes from a member, the service under which that member stores secrets.
+        router: decides whether a plain variable is safe to set, and which files the command loads.
+        declared_elsewhere: the names that other profiles and members declare.
+        protected: the protected secrets that were skipped, because the shell hook cannot prompt to unlock them.
     """
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
+        self._resolver = resolver
+        self._request = request
+        self._mention = request.mention or (lambda _: None)
+
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
         self.modes: set[str] = set()
         self.services: dict[str, str] = {}
-        self._resolver = resolver
-        self._request = request
-        environment = resolver.dotenv.select_caller_variables(request.environment, callers_first=request.callers_first)
-        self._mention = request.mention or (lambda _: None)
-        self.router = VariableRouter(
-            request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, self._mention
+
+        caller_variables = resolver.dotenv.select_caller_variables(
+            request.environment, callers_first=request.callers_first
         )
+        self.router = VariableRouter(
+            argv=request.argv,
+            environment=caller_variables,
+            profiles=resolver.manifest.profiles,
+            warn=request.warn,
+            advise=request.advise,
+            mention=self._mention,
+        )
+
+        # The delivery shares three collections with the reader, which adds to them as it reads.
         self._reader = LineReader(request, self.router)
         self.declared_elsewhere = self._reader.declared
         self.protected = self._reader.protected
-        self._other_secrets = self._reader.secrets  # the secrets of other profiles, files and apps
-        self._from_files: set[str] = set()
-        self._need_preload: set[DotenvLoader] = set()
-        self._blank: list[str] = []  # the variables whose empty lines decide
+        self._secrets_to_mask = self._reader.secrets
+
+        # `relax_requirements` notes the variables whose value is from a line and not from the store, and those of them
+        # whose line is empty.
+        self._names_from_files: set[str] = set()
+        self._empty_names: list[str] = []
+
+        # Each folder adds to these, and the end of `compute_variables` turns them into variables.
+        self._loaders_to_preload: set[DotenvLoader] = set()
         self._tox_folders: list[str] = []
-        resolver.operations.unlocker.expect_refs(self._list_entries)
+
+        resolver.operations.unlocker.expect_refs(self._list_expected_entries)
+
+    def _list_expected_entries(self) -> Iterator[Ref]:
+        """Yield the store entries of members and mode files that may be read, so that an unlock prompt names them."""
+        may_deliver = self._request.may_deliver
+        for resolver in chain([self._resolver], self._resolver.open_members()):
+            is_member = resolver is not self._resolver
+            for layout in resolver.dotenv.layouts:
+                if is_member:
+                    yield from resolver.list_entries(filter(may_deliver, layout.table.variables))
+                for file in layout.imported:
+                    if file.mode is not None and self.router.is_loaded(layout, file):
+                        mode_resolver = resolver.open_directory(layout.table.directory, file.mode)
+                        yield from mode_resolver.list_entries(filter(may_deliver, file.lines))
+
+    # --- step 1: the secrets that may be missing ----------------------------------------------
 
     def relax_requirements(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
-        """Return the outcomes to check, without requiring those that a dotenv file sets or does not use."""
-        dotenv, kept = self._resolver.dotenv, {}
-        for name, outcome in outcomes.items():
-            if dotenv.is_from_file(outcome):
-                self._from_files.add(name)
-            if dotenv.is_settled(outcome) or dotenv.find_fallback(name, self.router.is_loaded) is None:
-                kept[name] = self._relax_if_absent(outcome)
-        return kept
+        """Return the outcomes to pass to `Resolver.require`, so that it accepts what the program can do without.
 
-    def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
-        """Fill the attributes.
+        A variable without a value is left out if the loader will find one in a dotenv file. It becomes optional if
+        its line is empty, commented out or absent. Call this method before `compute_variables`.
 
         Args:
-            values: of the project's own declarations, as far as the program may see them.
+            outcomes: the result of looking up each declared variable.
+        """
+        dotenv = self._resolver.dotenv
+        outcomes_to_check = {}
+        for name, outcome in outcomes.items():
+            if dotenv.is_from_file(outcome):
+                self._names_from_files.add(name)
+            if not dotenv.is_settled(outcome):
+                fallback_file = dotenv.find_fallback(name, self.router.is_loaded)
+                if fallback_file is not None:
+                    continue
+            outcomes_to_check[name] = self._make_optional_if_unused(outcome)
+        return outcomes_to_check
+
+    def _make_optional_if_unused(self, outcome: ValueOutcome) -> ValueOutcome:
+        """Mark a missing variable as optional if the dotenv files show that the program ran without it."""
+        if outcome.status not in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL):
+            return outcome
+        name = outcome.name
+        dotenv = self._resolver.dotenv
+        reason = dotenv.explain_absence(name)
+        if reason is None:
+            return outcome
+
+        has_empty_line = dotenv.find_overriding_file(name) is not None
+        if has_empty_line:
+            self._empty_names.append(name)
+            self._names_from_files.add(name)
+        else:
+            is_commented_out = dotenv.find_disabling_file(name) is not None
+            if not is_commented_out and self._resolver.manifest.requires(outcome.declaration):
+                from ..hints import format_project_command
+
+                setup_command = format_project_command(self._resolver, "setup", name)
+                self._mention(f"{name} has no value, and {reason}; run `{setup_command}` if your app needs it")
+        return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
+
+    # --- step 2: the variables of the secrets -------------------------------------------------
+
+    def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
+        """Fill `variables`, `unset` and the other public attributes.
+
+        Args:
+            values: the values of the project's declared variables, without those that the program must not get.
 
         Raises:
             ConflictError: a value cannot reach the program as it did before the import.
             FactoryWagerError: a value behind a reference cannot be read.
         """
-        resolver, dotenv = self._resolver, self._resolver.dotenv
-        yield from self._relink(resolver, values)
+        resolver = self._resolver
+        environment = self._request.environment
+        layout_by_variable = resolver.dotenv.layout_by_variable
+
+        yield from self._turn_comments_into_references(resolver, values)
+
+        # The plain variables stay apart from `self.variables` for now, because a folder or a member may remove some.
         plain: dict[str, str] = {}
-        for name, value in {**dict.fromkeys(self._blank, ""), **values}.items():
-            layout = dotenv.layout_by_variable.get(name)
-            if layout is None or self._should_set_directly(layout, name, value):
+        candidates = dict.fromkeys(self._empty_names, "")
+        candidates.update(values)
+        for name, value in candidates.items():
+            layout = layout_by_variable.get(name)
+            if layout is None or self._should_set_plain(layout, name, value):
                 plain[name] = value
-        for layout in dotenv.layouts:
-            layout_values = {
-                name: value for name, value in values.items() if dotenv.layout_by_variable.get(name) is layout
-            }
-            yield from self._deliver_folder(resolver, layout, layout_values, plain)
-            if any(not self._is_set_by_caller(resolver, name) for name in layout_values):
+
+        for layout in resolver.dotenv.layouts:
+            folder_values = {name: value for name, value in values.items() if layout_by_variable.get(name) is layout}
+            yield from self._deliver_folder(resolver, layout, folder_values, plain)
+            caller_has_all = all(self._is_set_by_caller(resolver, name) for name in folder_values)
+            if not caller_has_all:
                 self.router.warn_if_files_missing(layout)
-        if self._request.includes_members:
+
+        if self._request.includes_members and resolver.manifest.members:
             yield from self._deliver_members(plain)
+
         self.variables |= plain
         self.unset = [name for name in self.unset if name not in plain]
-        self.variables |= add_preloads(self._need_preload, {**self._request.environment, **self.variables})
+
+        # A preload is a script that expands references for a loader that cannot. NODE_OPTIONS or RUBYOPT starts it.
+        program_environment = {**environment, **self.variables}
+        self.variables |= add_preloads(self._loaders_to_preload, program_environment)
+
+        # tox gives its commands only the variables that it is told to pass on.
         if self._tox_folders and self.variables:
             from .tox import pass_through_tox
 
-            environment = self._request.environment
             self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
 
-    def read_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str] | None = None) -> dict[str, str]:
-        """The settings that neither the caller nor another dotenv file sets, so that no loader could disagree.
+    def _turn_comments_into_references(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
+        """Rewrite a secret's comment as a reference if another dotenv file has come to set the variable too."""
+        if not self._request.may_edit:
+            return
+        for layout in resolver.dotenv.layouts:
+            contested_names = []
+            for name in layout.table.variables:
+                is_delivered = name in values and name in resolver.dotenv.layout_by_variable
+                if is_delivered and self.router.needs_reference(layout, name, values[name]):
+                    contested_names.append(name)
+
+            # Plan all edits first: `reload` replaces the layout's file objects, which are compared by identity.
+            edits = []
+            for file in layout.imported:
+                names = [name for name in contested_names if layout.find_base_file(name) is file]
+                if names:
+                    edits.append((file, names))
+
+            for file, names in edits:
+                from .relinking import relink_comments
+
+                was_rewritten = yield from relink_comments(layout, file, names)
+                if was_rewritten:
+                    self._request.warn(
+                        f"another dotenv file now sets {', '.join(names)}, so {format_path(file.path)} was "
+                        "updated to let your dotenv loader decide between them; a command that does not load it "
+                        f"needs `fw run --only {names[0]}`"
+                    )
+                layout.reload()
+
+    def _should_set_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
+        """Return whether the program gets one of the project's declared variables as a plain variable."""
+        resolver = self._resolver
+        if name in self._request.requested or self._is_set_by_caller(resolver, name):
+            return True
+
+        # A comment that has lost its # still stands for the secret, but only if its fw:// address is that secret's.
+        line = layout.find_line(name)
+        if line is not None and line.is_uncommented_uri:
+            own_entries = resolver.list_entries([name])
+            if not _select_entries_named_by(line, own_entries):
+                self._request.warn(
+                    f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it"
+                )
+                return False
+
+        # A stored value can be a template that is built from other variables, such as ``postgres://${DB_HOST}/shop``.
+        template_inputs = resolver.dotenv.template_inputs.get(name)
+        if template_inputs:
+            self.router.warn_of_ignored_inputs(layout, name, template_inputs)
+
+        is_stored = name not in self._names_from_files
+        is_required = resolver.manifest.declarations[name].required
+        return self.router.can_set_directly(layout, name, value, is_stored=is_stored, is_required=is_required)
+
+    def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
+        """Return whether the caller's value of a declared variable wins over the stored one."""
+        return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
+
+    def _has_caller_value(self, layout: DotenvLayout, name: str) -> bool:
+        """Return whether the caller's variables come first, and include a value for this name that is not stale.
+
+        Unlike `_is_set_by_caller`, this check needs no declaration, and ignores whether the loaders prefer the file.
+        """
+        request = self._request
+        return request.callers_first and read_caller_value(layout, name, request.environment) is not None
+
+    # --- step 2, for one folder ---------------------------------------------------------------
+
+    def _deliver_folder(
+        self, resolver: Resolver, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]
+    ) -> Flow[None]:
+        """Set the variables of the references in one folder's files, and read the secrets that ``values`` lacks.
 
         Args:
-            secrets: the values that the program gets.
-            kept: the caller's variables that win even without ``callers_first``.
+            values: the values that have been read already, by variable.
+            plain: the plain variables so far. This method adds those of undeclared secrets and of mode files, and
+                removes those that a loader would alter.
+        """
+        if TOX in layout.table.loaders:
+            self._tox_folders += [layout.table.directory, layout.search_root]
+        self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
+
+        undeclared_values = yield from self._deliver_undeclared(resolver, layout, plain)
+        known_values = {**values, **undeclared_values}
+
+        self.router.warn_of_op_references(layout, plain)
+        yield from self._report_hidden_values(resolver, layout)
+
+        for file in layout.imported:
+            if self.router.may_load(layout, file):
+                yield from self._deliver_file(resolver, layout, file, known_values, plain)
+                continue
+            # The program gets no secret of this file. If it loads the file after all, the references yield nothing.
+            self.declared_elsewhere.update(file.lines.keys() & layout.table.variables)
+            if not self._request.is_hook:
+                reference_variables = [line.text for line in file.lines.values() if line.form == "reference"]
+                self.variables |= dict.fromkeys(reference_variables, "")
+
+        # A guard is a suffix of a reference that stops Docker Compose unless `fw` has set one more variable.
+        self.variables |= lift_guards(layout, self._request, self.variables)
+
+    def _deliver_undeclared(
+        self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
+    ) -> Flow[dict[str, str]]:
+        """Return the secrets that have a line but no declaration, and add those to ``plain`` that belong there.
+
+        Such a secret was imported on another git branch: the untracked dotenv file has its line, and the manifest of
+        this branch does not know it.
+        """
+        lines = resolver.dotenv.list_undeclared(layout)
+        if not lines:
+            return {}
+        declared_entries = set(resolver.list_entries(resolver.manifest.declarations))
+        is_member = resolver is not self._resolver
+
+        values = {}
+        for line in lines:
+            name = line.name
+            is_reference = line.form == "reference"
+            has_caller_value = self._has_caller_value(layout, name)
+            if has_caller_value and not is_reference:
+                continue
+
+            # A line may reach only this project's entries, like a manifest without `fw allow`. It may not reach the
+            # entry of a declared variable, because that declaration may withhold the value.
+            entries = []
+            for service in resolver.manifest.services:
+                entries.append(Ref(service, variable_to_entry_name(name)))
+                entries.append(Ref(service, name))
+            entries = [entry for entry in entries if entry not in declared_entries]
+            if not is_reference:
+                entries = _select_entries_named_by(line, entries)
+            if not entries or not self._request.may_deliver(name):
+                continue
+
+            value = yield from self._read_undeclared(resolver, line, entries)
+            if value is None:
+                continue
+            values[name] = value
+
+            if has_caller_value:
+                continue
+            if is_member and _is_reference_enough(layout, line):
+                continue
+            if self.router.can_set_directly(layout, name, value, is_stored=True):
+                plain[name] = value
+
+        self._secrets_to_mask.extend(values.items())
+        return values
+
+    def _read_undeclared(self, resolver: Resolver, line: DotenvLine, entries: Sequence[Ref]) -> Flow[str | None]:
+        """Return the value of the first entry that exists, or tell the user how to fix the line and return ``None``.
+
+        Nothing is read for the shell hook, or for a restricted variable, which is one that decides what programs run.
+        """
+        from .settings import is_restricted
+
+        value = None
+        problem = f"{line.name} has a line in the dotenv file, but is not declared in the manifest"
+        if not self._request.is_hook and not is_restricted(line.name):
+            try:
+                value = yield from read_first(resolver.operations, entries)
+            except FactoryWagerError as error:
+                problem += f", and could not be read: {error.message}"
+        # `LineReader.read_lines` reports an undeclared reference later.
+        if value is None and line.form != "reference":
+            self._request.advise(f"{problem}; run `fw import` to declare it, or remove the line")
+        return value
+
+    def _report_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
+        """Tell the user of stored values that the program does not get because of a line, or the lack of one.
+
+        A value can be newer than its line, for example after `git pull` has brought a teammate's secret.
+        """
+        unlinked_names = _list_unlinked_names(layout)
+        # A loader would fall back on the base file when a profile's line is commented out, but `fw` does not.
+        commented_out_names = []
+        for profile_file in layout.selected:
+            commented_out_names += [name for name in profile_file.disabled if layout.find_base_file(name)]
+        if self._request.mention is None:
+            return
+        if not unlinked_names and not commented_out_names:
+            return
+        from .hiding import describe_broken_uses, find_hidden_values
+
+        def is_wanted(name: str) -> bool:
+            return self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
+
+        for name in unlinked_names:
+            warning = describe_broken_uses(layout, name)
+            if warning:
+                self._request.warn(warning)
+
+        wanted_names = filter(is_wanted, unlinked_names)
+        hiding_lines = yield from find_hidden_values(resolver, wanted_names, kinds=["sample", "unlinked"])
+        for line in hiding_lines:
+            self._mention(line.warning)
+
+        wanted_names = filter(is_wanted, commented_out_names)
+        hiding_lines = yield from find_hidden_values(resolver, wanted_names, kinds=["disabled"])
+        for line in hiding_lines:
+            self._request.warn(line.warning)
+
+    def _deliver_file(
+        self,
+        resolver: Resolver,
+        layout: DotenvLayout,
+        file: DotenvFile,
+        known_values: Mapping[str, str],
+        plain: dict[str, str],
+    ) -> Flow[None]:
+        """Set the variables of the references in one file that the command may load.
+
+        Args:
+            known_values: the values that have been read for the base files and the files of the selected profiles.
+        """
+        references = [line for line in file.lines.values() if line.form == "reference"]
+
+        file_values = {}
+        is_other_mode = file.mode is not None and file.mode not in resolver.manifest.profiles
+        if is_other_mode:
+            comment_values = yield from self._read_mode_comments(resolver, layout, file)
+            plain.update(comment_values)
+        else:
+            for line in references:
+                if line.name in known_values and not line.is_shadowed:
+                    file_values[line.name] = known_values[line.name]
+
+        # If the caller has set a variable, its known value is the caller's. The reference still needs the stored
+        # value, because some loaders prefer the file to the environment.
+        lines_to_read = []
+        for line in references:
+            if line.name not in file_values or self._is_set_by_caller(resolver, line.name):
+                lines_to_read.append(line)
+        stored_values = yield from self._reader.read_lines(resolver, layout, file, lines_to_read)
+        file_values.update(stored_values)
+
+        for line in references:
+            if not self._is_chosen_by_outer_run(line):
+                self._set_reference(layout, file, line, file_values.get(line.name), plain)
+
+    def _read_mode_comments(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> Flow[dict[str, str]]:
+        """Return the secrets behind the comments of a file such as ``.env.test``, if the command runs in its mode.
+
+        A variable is left out if a selected profile or the caller sets it.
+        """
+        comments = []
+        for line in file.lines.values():
+            is_comment = line.form == "comment" or line.is_uncommented_uri
+            if is_comment and not line.is_shadowed:
+                comments.append(line)
+        if not comments or not self.router.is_loaded(layout, file):
+            return {}
+
+        lines_to_read = []
+        for line in comments:
+            if not layout.is_set_by_profile(line.name) and not self._is_set_by_caller(resolver, line.name):
+                lines_to_read.append(line)
+        if lines_to_read and file.mode:
+            self.modes.add(file.mode)
+        values = yield from self._reader.read_lines(resolver, layout, file, lines_to_read)
+        return values
+
+    def _is_chosen_by_outer_run(self, line: DotenvLine) -> bool:
+        """Return whether an enclosing `fw run` has set a reference's variable, from a profile or store selected for it.
+
+        The program keeps such a value.
+        """
+        request = self._request
+        reference_variable = line.text
+        return (
+            request.callers_first
+            and reference_variable in request.environment
+            and request.may_deliver(line.name)
+            and reference_variable in self._resolver.inheritance.origins
+        )
+
+    def _set_reference(
+        self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]
+    ) -> None:
+        """Set the variable of one reference to the text that makes the folder's loaders yield the value.
+
+        Without a value, the variable is set to an empty text, so that no loader yields the reference itself.
+
+        Raises:
+            ConflictError: no text makes every loader yield the value.
+        """
+        request = self._request
+        loaders = layout.loaders
+        name = line.name
+        reference_variable = line.text
+        has_caller_value = self._has_caller_value(layout, name)
+
+        # Some loaders expand a $ in a plain variable. Only the reference's variable can be escaped against that.
+        would_alter_plain = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
+        if would_alter_plain and not has_caller_value and name not in request.requested:
+            del plain[name]
+
+        if value is None:
+            if request.is_hook:
+                # The shell goes without the variable. A later `fw run` sets it.
+                return
+            value = ""
+
+        # A loader that cannot expand references needs either the plain variable or a preload script.
+        relies_on_plain = has_caller_value or name in plain
+        is_deciding_line = layout.find_base_file(name) is file and not line.is_shadowed
+        if is_deciding_line and not would_alter_plain:
+            reference_obstacle = find_reference_obstacle(loaders, value, has_plain=False)
+            if reference_obstacle is not None:
+                # Only the plain variable can carry this value. If the router withheld it, it has told the user why.
+                relies_on_plain = True
+        if TURBO in layout.table.loaders:
+            # Turborepo filters plain variables out of the environment of its tasks.
+            relies_on_plain = False
+        loaders_to_preload = list_needing_preload(loaders, has_plain=relies_on_plain)
+
+        unsupported_loaders = [loader for loader in loaders_to_preload if not loader.preloadable]
+        if unsupported_loaders and value:
+            request.warn(
+                f"{unsupported_loaders[0].title} cannot expand the reference for {name} in {format_path(file.path)}, "
+                "so it gets no value"
+            )
+
+        encoded_value = encode_value(loaders, value, preload=bool(loaders_to_preload))
+        if encoded_value is None:
+            from ..hints import format_project_command
+
+            set_command = format_project_command(self._resolver, "set", name)
+            raise ConflictError(
+                f"the value of {name} contains characters that your dotenv loader would alter when it reads "
+                f"{format_path(file.path)}",
+                hint=f"run `{set_command}` to store a value without $, quotes or backslashes",
+            )
+        self._loaders_to_preload.update(loaders_to_preload)
+        self.variables[reference_variable] = encoded_value
+        if value and encoded_value != value:
+            self._secrets_to_mask.append((name, encoded_value))
+
+    # --- step 2, for the members of a monorepo ------------------------------------------------
+
+    def _deliver_members(self, plain: dict[str, str]) -> Flow[None]:
+        """Deliver the secrets of the members, whose apps the program may start.
+
+        Each reference has a variable of its own, so the references of two members never collide. Their plain
+        variables can, and `MemberVariables` decides which of those are set.
+
+        Args:
+            plain: the project's plain variables. This method adds those of the members, and may remove some.
+        """
+        from .member_variables import MemberVariables
+
+        request = self._request
+        # The user's own choices hold for every member. Only the other plain variables may yield to a member's value.
+        shared_values = {}
+        for name, value in plain.items():
+            if name not in request.requested and not self._is_set_by_caller(self._resolver, name):
+                shared_values[name] = value
+        member_variables = MemberVariables(self._resolver.project, request, shared_values)
+
+        for member in self._resolver.open_members():
+            try:
+                member_variables.record_files(member)
+                if request.is_hook and not member.is_allowed():
+                    continue
+                stored_values = yield from self._read_member(member)
+                member_plain = yield from self._deliver_member(member, stored_values)
+                member_variables.record_values(member, stored_values, member_plain)
+            finally:
+                member.close()
+
+        self.services |= member_variables.merge_into(plain)
+
+    def _read_member(self, member: Resolver) -> Flow[dict[str, str]]:
+        """Return the stored values of one member's own variables, as far as the program may get them."""
+        request = self._request
+        # A member's layouts go from the repository's root down, so the last one is that of its own folder.
+        layout = member.dotenv.layouts[-1]
+        self._resolver.dotenv.watched += [*member.project.existing_paths, *layout.watched]
+        self.declared_elsewhere.update(layout.table.variables)
+
+        names = []
+        for name in layout.table.variables:
+            if not request.may_deliver(name):
+                continue
+            if not member.manifest.declarations[name].allows_delivery(request.level):
+                continue
+            # A selected profile may have an entry that wins over the line, and only a lookup can tell.
+            if _has_selected_profile(member) or not _is_overridden_by_line(member, name):
+                names.append(name)
+
+        values = yield from self._reader.resolve_values(member, names)
+        self._secrets_to_mask.extend(values.items())
+        return values
+
+    def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
+        """Set the variables of one member's references, and return the plain variables that the member needs."""
+        layout = member.dotenv.layouts[-1]
+        yield from self._turn_comments_into_references(member, values)
+
+        plain: dict[str, str] = {}
+        for name, value in values.items():
+            if self._is_set_by_caller(member, name):
+                continue
+            if name in self._request.requested:
+                plain[name] = value
+                continue
+            if _is_reference_enough(layout, layout.find_base_line(name)):
+                continue
+            if self.router.can_set_directly(layout, name, value, is_stored=True):
+                plain[name] = value
+
+        yield from self._deliver_folder(member, layout, values, plain)
+        if _has_selected_profile(member):
+            self._report_undelivered(layout, values, is_member=True)
+        return plain
+
+    # --- step 3: the settings -----------------------------------------------------------------
+
+    def read_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str] | None = None) -> dict[str, str]:
+        """Return the settings that neither the caller nor another dotenv file sets, so that no loader could disagree.
+
+        This is the last step, so it also reports the values of a selected profile that do not reach the program.
+
+        Args:
+            secrets: the secrets that the program gets. A setting may be built from them.
+            kept: the caller's variables that win even if `DeliveryRequest.callers_first` is false.
         """
         kept = kept or {}
         settings = self._choose_settings(secrets, kept)
-        if len(self._resolver.manifest.profiles) > 1:
+        if _has_selected_profile(self._resolver):
+            delivered = {**kept, **secrets, **self.variables, **settings}
             for layout in self._resolver.dotenv.layouts:
-                self._report_undelivered(layout, {**kept, **secrets, **self.variables, **settings}, is_member=False)
+                self._report_undelivered(layout, delivered, is_member=False)
         return settings
 
     def _choose_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
-        dotenv = self._resolver.dotenv
+        """Return the settings that the program gets, with the variables in their values expanded."""
         request = self._request
-        if not any(file.has_form("value") for layout in dotenv.layouts for file in layout.files):
+        dotenv = self._resolver.dotenv
+        files = chain.from_iterable(layout.files for layout in dotenv.layouts)
+        if not any(file.has_form("value") for file in files):
             return {}
         from .settings import describe_own_settings, expand_settings, is_left_to_loader, is_restricted
 
-        for text in describe_own_settings(dotenv.settings, request.environment):
-            request.advise(text)
-        environment = request.environment if request.callers_first else kept
-        settings = {
-            name: layout
-            for name, layout in dotenv.settings.items()
-            if name not in environment and name not in self.variables and not is_restricted(name)
-            if name in request.requested
-            or (self.router.allows_setting(layout, name) and not is_left_to_loader(layout, name, environment, secrets))
-        }
-        return expand_settings(settings, environment, secrets)
+        # A dotenv file cannot configure `fw` itself, so the user is told of the lines that try to.
+        for advice in describe_own_settings(dotenv.settings, request.environment):
+            request.advise(advice)
+
+        caller_variables = request.environment if request.callers_first else kept
+        layout_by_setting = {}
+        for name, layout in dotenv.settings.items():
+            if name in caller_variables or name in self.variables or is_restricted(name):
+                continue
+            if name in request.requested:
+                layout_by_setting[name] = layout
+                continue
+            if not self.router.allows_setting(layout, name):
+                continue
+            if not is_left_to_loader(layout, name, caller_variables, secrets):
+                layout_by_setting[name] = layout
+        return expand_settings(layout_by_setting, caller_variables, secrets)
 
     def _report_undelivered(self, layout: DotenvLayout, delivered: Mapping[str, str], *, is_member: bool) -> None:
+        """Tell the user which values of the selected profile may not reach the program."""
         from .profiles import report_undelivered
 
         request = self._request
@@ -205,366 +756,62 @@ class DotenvDelivery:
 
         report_undelivered(layout, request, delivered, is_wanted, is_member=is_member)
 
+    # --- what else a command can ask for ------------------------------------------------------
+
     def read_file(self, path: str) -> Flow[dict[str, str]]:
-        """The stored values that the comments and references of one imported file stand for."""
+        """Return the stored values behind the comments and references of one file, or none if it was not imported."""
         for layout in self._resolver.dotenv.layouts:
             for file in layout.imported:
                 if file.real_path == identify_path(path):
-                    lines = [line for line in file.lines.values() if line.form != "value"]
-                    return (yield from self._reader.read_lines(self._resolver, layout, file, lines))
+                    secret_lines = [line for line in file.lines.values() if line.form != "value"]
+                    values = yield from self._reader.read_lines(self._resolver, layout, file, secret_lines)
+                    return values
         return {}
 
     def list_secrets_to_mask(self, taken: Collection[str]) -> dict[str, str]:
-        """The secrets that `compute_variables` added, for masking.
+        """Return the secrets that the delivery has read or escaped, each under a unique label, for masking.
 
-        A name that is in use gets a number: ``API_KEY_2``.
-        """
-        named: dict[str, str] = {}
-        for name, value in dict.fromkeys(self._other_secrets):
-            labels = (f"{name}_{number}" if number > 1 else name for number in count(1))
-            named[next(label for label in labels if label not in named and label not in taken)] = value
-        return named
-
-    def _list_entries(self) -> Iterator[Ref]:
-        """The entries that `compute_variables` may read from other apps and from the files of the command's mode."""
-        may_deliver = self._request.may_deliver
-        for resolver in chain([self._resolver], self._resolver.open_members()):
-            for layout in resolver.dotenv.layouts:
-                if resolver is not self._resolver:
-                    yield from resolver.list_entries(filter(may_deliver, layout.table.variables))
-                for file in layout.imported:
-                    if file.mode is not None and self.router.is_loaded(layout, file):
-                        other = resolver.open_directory(layout.table.directory, file.mode)
-                        yield from other.list_entries(filter(may_deliver, file.lines))
-
-    # --- one folder ---------------------------------------------------------------------------
-
-    def _relax_if_absent(self, outcome: ValueOutcome) -> ValueOutcome:
-        name, dotenv = outcome.name, self._resolver.dotenv
-        is_missing = outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
-        if not is_missing or (reason := dotenv.explain_absence(name)) is None:
-            return outcome
-        if dotenv.find_overriding_file(name) is not None:
-            self._blank.append(name)
-            self._from_files.add(name)
-        elif dotenv.find_disabling_file(name) is None and self._resolver.manifest.requires(outcome.declaration):
-            from ..hints import format_project_command
-
-            setup = format_project_command(self._resolver, "setup", name)
-            self._mention(f"{name} has no value, and {reason}; run `{setup}` if your app needs it")
-        return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
-
-    def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
-        """Turn a secret's comment into a reference if another dotenv file now sets the variable too."""
-        for layout in resolver.dotenv.layouts if self._request.may_edit else ():
-            candidates = [
-                name for name in layout.table.variables if name in values and name in resolver.dotenv.layout_by_variable
-            ]
-            need_reference = [name for name in candidates if self.router.needs_reference(layout, name, values[name])]
-            primary_files = [
-                (file, [name for name in need_reference if layout.find_base_file(name) is file])
-                for file in layout.imported
-            ]
-            for file, names in primary_files:
-                if names:
-                    from .relinking import relink_comments
-
-                    if (yield from relink_comments(layout, file, names)):
-                        self._request.warn(
-                            f"another dotenv file now sets {', '.join(names)}, so {_format_path(file)} was "
-                            "updated to let your dotenv loader decide between them; a command that does not load it "
-                            f"needs `fw run --only {names[0]}`"
-                        )
-                    layout.reload()
-
-    def _should_set_directly(self, layout: DotenvLayout, name: str, value: str) -> bool:
-        if name in self._request.requested or self._is_set_by_caller(self._resolver, name):
-            return True
-        line = layout.find_line(name)
-        if line is not None and line.is_uncommented_uri and not _select_refs(line, self._resolver.list_entries([name])):
-            self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
-            return False
-        if parts := self._resolver.dotenv.template_inputs.get(name):
-            self.router.warn_of_ignored_inputs(layout, name, parts)
-        is_stored = name not in self._from_files
-        is_required = self._resolver.manifest.declarations[name].required
-        return self.router.can_set_directly(layout, name, value, is_stored=is_stored, is_required=is_required)
-
-    def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
-        return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
-
-    def _is_chosen_by_outer_run(self, line: DotenvLine) -> bool:
-        """Whether a reference's variable holds the value of a profile or store that was selected for an outer run."""
-        request = self._request
-        is_kept = request.callers_first and line.text in request.environment and request.may_deliver(line.name)
-        return is_kept and line.text in self._resolver.inheritance.origins
-
-    def _deliver_folder(
-        self, resolver: Resolver, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]
-    ) -> Flow[None]:
-        """Set the variables of the references in one folder's files.
+        The label is the variable's name. If that is in use, it gets a number, as in ``API_KEY_2``.
 
         Args:
-            values: those that are known already.
-            plain: the variables that the program gets under their own names; this adjusts them.
+            taken: the labels that are in use already.
         """
-        if TOX in layout.table.loaders:
-            self._tox_folders += [layout.table.directory, layout.search_root]
-        self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
-        values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
-        self.router.warn_of_op_references(layout, plain)
-        yield from self._mention_hidden_values(resolver, layout)
-        for file in layout.imported:
-            lines = [line for line in file.lines.values() if line.form == "reference"]
-            if not self.router.may_load(layout, file):
-                self.declared_elsewhere.update(file.lines.keys() & layout.table.variables)
-                self.variables |= {} if self._request.is_hook else {line.text: "" for line in lines}
-                continue
-            if file.mode is None or file.mode in resolver.manifest.profiles:
-                found = {each.name: values[each.name] for each in lines if each.name in values and not each.is_shadowed}
-            else:
-                found = {}
-                plain |= yield from self._read_comments(resolver, layout, file)
-            # the caller's variable does not replace what the file had: some loaders prefer the file
-            unread = [each for each in lines if each.name not in found or self._is_set_by_caller(resolver, each.name)]
-            found |= yield from self._reader.read_lines(resolver, layout, file, unread)
-            for line in lines:
-                if not self._is_chosen_by_outer_run(line):
-                    self._set_reference(layout, file, line, found.get(line.name), plain)
-        self.variables |= lift_guards(layout, self._request, self.variables)
+        secret_by_label: dict[str, str] = {}
+        distinct_secrets = dict.fromkeys(self._secrets_to_mask)
+        for name, value in distinct_secrets:
+            label = name
+            number = 1
+            while label in secret_by_label or label in taken:
+                number += 1
+                label = f"{name}_{number}"
+            secret_by_label[label] = value
+        return secret_by_label
 
-    def _mention_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
-        """Name the stored values that have come after their lines, as with `git pull`."""
-        names = _list_unlinked(layout)
-        # Switching off a profile's line does not bring back the line of .env, as it would for a loader.
-        switched_off = [name for file in layout.selected for name in file.disabled if layout.find_base_file(name)]
-        if not (names or switched_off) or self._request.mention is None:
-            return
-        from .hiding import describe_broken_uses, find_hidden_values
 
-        def is_wanted(name: str) -> bool:
-            return self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
+def _select_entries_named_by(line: DotenvLine, entries: Sequence[Ref]) -> list[Ref]:
+    """Return the entries that match the line's ``fw://[PROVIDER@]SERVICE/NAME``, whatever its provider is."""
+    address = line.text.strip("'\"").removeprefix(SCHEME)
+    service_and_name = address.rpartition("@")[2]
+    return [entry for entry in entries if format_reference(entry) == SCHEME + service_and_name]
 
-        for warning in filter(None, (describe_broken_uses(layout, name) for name in names)):
-            self._request.warn(warning)
-        for line in (yield from find_hidden_values(resolver, filter(is_wanted, names), ("sample", "unlinked"))):
-            self._mention(line.warning)
-        for line in (yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ["disabled"])):
-            self._request.warn(line.warning)
 
-    def _deliver_undeclared(
-        self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
-    ) -> Flow[dict[str, str]]:
-        """Read the secrets that were imported on another branch: the file has their lines, and this manifest has not.
+def _is_reference_enough(layout: DotenvLayout, line: DotenvLine | None) -> bool:
+    """Return whether the line is a reference that every loader expands, by itself or with a preload script.
 
-        A line can name only what a manifest could without `fw allow`: an entry of this project.  The entries of
-        declared variables are left to their declarations, which may withhold them.
-        """
-        if not (lines := resolver.dotenv.list_undeclared(layout)):
-            return {}
-        from .settings import is_restricted
-
-        request, found, declared = self._request, {}, set(resolver.list_entries(resolver.manifest.declarations))
-        for line in lines:
-            name = line.name
-            refs = [
-                Ref(service, entry)
-                for service in resolver.manifest.services
-                for entry in (variable_to_entry_name(name), name)
-            ]
-            refs = [ref for ref in refs if ref not in declared]
-            is_set_by_caller = (
-                request.callers_first and read_caller_value(layout, name, request.environment) is not None
-            )
-            if line.form != "reference":
-                refs = [] if is_set_by_caller else _select_refs(line, refs)
-            if not refs or not request.may_deliver(name):
-                continue
-            value, text = None, f"{name} has a line in the dotenv file, but is not declared in the manifest"
-            try:
-                if not (request.is_hook or is_restricted(name)):
-                    value = yield from read_first(resolver.operations, refs)
-            except FactoryWagerError as error:
-                text += f", and could not be read: {error.message}"
-            if value is None:
-                if line.form != "reference":  # `read_lines` reports those
-                    request.advise(f"{text}; run `fw import` to declare it, or remove the line")
-                continue
-            found[name] = value
-            is_wanted = not is_set_by_caller and (
-                resolver is self._resolver or line.form != "reference" or _needs_plain(layout)
-            )
-            if is_wanted and self.router.can_set_directly(layout, name, value, is_stored=True):
-                plain[name] = value
-        self._other_secrets += found.items()
-        return found
-
-    def _read_comments(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> Flow[dict[str, str]]:
-        """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
-        lines = [line for line in file.lines.values() if line.refers_to_store and line.form != "reference"]
-        lines = [line for line in lines if not line.is_shadowed]
-        if not lines or not self.router.is_loaded(layout, file):
-            return {}
-        lines = [line for line in lines if not layout.is_set_by_profile(line.name)]
-        unset = [line for line in lines if not self._is_set_by_caller(resolver, line.name)]
-        self.modes.update([file.mode] if unset and file.mode else ())
-        return (yield from self._reader.read_lines(resolver, layout, file, unset))
-
-    def _set_reference(
-        self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]
-    ) -> None:
-        """Set one reference's variable; it is empty without a value, so that no loader yields the reference itself."""
-        name, loaders, request = line.name, layout.loaders, self._request
-        is_set_by_caller = request.callers_first and read_caller_value(layout, name, request.environment) is not None
-        is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
-        if is_changed and not is_set_by_caller and name not in request.requested:
-            del plain[name]  # the loader would expand its $
-        if value is None and request.is_hook:
-            return  # `run` sets it
-        # Where only the plain variable can deliver the value, the routing has said why it is withheld, if it is.
-        is_routed = layout.find_base_file(name) is file and not (is_changed or line.is_shadowed)
-        needs_plain = is_routed and find_reference_obstacle(loaders, value or "", has_plain=False) is not None
-        has_plain = is_set_by_caller or name in plain or needs_plain
-        need_preload = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
-        unsupported = next((each for each in need_preload if not each.preloadable), None)
-        if unsupported is not None and value:
-            request.warn(
-                f"{unsupported.title} cannot expand the reference for {name} in {_format_path(file)}, so it "
-                "gets no value"
-            )
-        text = encode_value(loaders, value or "", preload=bool(need_preload))
-        if text is None:
-            from ..hints import format_project_command
-
-            command = format_project_command(self._resolver, "set", name)
-            raise ConflictError(
-                f"the value of {name} contains characters that your dotenv loader would alter when it reads "
-                f"{_format_path(file)}",
-                hint=f"run `{command}` to store a value without $, quotes or backslashes",
-            )
-        self._need_preload.update(need_preload)
-        self.variables[line.text] = text
-        if value and text != value:
-            self._other_secrets.append((name, text))
-
-    # --- a monorepo ---------------------------------------------------------------------------
-
-    def _deliver_members(self, own_plain: dict[str, str]) -> Flow[None]:
-        """Deliver to the apps below the project's own folder.  Their loaders keep the values apart.
-
-        Args:
-            own_plain: the plain variables so far; it gets those that apps without references need.
-        """
-        project = self._resolver.project
-        plain: dict[str, dict[str, str]] = {}
-        setters: dict[str, set[str]] = {}  # the apps whose files set each variable
-        shared = {name: value for name, value in own_plain.items() if self._is_shared(name)}
-        owners: dict[str, dict[str, bool]] = {}  # the apps with their own values of those, and whether each is hidden
-        services: dict[str, str] = {}
-        for member in self._resolver.open_members():
-            try:
-                folder = format_path(member.project.directory)
-                for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
-                    setters.setdefault(name, set()).add(folder)
-                if not self._request.is_hook or member.is_allowed():
-                    stored = yield from self._read_member(member)
-                    for name, value in (yield from self._deliver_member(member, stored)).items():
-                        plain.setdefault(name, {})[folder] = value
-                        services[name] = member.manifest.service
-                    for name in filter(member.dotenv.is_own, shared):
-                        is_hidden = _is_hidden_by(shared[name], member, name, stored.get(name))
-                        owners.setdefault(name, {})[folder] = is_hidden
-            finally:
-                member.close()
-        left_to_apps = [name for name in owners if self._leave_to_apps(name, owners[name], is_plain=name in plain)]
-        for name in left_to_apps:
-            del own_plain[name]
-        self.services |= {name: service for name, service in services.items() if name not in own_plain}
-        for name, by_folder in plain.items():
-            values = {*by_folder.values(), *([own_plain[name]] if name in own_plain else [])}
-            is_agreed = len(values) == 1 and setters.get(name, set()) <= by_folder.keys()
-            if is_agreed and (name in own_plain or name in left_to_apps or name not in project.manifest.declarations):
-                own_plain[name] = values.pop()
-            else:
-                folders = " or ".join({**by_folder, **owners.get(name, {})} if name in own_plain else by_folder)
-                self._request.warn(
-                    f"{name} has different values in different apps; run `fw run` in {folders} to use that app's value"
-                )
-
-    def _is_shared(self, name: str) -> bool:
-        """Whether a plain variable is the project's choice, and not the caller's."""
-        return name not in self._request.requested and not self._is_set_by_caller(self._resolver, name)
-
-    def _leave_to_apps(self, name: str, owners: Mapping[str, bool], *, is_plain: bool) -> bool:
-        """Return whether to withhold the root's variable because only apps with their own run; else warn of them.
-
-        Args:
-            is_plain: whether an app needs the plain variable too, which has a warning of its own.
-        """
-        hidden = [folder for folder, is_hidden in owners.items() if is_hidden]
-        if not hidden:
-            return False
-        from .workspaces import list_started_packages
-
-        started = list_started_packages(self._request.argv, self._resolver.project.directory)
-        if started and started <= owners.keys():
-            return True
-        if not is_plain:
-            self._request.warn(
-                f"an app that starts from the root may get the shared {name}; run `fw run` in "
-                f"{' or '.join(hidden)} to use that app's own value"
-            )
+    A member then gets no plain variable, which all other apps would see too.
+    """
+    if line is None or line.form != "reference":
         return False
-
-    def _read_member(self, member: Resolver) -> Flow[dict[str, str]]:
-        """The stored values of one app's own variables."""
-        request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
-        self._resolver.dotenv.watched += [*member.project.existing_paths, *layout.watched]
-        self.declared_elsewhere.update(layout.table.variables)
-        names = [
-            name
-            for name in layout.table.variables
-            if request.may_deliver(name) and declared[name].allows_delivery(request.level)
-        ]
-        has_profile = len(member.manifest.profiles) > 1
-        names = [name for name in names if has_profile or not _has_own_value(member, name)]
-        values = yield from self._reader.resolve_values(member, names)
-        self._other_secrets += values.items()
-        return values
-
-    def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
-        """Deliver to one app, and return the values that need a plain variable."""
-        request, layout = self._request, member.dotenv.layouts[-1]
-        yield from self._relink(member, values)
-        plain: dict[str, str] = {}
-        for name, value in values.items():
-            line = layout.find_base_line(name)
-            is_needed = line is None or line.form != "reference" or _needs_plain(layout)
-            if self._is_set_by_caller(member, name):
-                continue
-            if name in request.requested or (
-                is_needed and self.router.can_set_directly(layout, name, value, is_stored=True)
-            ):
-                plain[name] = value
-        yield from self._deliver_folder(member, layout, values, plain)
-        if len(member.manifest.profiles) > 1:
-            self._report_undelivered(layout, values, is_member=True)
-        return plain
+    return all(loader.expands or loader.preloadable for loader in layout.loaders)
 
 
-def _select_refs(line: DotenvLine, refs: Sequence[Ref]) -> list[Ref]:
-    """Those that the line's ``fw://…`` names, in whichever store."""
-    address = line.text.strip("'\"").removeprefix(SCHEME).rpartition("@")[2]
-    return [ref for ref in refs if format_reference(ref) == SCHEME + address]
+def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
+    """Return the declared variables whose line, or the lack of one, may keep a stored value from the program.
 
-
-def _needs_plain(layout: DotenvLayout) -> bool:
-    return any(not each.expands and not each.preloadable for each in layout.loaders)
-
-
-def _list_unlinked(layout: DotenvLayout) -> list[str]:
-    """The variables whose line, or the lack of one, may not suit every loader. It spares most runs a closer look."""
-    needs_references = TURBO in layout.table.loaders or any(loader.ignores_environment for loader in layout.loaders)
+    This quick check spares most runs the full one in `hiding`.
+    """
+    has_turbo = TURBO in layout.table.loaders
+    needs_references = has_turbo or any(loader.ignores_environment for loader in layout.loaders)
     names = []
     for name in layout.table.variables:
         line = layout.find_line(name)
@@ -576,25 +823,15 @@ def _list_unlinked(layout: DotenvLayout) -> list[str]:
     return names
 
 
-def _is_hidden_by(shared: str, member: Resolver, name: str, stored: str | None) -> bool:
-    """Whether a plain variable with the root's value keeps an app from getting another value of its own."""
-    layout = member.dotenv.layouts[-1]
-    file = layout.find_base_file(name)
-    if file is not None and any(above.may_override(file) for above in member.dotenv.layouts[:-1]):
-        return False
-    line = layout.find_base_line(name)
-    if line is None or line.form == "comment":
-        return stored != shared
-    if layout.loaders and all(each.overrides or each.ignores_environment for each in layout.loaders):
-        return False
-    return (line.text.strip("'\"") if stored is None else stored) != shared
+def _has_selected_profile(resolver: Resolver) -> bool:
+    """Return whether a profile is active besides the default one, which always is."""
+    return len(resolver.manifest.profiles) > 1
 
 
-def _has_own_value(resolver: Resolver, name: str) -> bool:
-    """Whether a variable's line has a value that wins over the stored one."""
+def _is_overridden_by_line(resolver: Resolver, name: str) -> bool:
+    """Return whether a variable's line has a value that is not empty and wins over the stored one."""
     file = resolver.dotenv.find_overriding_file(name)
-    return file is not None and bool(file.lines[name].text.strip("'\""))
-
-
-def _format_path(file: DotenvFile) -> str:
-    return format_path(file.path)
+    if file is None:
+        return False
+    written_value = file.lines[name].text.strip("'\"")
+    return written_value != ""
