@@ -128,7 +128,6 @@ nav:  # docs/site.py adds the pages that are not named here
           - The install sandbox: reference/install-sandbox.md
       - Security:
           - Security model: SECURITY.md
-          - Security tests: reference/security-tests.md
           - Where checkup searches: reference/checkup.md
           - Protected secrets: reference/protection.md
           - Scanning: reference/scanning.md
@@ -165,4 +164,5 @@ nav:  # docs/site.py adds the pages that are not named here
   - Development:
       - Contributing: CONTRIBUTING.md
       - Architecture: ARCHITECTURE.md
+      - Stored formats: STORED-FORMATS.md
       - Changelog: CHANGELOG.md

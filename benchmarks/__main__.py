@@ -3,7 +3,7 @@
     python benchmarks --help
 
 The measuring core is the one of `factorywager store bench` (src/factorywager/addons/bench).  Here are the peers, the
-vaults, whole processes and the project's goals.  docs/performance.md explains the figures.
+vaults, whole processes and the project's goals.  benchmarks/README.md explains the figures.
 """
 
 # ruff: noqa: T201 - a program for the terminal

@@ -44,7 +44,7 @@ _IMPORTS = "import jeepney.io.blocking, cryptography.hazmat.primitives.ciphers"
 
 
 class Bench(CaseSet):
-    """Everything that docs/performance.md shows."""
+    """Everything that docs/performance.md and benchmarks/README.md show."""
 
     def prepare(self) -> None:
         """Start what the cases need; `close` stops it."""

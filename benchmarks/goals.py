@@ -1,6 +1,6 @@
 """The project's goals: bounds for ratios rather than times, and for the figures of one run on one machine.
 
-A goal must be reachable: docs/performance.md lists the costs that we cannot avoid.
+A goal must be reachable: benchmarks/README.md lists the costs that we cannot avoid.
 """
 
 from __future__ import annotations

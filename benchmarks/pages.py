@@ -29,8 +29,9 @@ PICTURED: Final = ("one secret", "50 secrets", "1,000 secrets asked for at once"
 
 _TITLE: Final = "Reading secrets from GNOME Keyring (logarithmic; shorter is faster)"
 _ROOT: Final = Path(__file__).parents[1]
+_PAGES: Final = (_ROOT / "docs/performance.md", _ROOT / "benchmarks/README.md")
 
-# What the tables of docs/performance.md call a group.  `--json` also has the groups that say the same as another.
+# What the tables of those pages call a group.  `--json` also has the groups that say the same as another.
 _COMMANDS: Final = {
     COMMAND_LINE: "`fw get`",
     running.IMPORTED_GET: "`fw get` in an imported project with 50 secrets",
@@ -99,7 +100,11 @@ def write(results: Sequence[Measurement]) -> None:
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
     }
-    page = _ROOT / "docs/performance.md"
+    for page in _PAGES:
+        _replace_parts(page, parts)
+
+
+def _replace_parts(page: Path, parts: Mapping[str, str]) -> None:
     text = page.read_text()
     for name, part in parts.items():
         # a function, because a backslash in a template would be a group reference

@@ -11,7 +11,7 @@ from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).parents[1]
 ABOVE = {"README.md": "index.md"} | {
-    name: name for name in ("ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
+    name: name for name in ("ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "STORED-FORMATS.md")
 }
 
 _SCHEMA = re.compile(r"^```json schema\n(.*?)^```\n", re.M | re.S)

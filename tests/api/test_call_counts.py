@@ -1,7 +1,7 @@
 """How much a warm call does: how many of this library's functions it enters, which is the same on every machine.
 
 The times are in the benchmarks; here is what keeps them.  To enter a function, or to continue a flow, takes 0.05 to
-0.1 µs, and two to three times as long right after the wait for a daemon (CPython 3.11, docs/performance.md).
+0.1 µs, and two to three times as long right after the wait for a daemon (CPython 3.11, benchmarks/README.md).
 """
 
 from __future__ import annotations

@@ -19,6 +19,13 @@ from factorywager.stores.provider import BUILT_IN_NAMES
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
+# Pages beside the code that they describe, to which the manual links.
+_APPENDICES = [
+    ROOT / "benchmarks/README.md",
+    ROOT / "tests/addons/integrations/versions/README.md",
+    ROOT / "tests/docs/security-tests.md",
+    ROOT / "tests/stores/interop/README.md",
+]
 
 
 def _examples() -> list[object]:
@@ -88,7 +95,7 @@ def test_stores_are_documented() -> None:
         assert f"`{name}`" in page
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+@pytest.mark.parametrize("page", PAGES + _APPENDICES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_lead_somewhere(page: Path) -> None:
     for target in re.findall(r"\]\(([^)#]+)(?:#[^)]*)?\)", page.read_text()):
         if "://" not in target:
@@ -101,7 +108,7 @@ def _list_anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+@pytest.mark.parametrize("page", PAGES + _APPENDICES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_lead_to_headings_that_exist(page: Path) -> None:
     links = re.findall(r"\]\(([^)#:]*)#([^)]*)\)", page.read_text())
     assert [link for link in links if link[1] not in _list_anchors(page.parent / (link[0] or page.name))] == []

@@ -19,7 +19,7 @@ def _rows(section: str) -> list[list[str]]:
     return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line)[1:-1]] for line in lines[2:]]
 
 
-TABLE = dict(_rows((ROOT / "docs/reference/security-tests.md").read_text()))
+TABLE = dict(_rows(Path(__file__).with_name("security-tests.md").read_text()))
 CLAIMS = [row[0] for row in _rows(PROTECTED)]
 PARAGRAPHS = re.findall(r"^- (.*)", UNPROTECTED, re.MULTILINE)
 LEADS = [re.sub(r"\.$", "", lead[1]) for lead in map(re.compile(r"\*\*(.+?)\*\*").match, PARAGRAPHS) if lead]

@@ -18,7 +18,7 @@ from factorywager.cli.registry import GROUPS, NAMES, load
 from harness.parts import require
 
 ROOT = Path(__file__).parents[2]
-PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
+PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "benchmarks/README.md"])
 
 _ENV: Final = """\
 API_TOKEN=tok_made_up_17_aZ93kQ

@@ -13,6 +13,7 @@ import pytest
 import factorywager
 from factorywager.formats import registry as formats
 from factorywager.model.credential_request import INTEGRATION_TOOLS
+from harness.pages import helper_matrix
 
 ROOT = Path(__file__).parents[2]
 
@@ -48,3 +49,11 @@ def test_each_tool_and_each_format_has_its_row() -> None:
     tools, files = _rows("tools.md"), _rows("formats.md")
     assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in tools] == []
     assert [name for name in formats.NAMES if f"`{name}`" not in files] == []
+
+
+def test_each_tool_has_the_oldest_version_that_is_tested() -> None:
+    # the table's names with spaces are further cases of a tool
+    tested = re.findall(r"^\| ([\w-]+) \| (\d[\w.]+)", helper_matrix.PAGE.read_text(), re.M)
+    listed = re.findall(r"([\w-]+) (\d[\w.]+)", _rows("tools.md").partition("| oldest tested version |")[2])
+    assert len(tested) > 20
+    assert sorted(listed) == sorted(tested)

@@ -1,4 +1,4 @@
-"""`Party`: a program that keeps secrets, as a writer and as a reader: who takes part in docs/interop.md."""
+"""`Party`: a program that keeps secrets, as a writer and as a reader: who takes part in the interop tables."""
 
 from __future__ import annotations
 

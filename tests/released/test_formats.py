@@ -32,7 +32,7 @@ from .sessions import RELEASES
 
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src/factorywager"
-PAGE = ROOT / "docs/reference/compatibility.md"
+PAGE = ROOT / "STORED-FORMATS.md"
 REFUSAL = "written by a newer version of factorywager (format 2; this version supports up to 1)"
 SERVICE = "com.example.formats"
 

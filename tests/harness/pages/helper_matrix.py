@@ -1,4 +1,4 @@
-"""`Matrix`: the table of docs/reference/tools.md, whose cells are what the tests saw the tools say."""
+"""`Matrix`: the table of tool versions and error messages, whose cells are what the tests saw the tools say."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-PAGE: Final = Path(__file__).parents[3] / "docs/reference/tools.md"
+PAGE: Final = Path(__file__).parents[2] / "addons/integrations/versions/README.md"
 COLUMNS: Final = ("Tool", "Oldest", "Newest", "Tested with", "Store locked", "Secret missing", "Multiline value")
 
 # What each tool does in the tests when it needs its login.

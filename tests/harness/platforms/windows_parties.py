@@ -1,4 +1,4 @@
-"""Who takes part in docs/interop.md on Windows: programs under Wine, entries and answers through pipes, as JSON."""
+"""The parties of the interop tables on Windows: programs under Wine, entries and answers through pipes, as JSON."""
 
 from __future__ import annotations
 

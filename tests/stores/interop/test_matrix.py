@@ -1,4 +1,4 @@
-"""Who reads what whom wrote, on each store: measured, and held against docs/interop.md.
+"""Who reads what whom wrote, on each store: measured, and held against README.md beside this file.
 
 `pytest -m "long or not long" tests/stores/interop/test_matrix.py --write-pages` writes what was seen into that page.
 """
@@ -22,7 +22,8 @@ from harness.servers.gnome_keyring import GnomeKeyring
 from harness.servers.keepassxc import KeePassXC
 from harness.servers.kwallet import KWallet
 
-PAGE = Path(__file__).parents[3] / "docs/interop.md"
+PAGE = Path(__file__).with_name("README.md")
+SUMMARY = Path(__file__).parents[3] / "docs/interop.md"
 
 # each is the end of a service, a name and a value at once
 TEXTS = ("plain", *ODD_TEXTS)
@@ -102,9 +103,28 @@ def agrees(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
         if request.config.getoption("--write-pages"):
             PAGE.write_text(f"{before}{begin}{seen}{end}{after}")
         else:
-            assert seen == said, f"docs/interop.md says otherwise of {store}; --write-pages writes what was seen"
+            assert seen == said, f"{PAGE.name} says otherwise of {store}; --write-pages writes what was seen"
 
     return check
+
+
+def _read_first_table(text: str) -> list[dict[str, str]]:
+    lines = re.findall(r"(?:^\|.*\n)+", text, re.M)[0].splitlines()
+    heads, _, *rows = [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines]
+    return [dict(zip(heads, row, strict=True)) for row in rows]
+
+
+@pytest.mark.parametrize(
+    ("store", "system"),
+    [("GNOME Keyring", "Linux"), ("KWallet", "Linux"), ("KeePassXC", "Linux"), ("Credential Manager", "Windows")],
+)
+def test_the_manual_summarizes_the_measured_table(store: str, system: str) -> None:
+    summary = {row["library"]: row[system] for row in _read_first_table(SUMMARY.read_text())}
+    _, *others = _read_first_table(PAGE.read_text().partition(f"<!-- {store} -->")[2])
+    assert others
+    for row in others:
+        reader = {"shared": "factorywager", "adopt": "factorywager adopt"}[summary[row["written by"]]]
+        assert row[reader] != "-", row
 
 
 @pytest.mark.long

@@ -1,7 +1,7 @@
 """The oldest version of each tool that people still use, and the newest, get their login from the store.
 
 `python -m pytest -m long tests/addons/integrations/versions -n0 --write-pages` installs them, and writes the table of
-docs/reference/tools.md.
+README.md beside this file.
 """
 
 from __future__ import annotations
