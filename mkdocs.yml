@@ -56,6 +56,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Comparison: comparison.md
           - Performance: performance.md
   - Guides:
+      - guides/index.md
       - Set up a project:
           - Import a project: guides/import.md
           - The manifest: guides/projects.md
@@ -63,6 +64,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Monorepos: guides/monorepos.md
       - Run your app:
           - Run a command with secrets: guides/run.md
+          - Start your app without fw run: guides/same-commands.md
           - Editors and debuggers: guides/editors.md
           - Docker and containers: guides/containers.md
           - Servers and services: guides/servers.md
@@ -108,13 +110,11 @@ nav:  # docs/site.py adds the pages that are not named here
           - Which secret is meant: rules.md
           - Import: reference/import.md
           - Run: reference/run.md
-          - Forwarding: reference/forwarding.md
           - Lease issuers: reference/leases.md
       - Sharing and deployment:
           - Team files: reference/team.md
           - Sync: reference/sync.md
           - Push: reference/push.md
-          - Offline cache: reference/offline.md
       - Secrets and tools:
           - Clipboard, editors and shells: reference/terminal.md
           - Migrate: reference/migrate.md
@@ -128,7 +128,6 @@ nav:  # docs/site.py adds the pages that are not named here
           - The install sandbox: reference/install-sandbox.md
       - Security:
           - Security model: SECURITY.md
-          - Where checkup searches: reference/checkup.md
           - Protected secrets: reference/protection.md
           - Scanning: reference/scanning.md
           - Encodings that scan finds: reference/encodings.md

@@ -114,9 +114,15 @@ def test_links_lead_to_headings_that_exist(page: Path) -> None:
     assert [link for link in links if link[1] not in _list_anchors(page.parent / (link[0] or page.name))] == []
 
 
-def test_the_readme_explains_each_visible_command() -> None:
-    cells = re.findall(r"^\| (\[`fw [^|]*)\|", (ROOT / "README.md").read_text(), re.M)
-    assert sorted(re.findall(r"`fw (\w+)`", "".join(cells))) == sorted(chain.from_iterable(SECTIONS.values()))
+def test_the_readme_or_the_index_names_each_visible_command() -> None:
+    text = (ROOT / "README.md").read_text() + (ROOT / "docs/guides/index.md").read_text()
+    assert set(chain.from_iterable(SECTIONS.values())) <= set(re.findall(r"`fw (\w+)", text))
+
+
+def test_the_index_lists_each_guide() -> None:
+    guides = ROOT / "docs/guides"
+    listed = set(re.findall(r"\]\(([\w-]+\.md)\)", (guides / "index.md").read_text()))
+    assert listed == {page.name for page in guides.glob("*.md")} - {"index.md"}
 
 
 def test_the_architecture_names_files_that_are_there() -> None:
@@ -143,6 +149,9 @@ def test_the_architecture_has_the_layers_that_are_enforced() -> None:
         ("profile", "guides/profiles.md"),
         ("docker", "guides/containers.md"),
         ("debugger", "guides/editors.md"),
+        ("gitlab", "start/ci.md"),
+        ("dotenvx", "guides/import.md"),
+        ("server", "guides/deploy.md"),
         ("upgrade", "installation.md"),
         ("troubleshooting", "troubleshooting.md"),
     ],

@@ -69,6 +69,8 @@ _UNTYPED: Final = {
     "rm ~/deploy-key": "the same",
     "fw run --mask -- npm test": "needs a job that has loaded its secrets; the twin in tests/rules takes these steps",
     "fw run --mask --profile production -- npm run migrate": "the same",
+    "values=$(fw export --secrets --profile": "needs a server; tests/docs/start runs it with a mock of ssh",
+    "printf '%s\\n' \"$values\" | ssh": "the same",
     "fw integrate python": "needs a virtual environment; tests/addons/integrations/start_hooks has one",
     "fw integrate node": "needs an interactive shell; the same tests type at one",
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",

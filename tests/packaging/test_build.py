@@ -94,7 +94,7 @@ def test_links_lead_to_the_files_of_the_commit(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setenv("FACTORYWAGER_BUILD_REPOSITORY", f"{REPOSITORY}.git")
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True).strip()
     targets = _list_targets(_render_description())
-    assert {f"{REPOSITORY}/raw/{commit}/docs/session.svg", f"{REPOSITORY}/tree/{commit}/docs/guides"} <= set(targets)
+    assert {f"{REPOSITORY}/raw/{commit}/docs/session.svg", f"{REPOSITORY}/tree/{commit}/docs/adr"} <= set(targets)
     original = _list_targets(render((ROOT / "README.md").read_text()))
     assert [re.sub(rf"{REPOSITORY}/(raw|tree|blob)/{commit}/", "", each) for each in targets] == original
 

@@ -175,8 +175,9 @@ def test_the_cli_extra_has_all_but_keepass_and_the_library_s() -> None:
     assert closure("cli") == closure(*EXTRAS - {"keepass", "settings", "django", "testing"}) | {"factorywager"}
 
 
-def test_the_installation_page_lists_every_extra() -> None:
-    assert set(re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/installation.md").read_text(), re.M)) == EXTRAS
+def test_the_installation_page_lists_every_extra_with_packages() -> None:
+    listed = re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/installation.md").read_text(), re.M)
+    assert set(listed) == {extra for extra in EXTRAS if PROJECT["optional-dependencies"][extra]}
 
 
 def test_every_extra_has_a_program() -> None:

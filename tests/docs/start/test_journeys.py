@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+import yaml
 
 from harness.mocks.issuers import GitHub
 from harness.pages.journey import PAGES, README, effort, follow, parts
@@ -16,6 +18,7 @@ from . import projects
 from .projects import SECRET
 
 Machine = Callable[..., Shell]
+PRODUCTION = "sk_live_MadeUpProduction9Xc4bY"
 
 
 def _assert_short(text: str, line: str) -> None:
@@ -102,7 +105,8 @@ def test_the_installation_steps_warn_of_powershell_s_alias(page: Path) -> None:
 @pytest.mark.long
 @pytest.mark.settings("bash")
 def test_the_everyday_commands_store_and_read_a_secret(machine: Machine) -> None:
-    follow(parts("../guides/personal-passwords.md")["Store and read a secret"], machine("ada"), secret="hf_example8Hq2Zx9L")
+    text = parts("../guides/personal-passwords.md")["Store and read a secret"]
+    follow(text, machine("ada"), secret="hf_example8Hq2Zx9L")
 
 
 @pytest.mark.long
@@ -209,3 +213,54 @@ def test_a_job_in_ci_has_its_values_from_the_environment(machine: Machine, tmp_p
     shell = machine("runner", "shop", CI="true", STRIPE_KEY=SECRET)
     assert shell.type("fw run --mask -- make deploy").text == "port 8000, key [masked:STRIPE_KEY]\n"
     follow(parts("ci.md")[""], shell)
+
+
+def _import_with_production(shell: Shell, folder: Path) -> None:
+    projects.repository(folder, folder.parents[1] / "remotes" / "shop.git")
+    (folder / ".env.production").write_text(f"STRIPE_KEY={PRODUCTION}\n")
+    assert shell.type("fw import --yes .env .env.production").status == 0
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash")
+def test_only_gitlab_s_deployment_key_reads_production(machine: Machine, tmp_path: Path) -> None:
+    (block,) = re.findall(r"^```yaml\n(.*?)^```", parts("ci.md")["GitLab"], re.M | re.S)
+    pipeline = yaml.safe_load(block)
+    ada = machine("ada", "shop")
+    _import_with_production(ada, tmp_path / "ada" / "shop")
+    for line in (
+        "fw team init ada && fw team push STRIPE_KEY --yes",
+        'for key in ci deploy; do ssh-keygen -q -t ed25519 -N "" -f ~/$key && fw team add $key ~/$key.pub; done',
+        "fw team restrict production deploy && fw team push STRIPE_KEY --profile production --yes",
+        "git add . && git commit -m Share && git push",
+    ):
+        assert ada.type(line).status == 0, line
+
+    key_file, received = tmp_path / "runner" / "key", tmp_path / "runner" / "received"
+    runner = machine("runner", CI="true", FACTORYWAGER_TEAM_IDENTITY_FILE=str(key_file), **pipeline["variables"])
+    projects.write_program(tmp_path / "runner", "make", f'printenv STRIPE_KEY >> "{received}"')
+    assert runner.type("git clone https://git.example.com/shop.git && cd shop").status == 0
+    _install, *setup = pipeline["default"]["before_script"]
+    statuses = []
+    for job, key in (("test", "ci"), ("deploy", "ci"), ("deploy", "deploy")):
+        key_file.write_text((tmp_path / "ada" / key).read_text().rstrip())  # as pasted, without a final newline
+        key_file.chmod(0o644)  # as GitLab's runner writes a File variable
+        statuses.append(runner.type(" && ".join(setup + pipeline[job]["script"])).status)
+    assert statuses == [0, 4, 0]
+    assert received.read_text().split() == [SECRET, PRODUCTION]
+
+
+@pytest.mark.long
+@pytest.mark.settings("bash")
+def test_a_server_s_file_is_replaced_only_by_a_whole_export(machine: Machine, tmp_path: Path) -> None:
+    (block,) = re.findall(r"^```sh\n(.*?)^```", parts("../guides/deploy.md")["Your own server"], re.M | re.S)
+    line = " ".join(block.split())
+    shell, env_file = machine("ada", "shop"), tmp_path / "server" / "shop" / ".env"
+    _import_with_production(shell, tmp_path / "ada" / "shop")
+    env_file.parent.mkdir(parents=True)
+    projects.write_program(tmp_path / "ada", "ssh", f'cd "{tmp_path}/server" && exec sh -c "$2"')
+    assert shell.type(line).status == 0
+    assert env_file.stat().st_mode & 0o777 == 0o600
+    (tmp_path / "ada" / "shop" / "factorywager.toml").write_text("[")
+    assert shell.type(line).status == 2
+    assert f"STRIPE_KEY={PRODUCTION}\n" in env_file.read_text()

@@ -50,11 +50,12 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
 def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> None:
     page, folder = parts(README), tmp_path / "alice" / "shop"
     sharing, deploying = page["Share it with your team"], page["Deploy it"]
+    restricting = page["Keep production from some members"]
     alice, nina = machine("alice", "shop"), machine("nina")
     projects.repository(folder, tmp_path / "remotes" / "shop.git")
 
     def type_line(shell: Shell, line: str, *questions: Question) -> None:
-        assert not line.startswith("fw ") or f"`{line}`" in sharing + deploying
+        assert not line.startswith("fw ") or f"`{line}`" in sharing + restricting + deploying
         shown = shell.type(line, questions)
         assert shown.status == 0, shown.text
 
@@ -65,7 +66,6 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     type_line(alice, "fw team add nina nina.pub")
     type_line(alice, "git add . && git commit -m Share && git push")
     type_line(nina, "git clone https://git.example.com/shop.git && cd shop")
-    type_line(nina, "fw team pull", Question("[y/N]: ", "y"))
     assert f"key {SECRET}\n" in nina.type("fw run -- npm start").text
 
     host, production = tmp_path / "host.json", "sk_live_MadeUpProduction9Xc4bY"
@@ -74,6 +74,11 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
     (folder / ".env.production").write_text(f"STRIPE_KEY={production}\n")
     type_line(alice, "fw import .env.production", Question("[Y/n/choose]: ", "y"))
+    follow(restricting, alice)
+    type_line(alice, "fw team push --profile production", Question("[y/N]: ", "y"))
+    type_line(alice, "git add . && git commit -m Restrict && git push")
+    type_line(nina, "git pull")
+    assert nina.type("fw get STRIPE_KEY --profile production").status == 4
     follow(deploying, alice)
     assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
 
