@@ -107,7 +107,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Glossary: glossary.md
       - Projects:
           - factorywager.toml: reference/manifest.md
-          - Which secret is meant: rules.md
+          - How secrets are resolved: rules.md
           - Import: reference/import.md
           - Run: reference/run.md
           - Lease issuers: reference/leases.md
