@@ -12,9 +12,10 @@ import pytest
 
 from harness.parts import require
 from harness.plugin import changes, repeats
+from mutation.areas import AREAS
 
 ROOT = Path(__file__).parents[2]
-STAGES = ["run", "long", "versions", "lowest", "coverage"]
+STAGES = ["run", "long", "versions", "lowest", "coverage", "mutation"]
 
 
 def _expand_braces(path: str) -> list[str]:
@@ -31,6 +32,11 @@ def test_the_test_paths_in_ci_scripts_and_settings_exist() -> None:
     paths = {path for each in named for path in _expand_braces(each) if "/peers/" not in path}  # installed by CI
     assert len(paths) > 70
     assert sorted(path for path in paths if not (ROOT / path).exists()) == []
+
+
+def test_the_files_and_folders_of_the_mutation_tests_exist() -> None:
+    paths = [ROOT / path for area in AREAS.values() for path in (*area.list_files(), *area.list_folders())]
+    assert [path for path in paths if not path.exists()] == []
 
 
 @pytest.mark.parametrize(
@@ -81,7 +87,8 @@ def test_no_file_counts_as_changed_without_enough_history(tmp_path: Path) -> Non
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     """The real `.ci/full`, with stages that run the shell code in the ignored file `stage.log`."""
-    for name in (".ci/run", ".ci/databases", ".ci/versions", ".ci/lowest", ".ci/coverage", ".venv/bin/python"):
+    scripts = [f".ci/{name}" for name in ("run", "databases", "versions", "lowest", "coverage", "mutate")]
+    for name in (*scripts, ".venv/bin/python"):
         script = tmp_path / name
         script.parent.mkdir(parents=True, exist_ok=True)
         script.write_text("#!/bin/sh\n. ./stage.log\n")

@@ -1,0 +1,64 @@
+"""The source files that are mutated, and the folders of the tests that should notice."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+ROOT = Path(__file__).parents[2]
+SOURCE = ROOT / "src/factorywager"
+
+
+class Area(NamedTuple):
+    """One decision about secrets. Its tests run in the order of their folders."""
+
+    files: str
+    folders: str
+
+    def list_files(self) -> list[Path]:
+        return [SOURCE / f"{name}.py" for name in self.files.split()]
+
+    def list_folders(self) -> list[str]:
+        return [f"tests/{name}" for name in self.folders.split()]
+
+
+AREAS = {
+    "resolver": Area(
+        files="project/resolver project/delivery project/inheritance",
+        folders="project running migration rules",
+    ),
+    "delivery": Area(
+        files="""project/dotenv/delivery project/dotenv/member_variables project/dotenv/resolving
+            project/dotenv/routing""",
+        folders="project migration running rules",
+    ),
+    "import": Area(
+        files="migration/transaction migration/undo migration/undo_entries",
+        folders="migration",
+    ),
+    "vault": Area(
+        files="stores/vault/wire stores/vault/entries",
+        folders="stores/vault",
+    ),
+    "team": Area(
+        files="""stores/team/access stores/team/profile_access stores/team/admin stores/team/membership
+            stores/team/unlocked_file""",
+        folders="stores/team cli/team",
+    ),
+    "protection": Area(
+        files="middleware/protection/encryption middleware/protection/envelope middleware/protection/keys",
+        folders="middleware/protection",
+    ),
+    "push": Area(
+        files="addons/push/plan addons/push/values",
+        folders="addons/push",
+    ),
+    "broker": Area(
+        files="project/manifest/requests addons/broker/exchange addons/broker/hosts",
+        folders="addons/broker",
+    ),
+    "masker": Area(
+        files="matching/masker matching/masked_forms",
+        folders="matching running",
+    ),
+}
