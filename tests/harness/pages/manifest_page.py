@@ -1,4 +1,4 @@
-"""docs/reference/manifest.md: its example, and the tables of it that are generated from the grammar."""
+"""docs/reference/manifest.md: its examples, and the tables of it that are generated from the grammar."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import Final
 
 from factorywager.project.kinds.registry import KINDS
-from factorywager.project.manifest.grammar import ROOT, SECRET, ManifestKey
+from factorywager.project.manifest.grammar import LEASES, ROOT, SECRET, SOURCE, ManifestKey
 
 PATH: Final = Path(__file__).parents[3] / "docs/reference/manifest.md"
-EXAMPLE: Final = re.findall(r"^```toml\n(.*?)^```", PATH.read_text(), re.M | re.S)[0]
+SHORT_EXAMPLE, EXAMPLE = re.findall(r"^```toml\n(.*?)^```", PATH.read_text(), re.M | re.S)
 
 # What a summary does not show already: "whether …" is a boolean, and most values are texts.
 _SHAPES: Final[Mapping[str, str]] = {
     "texts": "array",
-    "span": "duration, such as `90d`",
+    "span": "duration",
     "date": "date",
     "type": "[type](#types)",
     "chain": "array",
@@ -55,7 +55,8 @@ def _table(name: str) -> str:
 def _keys(table: Mapping[str, ManifestKey], before: str = "") -> Iterator[tuple[str, ManifestKey]]:
     for name, key in table.items():
         yield before + name + (".PROFILE" if key.has_named_tables else ""), key
-        if key.table is not None and not key.has_named_tables:
+        is_issuer = name in LEASES and key is SOURCE[name]  # its keys are in docs/reference/leases.md
+        if key.table is not None and not key.has_named_tables and not is_issuer:
             yield from _keys(key.table, f"{before}{name}.")
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 from base64 import b64encode
 from pathlib import Path
@@ -10,9 +11,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.project.manifest.compiled import ChainItem, Manifest
+from factorywager.project.manifest.grammar import LEASES
 from factorywager.project.project import load_project
 from harness.command_line import CommandLine
-from harness.pages.manifest_page import EXAMPLE, PATH, generated
+from harness.pages.manifest_page import EXAMPLE, PATH, SHORT_EXAMPLE, generated
 from harness.parts import require
 
 pytestmark = pytest.mark.external
@@ -24,6 +26,19 @@ def test_the_tables_are_those_of_the_grammar(request: pytest.FixtureRequest) -> 
         PATH.write_text(made)
     else:
         assert made == PATH.read_text(), "docs/reference/manifest.md differs from the code; --write-pages writes it"
+
+
+@pytest.mark.parametrize("issuer", LEASES)
+def test_the_leases_page_has_each_key_of_an_issuer(issuer: str) -> None:
+    sections = PATH.with_name("leases.md").read_text().split("\n## ")
+    (section,) = [each for each in sections if f"\n{issuer} = {{" in each]
+    documented = {*re.findall(r"`(\w+)`", section), *re.findall(r"(\w+) = ", section)}
+    assert set(LEASES[issuer]) <= documented
+
+
+def test_the_short_example_needs_one_secret(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(SHORT_EXAMPLE)
+    assert _statuses(command) == {"STRIPE_KEY": "missing_required", "SENTRY_DSN": "missing_optional"}
 
 
 @pytest.fixture
