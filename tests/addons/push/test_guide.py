@@ -1,4 +1,4 @@
-"""`fw push` at a terminal, as docs/guides/deploy.md shows it, and the record in docs/reference/push.md."""
+"""`fw push` at a terminal, as docs/guides/deploy.md shows it, and the format of its record."""
 
 from __future__ import annotations
 
@@ -42,12 +42,12 @@ def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answ
     assert (message in terminal.screen, shop.values) == (True, {"MAIL_PASSWORD": "theirs"}), terminal.screen
 
 
-def test_the_documented_record_can_be_read(pushed):
-    (example,) = re.findall(r"^```json\n(.*?)^```", (DOCS / "reference/push.md").read_text(), re.M | re.S)
-    real, documented = (json.loads(text)["targets"][0] for text in (pushed.record.read_text(), example))
+def test_the_example_record_can_be_read(pushed):
+    example = Path(__file__).with_name("record.json").read_text("utf-8")
+    real, expected = (json.loads(text)["targets"][0] for text in (pushed.record.read_text(), example))
     varying = dict.fromkeys(("root", "repository", "secrets", "entries"))
-    assert documented | varying == real | varying
-    assert documented["repository"].keys() == real["repository"].keys()
-    own = documented | {"repository": real["repository"]}
+    assert expected | varying == real | varying
+    assert expected["repository"].keys() == real["repository"].keys()
+    own = expected | {"repository": real["repository"]}
     pushed.record.write_text(json.dumps(json.loads(example) | {"targets": [own]}))
     assert pushed.plan("--check", 20)["MAIL_PASSWORD"] == "changed"
