@@ -24,6 +24,7 @@ _APPENDICES = [
     ROOT / "benchmarks/README.md",
     ROOT / "tests/addons/integrations/versions/README.md",
     ROOT / "tests/docs/security-tests.md",
+    ROOT / "tests/platforms/README.md",
     ROOT / "tests/stores/interop/README.md",
 ]
 
