@@ -189,9 +189,8 @@ class Registry:
         name, separator, _ = (text or AUTO).partition("://")
         if name == AUTO:
             return self.open_default(settings)
-        source = (
-            "" if origin == "flag" else describe_origin(STORE, origin)
-        )  # the user who gave the option knows its source
+        # A user who gave the option knows its source.
+        source = "" if origin == "flag" else describe_origin(STORE, origin)
         provider = self.provider(name, source)
         if separator and not getattr(provider, "placed", False):
             raise ArgumentValueError(

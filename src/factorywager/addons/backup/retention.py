@@ -28,9 +28,8 @@ if TYPE_CHECKING:
 
 FORMAT: Final = StoredFormat("the backup index", 1)
 
-_SIZE_MARGIN: Final = (
-    1.25  # a store only shrinks by deletions, but a backup also varies with its recipients and records
-)
+# A store only shrinks by deletions, but a backup's size also varies with its recipients and records.
+_SIZE_MARGIN: Final = 1.25
 _GRACE: Final = 90 * 24 * 3600  # seconds; other programs delete entries unrecorded, so backups must not stay forever
 
 

@@ -50,9 +50,8 @@ def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
     store = next((word.removeprefix("--store=") for word in timer.argv if word.startswith("--store=")), None)
     if store is None:  # the user's own command
         return []
-    last = find_last_backup(_name_record(timer.directory, store)) or find_last_backup(
-        store
-    )  # 1.4.0 kept only the second
+    # Version 1.4.0 kept only the second of these records.
+    last = find_last_backup(_name_record(timer.directory, store)) or find_last_backup(store)
     if last is None and timer.path is not None:
         last = datetime.fromtimestamp(timer.path.stat().st_mtime, UTC)
     if last is not None and now - last < _OVERDUE:

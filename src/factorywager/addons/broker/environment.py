@@ -33,10 +33,8 @@ _CA_VARIABLES: Final = (
     "AWS_CA_BUNDLE",
     "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH",
 )
-_GRPC_PROXY_VARIABLES: Final = (
-    b"grpc_proxy",
-    b"no_grpc_proxy",
-)  # they count before the others (grpc's environment_variables.md)
+# For gRPC, these override the other proxy variables (its environment_variables.md).
+_GRPC_PROXY_VARIABLES: Final = (b"grpc_proxy", b"no_grpc_proxy")
 LOOPBACK_NO_PROXY: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
 _MAX_BUNDLE_BYTES: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")

@@ -18,9 +18,8 @@ from .process import BrokerConnectionInfo
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
-_SHUTDOWN_TIMEOUT: Final = (
-    10.0  # seconds for the last records; a DNS lookup or a store that hangs is not waited for longer
-)
+# Seconds to wait for the last records. A DNS lookup or a store that hangs is abandoned after that.
+_SHUTDOWN_TIMEOUT: Final = 10.0
 
 
 class BrokerThread:

@@ -90,9 +90,8 @@ def add_variables(
             if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
                 for ref in filter(None, (variable, entry)):
                     snapshot.add_value(ref, outcome.value)
-            shadowed = get_shadowed_entry_name(
-                outcome.declaration.entry
-            )  # a dotenv file's value that another overrides
+            # This entry holds a dotenv file's value that another file overrides.
+            shadowed = get_shadowed_entry_name(outcome.declaration.entry)
             for service in manifest.services_of(name) if manifest.dotenvs else ():
                 if shadowed in snapshot.stored.get(service, ()):
                     yield from add_entry(snapshot, operations, Ref(service, shadowed))

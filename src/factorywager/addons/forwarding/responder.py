@@ -80,9 +80,8 @@ class Responder:
     def _record_read(self, service: str, values: Mapping[str, Secret]) -> None:
         def copy_values(store: Store, terms: Terms) -> Flow[PartialValues[Secret]]:
             yield from ()
-            return PartialValues(
-                {name: Secret(value.bytes) for name, value in values.items()}
-            )  # a failed audit wipes them
+            # Return copies, because a failed audit wipes them.
+            return PartialValues({name: Secret(value.bytes) for name, value in values.items()})
 
         for copy in blocking.run(self._audited.administer(Verb.GET_MANY, copy_values, service, *values)).values():
             copy.wipe()

@@ -13,13 +13,8 @@ from ...model import Secret
 from ...model.credential_request import CredentialRequest, FoundCredential, format_credential_name
 from ...running.broker_client import OUTSIDE_BROKER_HINT, request_placeholder
 
-_PLACEHOLDER_TOOLS: Final = (
-    "git",
-    "docker",
-    "cargo",
-    "npm",
-    "terraform",
-)  # they send a login to the server that they have named
+# These tools send credentials to the server that they asked about.
+_PLACEHOLDER_TOOLS: Final = ("git", "docker", "cargo", "npm", "terraform")
 
 
 def should_answer(question: CredentialRequest, program: str) -> bool:
@@ -75,7 +70,6 @@ def swap_for_placeholder(
     mark = yield from request_placeholder(
         format_credential_name(question.tool, place, found.user), value, place, deadline
     )
-    kept = [
-        each for each in attributes if not each.startswith(b"oauth_refresh_token=")
-    ]  # it is for no request of git's
+    # Git sends the refresh token in none of its requests.
+    kept = [each for each in attributes if not each.startswith(b"oauth_refresh_token=")]
     return found._replace(value=Secret(b"\n".join([mark.encode(), *kept])))

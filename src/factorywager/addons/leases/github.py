@@ -44,9 +44,8 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 
 _TOKEN_LIFETIME: Final = 3600  # seconds of every token
-_PROPAGATION_DELAY: Final = (
-    5  # seconds in which GitHub may not know a new token everywhere (github.com/octokit/auth-app.js)
-)
+# Seconds until all of GitHub knows a new token (github.com/octokit/auth-app.js).
+_PROPAGATION_DELAY: Final = 5
 _PUBLIC_API: Final = "https://api.github.com"
 _KEY: Final = re.compile(r"-----BEGIN (?:RSA )?PRIVATE KEY-----(.+?)-----END (?:RSA )?PRIVATE KEY-----", re.DOTALL)
 _BREAKS: Final = re.compile(r"\\+[rn]|\s")

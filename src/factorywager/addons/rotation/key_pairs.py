@@ -67,14 +67,8 @@ def _load_ssh_key(value: bytes) -> _PrivateKey:
 _CURVES: Final = {"secp256r1": ("P-256", "ES256"), "secp384r1": ("P-384", "ES384"), "secp521r1": ("P-521", "ES512")}
 # RFC 9864 replaces the first name by the second.  Many verifiers of 2026 know only the first one: PyJWT 2, Nimbus.
 _ED25519: Final = ("EdDSA", "Ed25519")
-_THUMBPRINT_MEMBERS: Final = (
-    "crv",
-    "e",
-    "kty",
-    "n",
-    "x",
-    "y",
-)  # the members of a thumbprint, in their order (RFC 7638)
+# The members of a thumbprint, in their order (RFC 7638).
+_THUMBPRINT_MEMBERS: Final = ("crv", "e", "kty", "n", "x", "y")
 
 
 def new_signing_key(pem: bytes) -> bytes:

@@ -137,9 +137,8 @@ class Sandbox:
         self._tools.check_program(program)
         environment = {name: value for name, value in program.environment.items() if name not in _REMOVED_VARIABLES}
         environment |= dict.fromkeys((b"NO_PROXY", b"no_proxy"), LOOPBACK_NO_PROXY.encode())
-        environment[b"PWD"] = os.fsencode(
-            get_current_directory()
-        )  # the caller's may lead through a link that is not shared
+        # The caller's PWD may lead through a link that is not shared.
+        environment[b"PWD"] = os.fsencode(get_current_directory())
         mounts = [*list_system_mounts(), *self._mounts.list_arguments()]
         mounts += self._tools.write_settings(os.path.dirname(files[0]))
         if self.network.sockets.is_redirected:

@@ -28,9 +28,8 @@ from .system import SYSTEM_PREFIXES
 
 # Variables that select a toolchain whose `bin` need not be on PATH.
 _TOOLCHAINS: Final = ("JAVA_HOME", "GOROOT", "MAVEN_HOME", "GRADLE_HOME", "VIRTUAL_ENV", "CONDA_PREFIX")
-_WINDOWS_DRIVE: Final = re.compile(
-    r"/mnt/[a-z]/"
-)  # WSL adds these to PATH; they are slow, and all files are executable
+# WSL adds these drives to PATH. They are slow, and all their files are executable.
+_WINDOWS_DRIVE: Final = re.compile(r"/mnt/[a-z]/")
 _MAX_SYMLINKS: Final = 40  # see path_resolution(7)
 _MAX_SCRIPT_BYTES: Final = 1 << 16
 _SCRIPT_SUFFIXES: Final = (".js", ".mjs", ".cjs", ".py", ".pyz", ".rb", ".jar", ".phar")

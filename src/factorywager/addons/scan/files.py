@@ -268,9 +268,8 @@ class FileSearch:
 
     def _pipe(self, target: ScanTarget, descriptor: int) -> Steps[None]:
         buffer = self._scanner.window.buffer
-        wait = (
-            _STDIN_TIMEOUT if os.name == "nt" else _POLL_INTERVAL
-        )  # on Windows a read that is given up may lose what comes later
+        # On Windows, an abandoned read may lose the input that arrives later.
+        wait = _STDIN_TIMEOUT if os.name == "nt" else _POLL_INTERVAL
         silence = Deadline(_STDIN_TIMEOUT)
 
         def read(into: memoryview) -> int | None:

@@ -35,9 +35,8 @@ _DIFF_STAGED: Final = (
 # After this line `git commit --verbose` shows the change, and drops it (git-commit(1), --cleanup).
 _SCISSORS: Final = re.compile(rb"^. -{24} >8 -{24}\r?$", re.MULTILINE)
 
-_NULL_OBJECT: Final = re.compile(
-    "0{40,64}"
-)  # in place of an object: the ref does not exist, or is deleted (githooks(5))
+# Git passes this in place of an object if the ref does not exist or is being deleted (githooks(5)).
+_NULL_OBJECT: Final = re.compile("0{40,64}")
 _GLOB: Final = frozenset("*?[")
 
 

@@ -82,9 +82,8 @@ class Scanner:
         self._installed = InstalledFiles(findings)
         self._identities = CanonicalPaths()
         self._remembered: dict[tuple[str, str, str], str] = {}  # the identities of what was found last
-        self._known: dict[
-            int, tuple[str, str | None]
-        ] = {}  # by `Hit.value_index`: the fingerprint, and how it is revoked
+        # Each value's fingerprint and how it is revoked, by `Hit.value_index`.
+        self._known: dict[int, tuple[str, str | None]] = {}
 
     def search(self, target: ScanTarget, size: int) -> None:
         """Search a target that is in the first ``size`` bytes of the buffer as a whole."""

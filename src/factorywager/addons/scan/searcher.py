@@ -80,9 +80,8 @@ class CandidateFilter:
 
 _MAX_FORM_SIZE: Final = 8192  # bytes of a form that are compared: those around its middle, if it is longer
 _EAGER_COMPILE_LIMIT: Final = 50  # values for which the engine is made ready at once: 50 ms
-_FILTER_BYTES_PER_VALUE: Final = (
-    500  # bytes for each value that are looked at; beyond, making everything ready takes less time
-)
+# Bytes to filter for each value. Beyond that, compiling all patterns takes less time.
+_FILTER_BYTES_PER_VALUE: Final = 500
 _MAX_FILTER_BYTES: Final = 2 << 20  # bytes for all values
 # While the engine is made ready, a value needs 120 KB, of which little is left.  So many values are made ready in up to
 # three portions, which takes less time, and each one is searched for by itself, which takes more.
@@ -97,9 +96,8 @@ _SHORTEST_LINE: Final = 40  # bytes; code has lines that end with =, but mostly 
 # of its own takes less time; beside many pieces it takes more.
 _MANY_PIECES: Final = 10_000  # pieces; a value has some 35
 
-_MAX_ENCODINGS: Final = (
-    8  # in which one value is written in one file; a program that chose among more would be slower to search
-)
+# Encodings of one value in one file. The output of a program that chose among more would be slower to search.
+_MAX_ENCODINGS: Final = 8
 
 
 class _Form(NamedTuple):

@@ -65,15 +65,8 @@ _MAGIC: Final = {
 # Others that begin with the same byte as one of these.
 _OTHERS: Final = ((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"))
 _TAR_AT: Final = 257  # POSIX.1-2001 ustar: where "ustar" stands in the first header
-UNSUPPORTED_KINDS: Final = (
-    "lz4",
-    "lzip",
-    "lzop",
-    "mozLz4",
-    "rpm",
-    "cabinet",
-    "squashfs",
-)  # looking for them in git takes time
+# Looking for these kinds in git takes time.
+UNSUPPORTED_KINDS: Final = ("lz4", "lzip", "lzop", "mozLz4", "rpm", "cabinet", "squashfs")
 WEAK_MAGIC_KINDS: Final = ("zlib", "lzma")  # their beginnings are short
 MAX_ZIP_TRAILER: Final = (1 << 16) + 22  # bytes of the record that ends a zip, with its comment (APPNOTE.TXT, 4.3.16)
 _EXECUTABLE: Final = (b"MZ", b"\x7fELF", b"#!")  # a zip may stand at the end of a program

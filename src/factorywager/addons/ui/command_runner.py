@@ -35,10 +35,8 @@ if TYPE_CHECKING:
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched
 _NEEDS_TERMINAL: Final = (8, 9)  # exit statuses of errors that a terminal fixes
-_ENTER_ALT_SCREEN, _LEAVE_ALT_SCREEN = (
-    "\x1b[?1049h\x1b[H\x1b[2J",
-    "\x1b[?1049l",
-)  # xterm's alternate screen, without scroll-back
+# These switch to and from xterm's alternate screen, which has no scrollback.
+_ENTER_ALT_SCREEN, _LEAVE_ALT_SCREEN = ("\x1b[?1049h\x1b[H\x1b[2J", "\x1b[?1049l")
 
 
 class CommandRunnerApp(App[None]):

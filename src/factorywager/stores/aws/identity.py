@@ -217,9 +217,8 @@ class AwsIdentity:
             try:
                 frozen = None if found is None else found.get_frozen_credentials()
             except ClientError as error:
-                if (
-                    error.response.get("Error", {}).get("Code") in EXPIRED_SESSION_ERRORS
-                ):  # a cached session in a chain of roles
+                if error.response.get("Error", {}).get("Code") in EXPIRED_SESSION_ERRORS:
+                    # A cached session in a chain of roles has expired.
                     roles.discard(terms)
                 raise
             roles.current_key = frozen and frozen.access_key

@@ -216,9 +216,8 @@ def _parse_session(text: str | bytes) -> _Credentials | None:
     try:
         credentials = json.loads(text)["Credentials"]
         found = {each: credentials[each] for each in _KEYS}
-        expiry = datetime.fromisoformat(
-            credentials["Expiration"].replace("UTC", "Z")
-        )  # the AWS CLI v1 writes `…:00UTC`
+        # The AWS CLI v1 writes `…:00UTC`.
+        expiry = datetime.fromisoformat(credentials["Expiration"].replace("UTC", "Z"))
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
     if expiry.tzinfo is None or not all(isinstance(each, str) and each for each in found.values()):

@@ -25,13 +25,8 @@ _ABSENT: Final = frozenset({"ParameterNotFound", "ParameterVersionNotFound"})
 _ALREADY_EXISTS: Final = "ParameterAlreadyExists"
 _BATCH: Final = 10  # parameters of one request
 _HISTORY_PAGE: Final = 50  # versions of one request
-_PRESERVED_FIELDS: Final = (
-    "KeyId",
-    "Tier",
-    "Description",
-    "AllowedPattern",
-    "DataType",
-)  # lost unless every write repeats them
+# These fields are lost unless every write repeats them.
+_PRESERVED_FIELDS: Final = ("KeyId", "Tier", "Description", "AllowedPattern", "DataType")
 
 
 class ParameterStore(RestoreByRewriteMixin):

@@ -16,9 +16,8 @@ from .identity import SECRETS_MANAGER, AwsIdentity, AwsService
 from .responses import EXPIRED_SESSION_ERRORS, parse_response
 from .translate import STORE, translate
 
-_MAX_RESPONSE_SIZE: Final = (
-    16 << 20
-)  # bytes of a response: twenty values of 64 KiB, each of whose bytes JSON may write as six
+# Bytes for twenty values of 64 KiB, since JSON may write each of their bytes as six.
+_MAX_RESPONSE_SIZE: Final = 16 << 20
 
 
 class AwsSession:

@@ -82,9 +82,8 @@ _ERROR_SPECS: Final[dict[int, _ErrorSpec]] = {
     5: _DENIED,  # ERROR_ACCESS_DENIED
     1260: _DENIED,  # ERROR_ACCESS_DISABLED_BY_POLICY
     1314: _DENIED,  # ERROR_PRIVILEGE_NOT_HELD
-    1223: _ErrorSpec(
-        CanceledError, "the Windows prompt was canceled", "try again and confirm the prompt"
-    ),  # ERROR_CANCELLED
+    # ERROR_CANCELLED
+    1223: _ErrorSpec(CanceledError, "the Windows prompt was canceled", "try again and confirm the prompt"),
     8: _FULL,  # ERROR_NOT_ENOUGH_MEMORY
     14: _FULL,  # ERROR_OUTOFMEMORY
     39: _FULL,  # ERROR_HANDLE_DISK_FULL

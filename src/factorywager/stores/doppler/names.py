@@ -15,18 +15,16 @@ from ...model import Ref
 ROOT_SERVICE: Final = "/"
 """The service of secrets that have no other one."""
 
-_MANAGED: Final = frozenset(
-    {"DOPPLER_PROJECT", "DOPPLER_CONFIG", "DOPPLER_ENVIRONMENT"}
-)  # Doppler's own, in each config
+# Doppler adds these to each config.
+_MANAGED: Final = frozenset({"DOPPLER_PROJECT", "DOPPLER_CONFIG", "DOPPLER_ENVIRONMENT"})
 _NATIVE_NAME: Final = re.compile("[A-Z_][A-Z0-9_]*")
 _SEPARATOR: Final = "___"
 _UNSAFE: Final = re.compile("(?:[^A-Z0-9_]|^[0-9_]|_(?![A-Z0-9]))+")
 _ESCAPE: Final = re.compile("__((?:[0-9A-F]{2})+)X")
 
 _LOWERCASE: Final = "abcdefghijklmnopqrstuvwxyz"
-_SWAP_CASE: Final = str.maketrans(
-    _LOWERCASE + _LOWERCASE.upper(), _LOWERCASE.upper() + _LOWERCASE
-)  # `str.swapcase` cannot be undone
+# Unlike `str.swapcase`, this translation can be undone.
+_SWAP_CASE: Final = str.maketrans(_LOWERCASE + _LOWERCASE.upper(), _LOWERCASE.upper() + _LOWERCASE)
 
 
 def encode_secret_name(ref: Ref) -> str:

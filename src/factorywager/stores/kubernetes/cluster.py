@@ -20,9 +20,8 @@ from ..store import Terms
 from .translate import STORE, parse_failure_reason
 
 PAGE_SIZE: Final = 100  # objects in one response
-_MAX_OUTPUT_SIZE: Final = PAGE_SIZE * (
-    2 << 20
-)  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
+# In bytes. An object has up to 1 MiB of values, in base64, and its annotations.
+_MAX_OUTPUT_SIZE: Final = PAGE_SIZE * (2 << 20)
 _SERVICE_ACCOUNT: Final = "/var/run/secrets/kubernetes.io/serviceaccount"
 _LOGGED_PROBE: Final = re.compile(r'https?://[^/\s"]+(?P<prefix>[^\s"]*)/version\b')
 

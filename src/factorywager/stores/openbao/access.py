@@ -20,9 +20,8 @@ from .location import UNIX_PREFIX, OpenBaoLocation, parse_location
 from .translate import STORE
 
 MAX_TOKEN_SIZE: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
-_POD_TOKEN_PATH: Final = (
-    "/var/run/secrets/kubernetes.io/serviceaccount/token"  # which Kubernetes replaces before it ends  # noqa: S105
-)
+# Kubernetes replaces this token before it expires.
+_POD_TOKEN_PATH: Final = "/var/run/secrets/kubernetes.io/serviceaccount/token"  # noqa: S105
 _DEFAULT_ADDRESS: Final = "https://127.0.0.1:8200"
 _CA_SETTINGS: Final = ("CACERT", "CACERT_BYTES", "CAPATH")
 _TRUE: Final = ("1", "t", "true")
@@ -84,9 +83,8 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
             hint="put the host and port from the SRV record in the server address",
         )
     unix_socket = location.nodes[0].removeprefix(UNIX_PREFIX) if location.nodes[0].startswith(UNIX_PREFIX) else None
-    cas = [
-        name for name in _CA_SETTINGS if read_bao_variable(name, environment)
-    ]  # `vault` uses the first one, `bao` all of them
+    # `vault` uses the first of these settings, and `bao` all of them.
+    cas = [name for name in _CA_SETTINGS if read_bao_variable(name, environment)]
     client = HttpClient(
         ca_certs=read_bao_variable(cas[0], environment) if cas else None,
         extra_ca_certs=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],

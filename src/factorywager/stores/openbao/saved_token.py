@@ -38,9 +38,8 @@ def find_saved_token(address: str, environment: Mapping[str, str], deadline: Dea
     for path in _list_config_files(environment):
         if helper := _read_helper_setting(path, deadline):
             if address == read_bao_variable("AGENT_ADDR", environment) and not path.endswith(".bao"):
-                address = (
-                    read_bao_variable("ADDR", environment) or address
-                )  # only `bao` gives its helper the agent's address
+                # Only `bao` gives its helper the agent's address.
+                address = read_bao_variable("ADDR", environment) or address
             return (yield from _run_helper(helper, address, deadline))
     # Only `bao` reads a token path, so `vault`'s file comes before VAULT_TOKEN_PATH, a name that scripts use too.
     if not environment.get("BAO_TOKEN_PATH") and (home := user_home()):

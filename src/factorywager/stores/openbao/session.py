@@ -162,9 +162,8 @@ class OpenBaoSession:
             if terms.deadline.passed:
                 raise
             self.switch_node(node_index)
-            return OpenBaoResponse(
-                504 if isinstance(error, DeadlineError) else 0, {}, error
-            )  # one that hangs may come back
+            # A server that hangs may come back.
+            return OpenBaoResponse(504 if isinstance(error, DeadlineError) else 0, {}, error)
         if index := reply.headers.get(_INDEX):
             self._index = make_future_index(index)
         response = parse_response(reply.status, reply.body)._replace(retry_after=reply.retry_after)

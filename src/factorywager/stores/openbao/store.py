@@ -202,9 +202,8 @@ class OpenBaoStore(OpenBaoEngine):
                 if unconfirmed is not None:
                     error.message += "; the value may or may not have been stored"
                 raise
-            if (
-                rejected_version == found.version
-            ):  # a spurious rejection or a stale server; the leader has neither problem
+            if rejected_version == found.version:
+                # The rejection was spurious or the server is stale; the leader has neither problem.
                 self._session.switch_node()
             fields = build_fields(found)
             if fields is None:

@@ -35,9 +35,8 @@ def unwrap_token(
         if wrapping not in _opened:
             lookup = yield from post("sys/wrapping/lookup", json.dumps({"token": wrapping}).encode(), terms, None)
             creation_path = lookup.data.get("creation_path")
-            if lookup.ok and not str(creation_path).startswith(
-                "auth/"
-            ):  # a thief who opens one can wrap something else
+            # A thief who unwraps a token can wrap something else in its place.
+            if lookup.ok and not str(creation_path).startswith("auth/"):
                 raise AuthenticationError(
                     "the wrapping token contains neither a token nor an AppRole secret ID",
                     hint="revoke it and ask for a new one; it may have been intercepted and replaced",

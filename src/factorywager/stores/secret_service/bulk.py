@@ -168,9 +168,8 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
     found = yield from search_names(conversation, service, list(dict.fromkeys(names)))
     yield from conversation.unlock([path for matches in found.values() for path in matches.locked])
     owners = {path: name for name, matches in found.items() for path in matches.all}
-    if (
-        conversation.connection.daemon.writes_by_prompt
-    ):  # each deletion shows a dialog, so they come one after the other
+    if conversation.connection.daemon.writes_by_prompt:
+        # Each deletion shows a dialog, so they run one after the other.
         for path in owners:
             try:
                 yield from delete_item(conversation, path)

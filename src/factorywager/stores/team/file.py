@@ -38,12 +38,8 @@ MAX_FILE_SIZE: Final = 64 << 20  # bytes of a file
 
 _FORMAT_KEY: Final = "factorywager-team"
 _FORMAT: Final = StoredFormat(TEAM_FILE_NAME, 1)
-_CONFLICT_MARKERS: Final = (
-    b"<<<<<<<",
-    b"=======",
-    b">>>>>>>",
-    b"|||||||",
-)  # git's, where two branches changed the same lines
+# Git writes these where two branches changed the same lines.
+_CONFLICT_MARKERS: Final = (b"<<<<<<<", b"=======", b">>>>>>>", b"|||||||")
 
 _KEY_BYTES: Final = 32
 _NONCE_BYTES: Final = 12

@@ -82,9 +82,8 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
     age = _import_pyrage()
     with key.lease() as view:
         raw = bytes(view)
-    with suppress(
-        age.IdentityError, ValueError
-    ):  # a key from `generate_identity`, for which `get` need not load the reader
+    # For a key from `generate_identity`, `get` need not load the reader.
+    with suppress(age.IdentityError, ValueError):
         private = age.x25519.Identity.from_str(raw.decode().strip())
         return [TeamIdentity(str(private.to_public()), lambda: private)]
     from ...formats.age.identities import SshIdentity, read_identities

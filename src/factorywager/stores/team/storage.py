@@ -66,9 +66,8 @@ def read(path: str) -> bytes:
         TooLongError: it is over the limit.
     """
     raw = read_trusted_file(path, MAX_FILE_SIZE + 1, _FILE_ERRORS, found_from=os.curdir)
-    if (
-        raw is None and (top := find_worktree_root(os.path.dirname(path))) is not None
-    ):  # a branch from before the team began
+    if raw is None and (top := find_worktree_root(os.path.dirname(path))) is not None:
+        # This branch may be from before the team began.
         from ...system.branches import find_branch
 
         branch = find_branch(top, [path], lambda _path, _raw: True)

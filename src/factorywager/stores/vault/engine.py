@@ -81,11 +81,12 @@ class VaultEngine:
             if key is not None:
                 self._connection.execute("pragma cipher='chacha20'")
                 self._connection.execute(f"pragma key='raw:{key.view.hex()}'", can_cache=False)
+            # Fetch all rows: apsw runs a statement only when the rows of the one before it are fetched.
             self._connection.execute(
                 "pragma journal_mode=truncate; pragma synchronous=full; pragma secure_delete=on;"
                 "pragma fullfsync=on; pragma checkpoint_fullfsync=on;"  # for macOS, see `flush_file`
                 "pragma temp_store=memory; pragma trusted_schema=off; pragma cell_size_check=on"
-            ).fetchall()  # apsw runs a statement only when the rows of the one before it are fetched
+            ).fetchall()
         except import_apsw().Error as error:
             raise self._translate(error) from None
 

@@ -26,9 +26,8 @@ if TYPE_CHECKING:
     Versions: TypeAlias = list[Version]
     VersionRows: TypeAlias = list[tuple[Ref, int, int, int]]
 
-_MAX_QUERY_NAMES = (
-    30_000  # names in one statement, which takes 32,766 parameters; beyond that, the whole service is read
-)
+# A statement takes at most 32,766 parameters. For more names than this, the whole service is read.
+_MAX_QUERY_NAMES = 30_000
 MAX_VALUE_SIZE = 64 << 20  # bytes; SQLite takes up to 1 GB (SQLITE_MAX_LENGTH), with several copies in memory
 
 

@@ -84,9 +84,10 @@ class FullVaultEntries(VaultEntries):
     def put(self, entry: FullEntry) -> None:
         """Replace an entry with this one, including its dates and versions."""
         ref, now = entry.ref, time.time_ns() // 1000
+        # No version number is used twice.
         number = self._engine.fetch_value(
             "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
-        )  # no number is used twice
+        )
         self._engine.execute("delete from versions where service = ? and name = ?", ref)
         assert entry.current is not None
         revision = written = 0

@@ -197,9 +197,8 @@ def _repair_generation(
             yield from access.keys.remove_uncommitted_key(header, terms)
         raise
     if old_header.mode is Mode.PASSPHRASE:
-        yield from access.keys.remove(
-            old_header, terms
-        )  # in the other modes the key stays, for the files that were moved
+        # In the other modes the key stays, for the files that were moved.
+        yield from access.keys.remove(old_header, terms)
     yield from _open_committed(access, header, new_master, terms)
     return saved
 

@@ -28,14 +28,10 @@ _CLAMP: Final = 0x0FFFFFFC0FFFFFFC0FFFFFFC0FFFFFFF
 _BLOCK_MODULUS: Final = 1 << 8 * _BLOCK
 _MAX_BURST_BYTES: Final = 6  # wrong bytes in a row that are repaired; a wrong solution has a chance of 2^-68
 
-_INDEX_LEAF_PAGE, _TABLE_LEAF_PAGE, _INTERIOR_PAGE = (
-    10,
-    13,
-    2,
-)  # kinds of pages with rows: leaves of an index and of a table, and what is above
-_POINTER_MAP_INTERVAL: Final = (
-    _USABLE // 5 + 1
-)  # every so many pages, one lists the kinds of those after it (``auto_vacuum``)
+# The kinds of pages with rows: the leaves of an index and of a table, and the pages above them.
+_INDEX_LEAF_PAGE, _TABLE_LEAF_PAGE, _INTERIOR_PAGE = (10, 13, 2)
+# Once in this many pages, a page lists the kinds of those after it (``auto_vacuum``).
+_POINTER_MAP_INTERVAL: Final = _USABLE // 5 + 1
 _ROOT: Final = 1
 
 PageRow: TypeAlias = tuple[Any, ...]

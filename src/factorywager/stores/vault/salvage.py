@@ -23,9 +23,8 @@ if TYPE_CHECKING:
     from .access import VaultAccess
     from .home import CurrentHeader
 
-_VERSIONS_ROOT_PAGE = (
-    5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
-)
+# The table's first page. It is the third table of a new file, after the schema and the map of its pages.
+_VERSIONS_ROOT_PAGE = 5
 # Stop guessing nonces after this many failures (our choice): in another vault's file, every page fails. `recover_rows`
 # has no such limit.
 _MAX_FAILED_GUESSES = 3

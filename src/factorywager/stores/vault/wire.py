@@ -35,9 +35,8 @@ if TYPE_CHECKING:
 STORE = "vault"  # as `--store` and errors spell it
 FORMAT = 1  # of the header, and of how values are encrypted
 KEY_BYTES = 32
-RECORDS_KEY_NAME = (
-    "records"  # ends the names of keys that a vault has without storing them: see `ValueCipher.derive_records_key`
-)
+# This ends the names of keys that a vault derives instead of storing: see `ValueCipher.derive_records_key`.
+RECORDS_KEY_NAME = "records"
 _NONCE_BYTES = 12
 _TAG_BYTES = 16
 _MAGIC = "factorywager-vault"

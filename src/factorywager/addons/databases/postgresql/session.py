@@ -121,8 +121,5 @@ class PostgreSQLSession(ServerSession):
         raise PlatformError(message, native=code)
 
 
-_TRANSIENT_CLASSES: Final = (
-    "08",
-    "53",
-    "57",
-)  # connection, too many of something, the server stops or starts (appendix A)
+# A connection failed, a resource ran out, or the server is stopping or starting (appendix A).
+_TRANSIENT_CLASSES: Final = ("08", "53", "57")

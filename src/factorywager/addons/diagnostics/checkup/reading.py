@@ -58,9 +58,8 @@ _IDENTIFIER_CONTEXT: Final = re.compile(
     rb"""(?i:(?:signing|gpg|default|recv)[-_]?keys?["':= \t]+(?:0x)?(?:[0-9a-f]{16}|[0-9a-f]{40}))\Z"""
     rb"|[a-z] secrets? [a-z0-9]+(?:-[a-z0-9]+)+\Z"
 )
-_FIREBASE: Final = re.compile(
-    rb"mobilesdk_app_id|GOOGLE_APP_ID|authDomain|messagingSenderId"
-)  # its API keys are public
+# Firebase's API keys are public.
+_FIREBASE: Final = re.compile(rb"mobilesdk_app_id|GOOGLE_APP_ID|authDomain|messagingSenderId")
 # Formats that are not read as such where no tool is known to read them; the detector judges those files.
 _GENERIC_FORMATS: Final = frozenset({"dotenv", "shell", "fish", "ini", "json", "yaml", "toml", "keepass", "1password"})
 _RECOVERY_CODES: Final = re.compile(r"(?i)(?:recovery|backup)[-_ ]?codes")
@@ -217,9 +216,8 @@ def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
         names = [found.key for found in found_values if _is_secret(found, kind)]
     if names:
         yield _build_exposure(source, kind, names)
-    settled = [
-        found for found in found_values if found.origin is None or found.key in names
-    ]  # not "https://u:TOKEN@$HOST"
+    # Values such as "https://u:TOKEN@$HOST" are not settled yet.
+    settled = [found for found in found_values if found.origin is None or found.key in names]
     if kind != "login" and (lines := _find_lines(raw, settled)):
         yield _build_exposure(source, "text", lines)
 

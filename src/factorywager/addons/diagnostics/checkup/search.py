@@ -263,9 +263,8 @@ class _Search:
         self, source: CredentialFile, found: _ListedFile | None = None
     ) -> Iterator[_Task | Exposure | CheckupGap]:
         scope, real, size = found or _ListedFile()
-        is_expected = (
-            size == MAX_FILE_BYTES
-        )  # to have credentials; any other file that cannot be read or parsed is no gap
+        # Whether the file is expected to have credentials. Any other file that cannot be read or parsed is no gap.
+        is_expected = size == MAX_FILE_BYTES
         try:
             status = os.stat(source.path)
             real = real or identify_path(source.path)

@@ -124,9 +124,8 @@ def _change_start_hook(session: Session, options: Options, runtime: str) -> Resu
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
     from ..setup.integrations import Integrations
 
-    own_store = find_local_store(
-        session.settings, create=bool(tool)
-    )  # under `fw project ssh`, the setup must outlast the connection
+    # Under `fw project ssh`, the setup must outlast the connection.
+    own_store = find_local_store(session.settings, create=bool(tool))
     return Integrations(
         session.operations if own_store is None else session.get_cached(lambda _: session.open_store(own_store)),
         int(time.time()),

@@ -84,9 +84,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         indent, _, block = user.groups()
         plugin, plugin_entry = _find_plugin(block)
         fields = _parse_user_fields(block.replace(plugin, ""))
-        has_newer = plugin_entry == name and (
-            "token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]}
-        )  # from `set-credentials`
+        # Newer credentials come from `kubectl config set-credentials`.
+        has_newer = plugin_entry == name and ("token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]})
         if (_OWN_COMMAND in block and not has_newer) or not (places or fields):
             written[at] = _use_v1beta1(written[at] or "", block)
             continue

@@ -53,9 +53,8 @@ class StoredLogins:
         """Return a value for the caller to write back, or ``None`` after noting why there is none."""
         entry = (service, name)
         if entry not in self.values and entry not in self.omitted and self.operations is not None:
-            if (
-                service == HELPERS_SERVICE and not self.values and not self.omitted
-            ):  # one prompt unlocks all, and names them
+            if service == HELPERS_SERVICE and not self.values and not self.omitted:
+                # One prompt unlocks all of the tool's entries, and lists them.
                 names = yield from self.list_names(name.partition(":")[0])
                 self.operations.unlocker.expected_refs += [Ref(HELPERS_SERVICE, each) for each in names]
             try:
@@ -69,9 +68,8 @@ class StoredLogins:
             else:
                 if value is not None:
                     self.values[entry] = value
-                elif service == HELPERS_SERVICE or entry in (
-                    self.moved or ()
-                ):  # most URLs with a user have no password
+                elif service == HELPERS_SERVICE or entry in (self.moved or ()):
+                    # Other missing entries are not reported, because most URLs with a user have no password.
                     self.omit(name, f"it is not in the {self.operations.name} store", service)
         if not multiline and {*self.values.get(entry, "")} & {"\r", "\n"}:
             self.omit(name, "its value has multiple lines", service)

@@ -17,9 +17,8 @@ from .files import find_setting, plan_change, read_text, tool_paths
 from .git_config import read_config
 from .git_helpers import find_overrides
 
-_LEGACY_LAUNCHER: Final = re.compile(
-    r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n"
-)  # as earlier versions made it
+# The launcher script that earlier versions wrote.
+_LEGACY_LAUNCHER: Final = re.compile(r"^#!/bin/sh\n(?:#.*\n)?exec '?(/[^'\n]*?)'? \"\$@\"\n")
 
 
 class IntegrationState(NamedTuple):

@@ -33,9 +33,8 @@ OPTIONS: Final = {
     **server.OPTIONS,
 }
 
-_FALLBACK_DATABASE: Final = (
-    "postgres"  # where AWS logs in if no database is named; libpq takes the one with the user's name
-)
+# AWS logs in here if no database is specified; libpq would use the one with the user's name.
+_FALLBACK_DATABASE: Final = "postgres"
 _NO_DATABASE: Final = "3D000"
 # The settings that psql's \\password follows; up to version 13, `on` means md5.
 _SETTINGS: Final = "select current_setting('password_encryption'), current_setting('scram_iterations', true)"

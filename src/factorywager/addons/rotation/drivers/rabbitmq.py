@@ -35,9 +35,8 @@ OPTIONS: Final = {
 _LOCAL_HOSTS: Final = ("localhost", "127.0.0.1", "::1")
 _NO_PASSWORD: Final = ""  # as the server keeps it for a user that cannot log in with one
 _ALGORITHM: Final = "rabbit_password_hashing_"  # and md5, sha256 or sha512
-_CACHE_SECONDS: Final = (
-    20.0  # seconds; a server with rabbitmq_auth_backend_cache remembers a login for 15, unless it is set
-)
+# By default, a server with rabbitmq_auth_backend_cache remembers a login for 15 seconds.
+_CACHE_SECONDS: Final = 20.0
 _SALT: Final = 4  # bytes, as the server has it with all of them
 
 
