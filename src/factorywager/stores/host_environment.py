@@ -106,8 +106,8 @@ def _detect_container(environ: Mapping[str, str], read: FileReader) -> HostEnvir
         "container",
         "in a container",
         mark,
-        "point FACTORYWAGER_HOME at a volume so that the vault outlives the container, or pass secrets as environment "
-        "variables",
+        "point FACTORYWAGER_HOME at a volume so that the vault outlives the container, "
+        "or pass secrets as environment variables",
     )
 
 

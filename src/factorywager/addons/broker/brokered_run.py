@@ -334,8 +334,8 @@ class BrokeredRun:
             options = " ".join(f"--give {name}" for name in left)
             added = f"run `fw agent rule add {self._without_rule[0]}` to add one, or " if self._without_rule else ""
             notes.append(
-                f"{program} does not get {_join_names(left)}, which {verb} no rule; {added}use `{options}` to pass the "
-                f"real {value}"
+                f"{program} does not get {_join_names(left)}, which {verb} no rule; "
+                f"{added}use `{options}` to pass the real {value}"
             )
         for text in notes:
             if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):

@@ -205,8 +205,8 @@ def _check_helpers() -> list[Diagnosis]:
         Diagnosis(
             "note",
             f"{each.tool} {each.place}".strip(),
-            f"the credential helper failed on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC with "
-            f"{each.code}",
+            f"the credential helper failed on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC "
+            f"with {each.code}",
             "look up the error code in docs/reference/errors.md",
         )
         for each in read_recent_failures(5)

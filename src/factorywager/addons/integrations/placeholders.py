@@ -37,8 +37,8 @@ def should_answer(question: CredentialRequest, program: str) -> bool:
         )
     if question.action == "get" and program.startswith("docker"):
         raise AccessDeniedError(
-            "docker cannot use a placeholder, because the Docker daemon sends credentials without going through the "
-            "broker",
+            "docker cannot use a placeholder, "
+            "because the Docker daemon sends credentials without going through the broker",
             hint=OUTSIDE_BROKER_HINT,
         )
     return True

@@ -256,8 +256,8 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             return AccessDeniedError(
                 f"GitHub App {app} cannot access one or more of these repositories: "
                 f"{', '.join(self._config['repositories'])}",
-                hint=f"add the repositories to the app's installation on {account}, and list them without the owner "
-                f"prefix",
+                hint=f"add the repositories to the app's installation on {account}, "
+                "and list them without the owner prefix",
             )
         wanted = self._config.get("permissions", {})
         beyond = {

@@ -383,8 +383,8 @@ class RotationMachine:
         for number, name in enumerate(rotated.names):
             if stored.get(name) == (yield from self._read_old_value(number)):
                 hint = (
-                    f"run `{rotated.command('--undo')}` to keep the old value, or restore the new value and resume "
-                    f"the rotation"
+                    f"run `{rotated.command('--undo')}` to keep the old value, "
+                    "or restore the new value and resume the rotation"
                 )
                 what = f"{name} was set back to the old value, so the old value was not revoked"
                 raise self._error(ConflictError, what, hint)

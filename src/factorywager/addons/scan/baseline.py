@@ -64,8 +64,8 @@ class Baseline(NamedTuple):
             if not self.earlier.match_key(fingerprints):
                 raise ArgumentValueError(
                     f"{self.path}: this baseline was created by version 1.3 with a key that is not in this store",
-                    hint="use the store that created it, or run `fw scan --write-baseline FILE` to create a new "
-                    "baseline",
+                    hint="use the store that created it, "
+                    "or run `fw scan --write-baseline FILE` to create a new baseline",
                 )
             return
         if not all(map(is_keyless, self.identities)) and self.key_id is None:

@@ -142,8 +142,8 @@ def verify_with(key: VerifyingKey, sealed: SealedReport) -> None:
     if not sealed.signatures:
         raise AuthenticationError(
             "this report is not signed",
-            hint="reports from before version 1.4 have only a seal; verify it without --key, using the store that "
-            "sealed it",
+            hint="reports from before version 1.4 have only a seal; "
+            "verify it without --key, using the store that sealed it",
         )
     for each in sealed.signatures:
         if each.signer != key.id or not key.verifies(each.of, each.value):
@@ -196,8 +196,8 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
         )
     if page_seal is not None and not sealed.is_page_unsealed and not _equal(page_seal, sealed.page_seal):
         raise AuthenticationError(
-            "the page's seal does not match: the embedded report is authentic, but the visible text may have been "
-            "modified",
+            "the page's seal does not match: the embedded report is authentic, "
+            "but the visible text may have been modified",
             hint="run `fw audit prove --html` to create a new report",
         )
 
@@ -263,9 +263,8 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise CorruptError(
             f"{name}: not a sealed or signed `fw audit prove` report",
-            hint="create one with `fw audit prove --json` or `--html`; to sign text reports, run "
-            "`fw audit prove --public-key` "
-            "first",
+            hint="create one with `fw audit prove --json` or `--html`; "
+            "to sign text reports, run `fw audit prove --public-key` first",
         ) from None
     if carried is not None:
         return _parse_page(title, report, signatures, raw)

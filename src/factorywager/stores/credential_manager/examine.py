@@ -29,8 +29,8 @@ def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosi
                 Diagnosis(
                     "note",
                     "Wine",
-                    "running under Wine, which stores credentials in its registry along with the key that obfuscates "
-                    "them",
+                    "running under Wine, which stores credentials in its registry "
+                    "along with the key that obfuscates them",
                     "use the vault for real secrets (FACTORYWAGER_STORE=vault)",
                 )
             )

@@ -24,9 +24,9 @@ T = TypeVar("T")
 
 _NO_RESPONSE_MESSAGE: Final = "the machine that forwards the secrets did not respond"
 _RECONNECT_HINT: Final = (
-    f"run `fw project ssh` or `fw project forward` again, and in tmux or screen, copy the new {SOCKET.variable} into "
-    f"this shell; to "
-    f"use this machine's own store, unset it"
+    "run `fw project ssh` or `fw project forward` again, "
+    f"and in tmux or screen, copy the new {SOCKET.variable} into this shell; "
+    "to use this machine's own store, unset it"
 )
 
 

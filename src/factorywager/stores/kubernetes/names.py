@@ -53,9 +53,8 @@ def _encode_name(text: str, valid_pattern: re.Pattern[str]) -> str:
     name = text if valid_pattern.fullmatch(text) and not text.startswith(_ENCODED_PREFIX) else _encode_base32(text)
     if len(name) > _MAX_NAME_LENGTH:
         raise ArgumentValueError(
-            f"name too long: Kubernetes allows {_MAX_NAME_LENGTH} characters, or fewer if the name has "
-            "special characters "
-            f"that must be encoded"
+            f"name too long: Kubernetes allows {_MAX_NAME_LENGTH} characters, "
+            "or fewer if the name has special characters that must be encoded"
         )
     return name
 

@@ -144,8 +144,8 @@ _KWALLET: Final = KeyringDaemon(
     drops_attributes=True,
     delays_writes=True,
     strips_bom=True,
-    unlock_hint="KWallet will prompt you on first use; to unlock it at login instead, give the wallet your login "
-    "password",
+    unlock_hint="KWallet will prompt you on first use; "
+    "to unlock it at login instead, give the wallet your login password",
 )
 _KEEPASSXC: Final = KeyringDaemon(
     product="KeePassXC",

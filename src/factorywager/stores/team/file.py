@@ -220,8 +220,8 @@ def parse_line_names(raw: bytes) -> LineNames | None:
 def make_damage_error(message: str, name: str = TEAM_FILE_NAME) -> CorruptError:
     """The error for something in the file that cannot be read."""
     hint = (
-        f"run `fw team repair` to restore it from the last git commit, or look for an older version with `git log "
-        f"-p {name}`"
+        "run `fw team repair` to restore it from the last git commit, "
+        f"or look for an older version with `git log -p {name}`"
     )
     return CorruptError(message, hint=hint, store=STORE)
 

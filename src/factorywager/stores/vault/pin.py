@@ -125,8 +125,7 @@ class KeyModePin:
     def _make_rejection(self, finding: str) -> AuthenticationError:
         return AuthenticationError(
             finding,
-            hint=f"if you changed the key mode, update {self._describe_setting()} too; otherwise the vault "
-            "may have been "
-            f"replaced, so compare it with a backup",
+            hint=f"if you changed the key mode, update {self._describe_setting()} too; "
+            "otherwise the vault may have been replaced, so compare it with a backup",
             store=STORE,
         )

@@ -114,8 +114,8 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
             )
     entries = format_count(collector.entries, "secret")
     notes = [
-        f"{options.past_or_would('backed', 'back').capitalize()} up {entries} from the {session.store} store to "
-        f"{path}.",
+        f"{options.past_or_would('backed', 'back').capitalize()} up {entries} "
+        f"from the {session.store} store to {path}.",
         *(f"Not backed up: {each}." for each in collector.lost),
     ]
     if removed:

@@ -115,8 +115,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     return Result(
         lambda: document,
         summary=f"{options.past_or_would('restored', 'restore').capitalize()} {changed} of {total} "
-        f"to the {session.store} "
-        f"store (backup from {format_local(created_at)}).",
+        f"to the {session.store} store (backup from {format_local(created_at)}).",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
         status=EXIT_NEEDS_ATTENTION if counts[RestoreOutcome.CONFLICT] else 0,

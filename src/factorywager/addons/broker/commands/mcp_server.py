@@ -91,8 +91,8 @@ _TOOLS: Final[tuple[dict[str, Any], ...]] = (
     },
     {
         "name": "request",
-        "description": "Send an HTTPS request. Write $NAME in a header to use the secret NAME. Redirects are not "
-        "followed.",
+        "description": "Send an HTTPS request. Write $NAME in a header to use the secret NAME. "
+        "Redirects are not followed.",
         "inputSchema": _describe_object(
             {"method": _STRING, "url": {**_STRING, "description": "the URL, which must start with https://"}},
             headers={**_HEADERS, "description": "request headers; write $NAME to insert the secret NAME"},

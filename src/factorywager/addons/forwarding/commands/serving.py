@@ -28,8 +28,8 @@ class ForwardingOptions(ScopedOptions):
     secret: tuple[str, ...] = repeated(
         "--secret",
         "NAME",
-        "also forward this secret: a name, an fw:// reference, or credentials such as git:https://github.com "
-        "(repeatable)",
+        "also forward this secret: a name, an fw:// reference, "
+        "or credentials such as git:https://github.com (repeatable)",
     )
 
 

@@ -65,8 +65,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     if options.service is not None:
         raise ArgumentValueError(
             "--service cannot be used with `fw integrate`, which always uses com.factorywager.helpers",
-            hint="remove --service; to use another service, add --service to the helper command in the tool's "
-            "configuration",
+            hint="remove --service; to use another service, "
+            "add --service to the helper command in the tool's configuration",
         )
     if tool in RUNTIMES:
         return _change_start_hook(session, options, tool)
@@ -96,8 +96,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         session.operations.terms()
     ):
         session.output.warning(
-            f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.store_override} in its "
-            f"environment"
+            f"{tool} will use the default store "
+            f"unless you set FACTORYWAGER_STORE={session.store_override} in its environment"
         )
     return result
 

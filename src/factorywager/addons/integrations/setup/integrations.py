@@ -128,8 +128,8 @@ class Integrations:
         program = require_in_path(module.PROGRAM, self._environment)
         if not isinstance((yield from self._operations.serving(self._operations.terms())), Lasting):
             raise ArgumentValueError(
-                f"other tools cannot use the {self._operations.name} store: its contents are lost when this process "
-                f"exits",
+                f"other tools cannot use the {self._operations.name} store: "
+                "its contents are lost when this process exits",
                 hint="choose another store with FACTORYWAGER_STORE",
             )
         is_dry_run = self._operations.caller.rehearsing

@@ -114,8 +114,8 @@ class ExposedReplacer:
         session = self._session
         if _ALTERNATING.get(task.driver, "") in task.options and (others := self._find_sharing(task)):
             raise ConflictError(  # its rotation would then reset the password that this one sets
-                f"{label_secret(session, task.ref)} was not rotated: {label_secret(session, others[0])} uses the "
-                f"same account",
+                f"{label_secret(session, task.ref)} was not rotated: "
+                f"{label_secret(session, others[0])} uses the same account",
                 hint="give each of them its own accounts",
             )
         self._asked_for = task.ref

@@ -188,8 +188,8 @@ class _TokenRevoker:
             self.notes.append(f"{issued.at} did not revoke {what}: {reasons}.")
             return False
         self.notes.append(
-            f"{issued.at} does not recognize {what}: it is already revoked, or was issued by another server (use --at "
-            f"URL)."
+            f"{issued.at} does not recognize {what}: "
+            "it is already revoked, or was issued by another server (use --at URL)."
         )
         return False
 

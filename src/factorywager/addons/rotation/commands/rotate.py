@@ -113,8 +113,8 @@ class Options(DryRunOptions, ReadingOptions):
     install_timer: str | None = option(
         "--install-timer",
         "KIND",
-        f"set up an hourly `fw rotate --due` for this project with one of: {', '.join(KINDS)} (default: the system's "
-        f"scheduler)",
+        f"set up an hourly `fw rotate --due` for this project with one of: {', '.join(KINDS)} "
+        "(default: the system's scheduler)",
         choices=KINDS,
         implied=AUTO,
     )

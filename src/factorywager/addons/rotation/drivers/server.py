@@ -29,8 +29,8 @@ from .generated import Generated
 
 OPTIONS: Final = {
     "url": "server and user, if the secret does not contain them: SCHEME://USER@HOST:PORT/…",
-    "admin": "secret with the URL of an account that is allowed to change the password (default: the user being "
-    "rotated)",
+    "admin": "secret with the URL of an account that is allowed to change the password "
+    "(default: the user being rotated)",
     "length": "number of characters in the new password (default: 32)",
     **MEMBER_OPTION,
 }
@@ -75,8 +75,8 @@ class ServerDriver(Generated):
         if self.users:
             if isinstance(self.users, str) or len(set(self.users)) != 2 or "admin" not in means.options:
                 raise ArgumentValueError(
-                    f"alternating requires exactly two {self.turns} and an admin account that can change both "
-                    f"passwords",
+                    f"alternating requires exactly two {self.turns} "
+                    "and an admin account that can change both passwords",
                     hint=f"specify each of the two (options={self.turns}=NAME) and the secret with the admin "
                     f"credentials (options=admin=NAME)",
                 )

@@ -147,9 +147,8 @@ def _render_text(session: Session, report_data: dict[str, Any]) -> str:
             PageLine(
                 "line",
                 (
-                    "This report is not signed. Use --json or --html, or run `fw audit prove --public-key` once to "
-                    "sign "
-                    "text reports too.",
+                    "This report is not signed. Use --json or --html, "
+                    "or run `fw audit prove --public-key` once to sign text reports too.",
                 ),
             )
         )

@@ -264,8 +264,8 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
             )
         elif why == ORDINARY:
             session.output.warning(
-                f"did not search for {listing}: common words match too much by chance (use --only NAME to "
-                "search anyway)"
+                f"did not search for {listing}: common words match too much by chance "
+                "(use --only NAME to search anyway)"
             )
         elif why == PROTECTED:
             session.output.warning(
