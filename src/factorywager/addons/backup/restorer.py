@@ -363,8 +363,10 @@ def _split_into_batches(items: Iterator[BackupItem], max_entries: int | None) ->
 
 
 def _check_record_format(item: BackupEntry) -> None:
-    """Raises:
-    UnavailableError: a later version recorded these runs.
+    """If the entry is the journals' format version, check that it is supported.
+
+    Raises:
+        UnavailableError: a later version wrote these journals.
     """
     if item.room and item.whole.ref == Ref(journal_format.JOURNAL_SERVICE, "format") and item.whole.current is not None:
         journal_format.FORMAT.check_version_record(item.whole.current.value)

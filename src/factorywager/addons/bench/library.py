@@ -32,7 +32,7 @@ class _Cases:
         return next(self._turn)
 
     def check_complete(self, found: int, wanted: Sequence[str]) -> None:
-        """Raises: CaseError: fewer entries were found than were asked for."""
+        """Raise `CaseError` if fewer entries were found than were asked for."""
         if found != len(wanted):
             raise CaseError(f"found only {found} of {len(wanted)} test secrets")
 

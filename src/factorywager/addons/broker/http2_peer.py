@@ -127,7 +127,8 @@ class Http2Peer:
         self.put(*frames)
 
     async def flush(self) -> None:
-        """
+        """Write the bytes that are ready to be sent.
+
         Raises:
             ConnectionResetError: the connection has ended.
         """

@@ -37,9 +37,10 @@ class Greeting(NamedTuple):
 
 
 def parse_greeting(body: bytes) -> Greeting:
-    """
+    """Parse the first packet that a server sends.
+
     Raises:
-        PlatformError: this is not such a server.
+        PlatformError: the server is neither MariaDB nor MySQL.
     """
     _, _, rest = body[1:].partition(b"\0")
     if body[:1] != b"\x0a" or len(rest) < 44:

@@ -114,9 +114,10 @@ def _expand_ed25519_key(password: str) -> tuple[bytes, bytes]:
 
 
 def _nacl() -> Any:
-    """
+    """Import PyNaCl's bindings.
+
     Raises:
-        UnavailableError: the extra is not installed.
+        UnavailableError: the ``mariadb`` extra is not installed.
     """
     try:
         from nacl import bindings

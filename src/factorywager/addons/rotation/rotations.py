@@ -380,7 +380,8 @@ def _check_target(driver: Driver, old: Secret) -> Flow[None]:
 
 
 def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: RotationTask) -> None:
-    """
+    """Check that none of the task's entries is being rotated already.
+
     Raises:
         ConflictError: an earlier rotation of one of the task's entries is not finished.
     """

@@ -192,7 +192,8 @@ class RotationMachine:
     # --- the steps --------------------------------------------------------------------------------
 
     def _claim(self) -> Flow[None]:
-        """
+        """Claim the entry for this machine, or check the claim of a rotation that is under way.
+
         Raises:
             ConflictError: another machine rotates the entry.
         """
@@ -296,9 +297,11 @@ class RotationMachine:
         return stored
 
     def _check_accepted(self, new: Secret) -> Flow[None]:
-        """Raises:
-        ConflictError: the target does not accept the new value, and everything was rolled back; or that is not
-            possible, and the entries have it.
+        """Check that the target accepts the new value.
+
+        Raises:
+            ConflictError: the target does not accept the new value, and everything was rolled back; or that is not
+                possible, and the entries have it.
         """
         if (yield from self._accepts(new, wanted=True)):
             return

@@ -39,7 +39,8 @@ _HOME: Final = re.compile(r"""(?:\$HOME|\$\{HOME\}|(?<=[\s=])~)(?="?/)""")
 
 
 class ResolvedPath(NamedTuple):
-    """
+    """A resolved path, with the symbolic links that lead to it.
+
     Attributes:
         real: the path without symbolic links.
         links: the target of each link on the way, by the link's path.

@@ -66,7 +66,9 @@ class SyncBase:
 
 
 def check_format(records: JournalReader[AppliedChange]) -> Flow[None]:
-    """Raises:
-    UnavailableError: a later version remembers these remotes.
+    """Check that the format of the sync records is supported.
+
+    Raises:
+        UnavailableError: a later version wrote the records.
     """
     FORMAT.check_version_record((yield from records.vault.get(FORMAT_REF, records.terms())))

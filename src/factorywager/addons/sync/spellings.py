@@ -27,7 +27,8 @@ class ProjectNames(NamedTuple):
 
 
 class MatchedSpellings(NamedTuple):
-    """
+    """How the two sides of a sync spell each name.
+
     Attributes:
         here, there: each side's key for a name; a name without one is its own key.
         known: the base, without the records that no longer tell which side has changed.

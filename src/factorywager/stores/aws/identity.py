@@ -116,7 +116,8 @@ class AwsIdentity:
         return f"{identity} {find_region(os.environ)} {endpoint}" if identity else None
 
     def access(self, terms: Terms) -> Flow[AwsAccess]:
-        """
+        """Return the credentials and the endpoint for a request.
+
         Raises:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: no region is named, or botocore is needed and not installed.

@@ -238,9 +238,10 @@ def _split_batches(names: Sequence[str]) -> Iterator[Sequence[str]]:
 
 
 def _extract_value(entry: Mapping[str, Any] | None) -> Secret:
-    """
+    """Return the value of a parameter in a response.
+
     Raises:
-        CorruptError: it has none.
+        CorruptError: the parameter has no value.
     """
     value = (entry or {}).get("Value")
     if not isinstance(value, str):

@@ -85,7 +85,8 @@ def canonicalize_path(path: str) -> str:
 
 
 def compute_signature(secret: str, scope: str, timestamp: str, text: str) -> str:
-    """
+    """Return a request's Signature Version 4, in hexadecimal.
+
     Args:
         scope: ``DAY/REGION/SERVICE/aws4_request``.
         timestamp: as the header X-Amz-Date has it.

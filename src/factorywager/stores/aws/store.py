@@ -267,7 +267,8 @@ class AwsStore(ConcurrentBulkMixin):
         return encoded if len(encoded) <= MAX_NAME_LENGTH else None
 
     def _require_name(self, ref: Ref, terms: Terms) -> Flow[str]:
-        """
+        """Return the entry's name in Secrets Manager.
+
         Raises:
             ArgumentValueError: the name is longer than a secret's can be.
         """

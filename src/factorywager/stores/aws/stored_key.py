@@ -59,7 +59,8 @@ class StoredKey(NamedTuple):
 
 
 def parse_stored_key(value: Secret) -> StoredKey:
-    """
+    """Parse the access key in a stored value.
+
     Raises:
         CorruptError: the value is no access key, or several.
     """

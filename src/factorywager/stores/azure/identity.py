@@ -37,7 +37,8 @@ class AzureIdentity:
         self._cached_login.forget()
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
-        """
+        """Return the token and the vault's address for a request.
+
         Raises:
             AuthenticationError: there is no login, or it is refused.
             UnavailableError: no vault is named.

@@ -50,7 +50,8 @@ class ConjurIdentity:
         self._cached_login.forget()
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
-        """
+        """Return the token and the server's address for a request.
+
         Raises:
             AuthenticationError: the login is refused.
             UnavailableError: the environment does not name server, account, login and key.

@@ -37,7 +37,8 @@ class DopplerIdentity:
         return f"{self._url()}/{project}/{config}" if project and config else None
 
     def access(self, terms: Terms) -> Flow[BearerAccess]:
-        """
+        """Return the token and the API's address for a request.
+
         Raises:
             AuthenticationError: there is no token.
             UnavailableError: the token is for several configs, and none is named.

@@ -165,9 +165,10 @@ def _extract_value(entry: Mapping[str, Any] | None) -> Secret | None:
 
 
 def _encode_value(value: Secret) -> str:
-    """
+    """Return a value as the text to send to Doppler.
+
     Raises:
-        ArgumentValueError: it would be read as another value.
+        ArgumentValueError: Doppler would return another value.
     """
     text = value.reveal()
     if refers(text):

@@ -45,7 +45,8 @@ class GoogleIdentity:
         return self._project or os.environ.get("GOOGLE_CLOUD_PROJECT") or None
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
-        """
+        """Return the token and the project's address for a request.
+
         Raises:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: no project is named, or google-auth is not installed.

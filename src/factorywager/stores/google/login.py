@@ -57,7 +57,8 @@ class GoogleLogin:
         self._credentials: Any = None
 
     def token(self, terms: Terms) -> Flow[GoogleToken]:
-        """
+        """Fetch an access token.
+
         Raises:
             AuthenticationError: there are no credentials, or they cannot be renewed.
             UnavailableError: google-auth is not installed, or the login cannot be reached.

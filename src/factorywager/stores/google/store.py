@@ -291,9 +291,10 @@ def _parse_version(response: RestResponse) -> _SecretVersion:
 
 
 def _check_length(value: Secret) -> None:
-    """
+    """Check that a value fits in Secret Manager.
+
     Raises:
-        TooLongError: it is longer than a secret can be.
+        TooLongError: the value is longer than a secret can be.
     """
     with value.bytes as view:
         if len(view) > GoogleStore.longest_value:
@@ -311,7 +312,8 @@ def _build_payload(value: Secret) -> dict[str, Any]:
 
 
 def _require_name(ref: Ref) -> str:
-    """
+    """Return the entry's name in Secret Manager.
+
     Raises:
         ArgumentValueError: the name is longer than an identifier can be.
     """

@@ -47,7 +47,8 @@ class InfisicalIdentity:
         return f"{self._url()}/{folder['projectId']}/{folder['environment']}{folder['secretPath']}"
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
-        """
+        """Return the token and the API's address for a request.
+
         Raises:
             AuthenticationError: there are no credentials, or they are refused.
             ArgumentValueError: the configured host cannot be used.

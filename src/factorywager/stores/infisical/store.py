@@ -238,7 +238,8 @@ def _extract_value(entry: Mapping[str, Any]) -> Secret:
 
 
 def _check_round_trip(text: str, existing: Container[str]) -> None:
-    """
+    """Check that Infisical would return the text unchanged.
+
     Args:
         existing: the folder's secrets.
 

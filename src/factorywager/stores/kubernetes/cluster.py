@@ -98,7 +98,8 @@ class Kubectl:
         return response, None
 
     def resolve_context(self, terms: Terms) -> Flow[KubeContext]:
-        """
+        """Return the kubectl context that the store uses.
+
         Raises:
             ArgumentValueError: there is no such context.
         """

@@ -37,7 +37,8 @@ class OnePasswordIdentity:
         """There is nothing to forget."""
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
-        """
+        """Return the token and the Connect server's address for a request.
+
         Raises:
             UnavailableError: the environment names no server, or no token.
             ArgumentValueError: the server's address cannot be used.

@@ -62,10 +62,11 @@ class SecretsSnapshot(NamedTuple):
         return f"SecretsSnapshot({len(self.stored)} secrets)"
 
     def is_stored(self, name: str) -> bool:
-        """
+        """Whether a declared secret has a value.
+
         Raises:
-            ArgumentValueError: it is not declared as a secret.
-            UnavailableError: it could not be read, so it may be stored.
+            ArgumentValueError: the name is not declared as a secret.
+            UnavailableError: the secret could not be read, so it may be stored.
         """
         check_declared(self.manifest, [name])
         if name not in self.stored:
@@ -83,9 +84,10 @@ class SecretsSnapshot(NamedTuple):
         return [name for name in self.stored if declared[name].requests and name not in (*revealed, *self.protected)]
 
     def check_sendable(self, name: str) -> None:
-        """
+        """Check that a request may carry this secret.
+
         Raises:
-            ArgumentValueError: it is not declared, or no request may carry it.
+            ArgumentValueError: the secret is not declared, or no request may carry it.
         """
         check_declared(self.manifest, [name])
         if name in self.protected:
@@ -113,7 +115,8 @@ class AgentProject:
         self._options = options
 
     def take_snapshot(self) -> SecretsSnapshot:
-        """
+        """Return the project's secrets as they are now, from the broker if there is one, or else from the store.
+
         Raises:
             NotFoundError: there is no project here.
             ArgumentValueError: its files are wrong, it demands a reason for reading its values, or the server's options

@@ -64,7 +64,8 @@ class Scram:
             raise PlatformError("the server sent an invalid SCRAM-SHA-256 message") from None
 
     def check(self, answer: bytes) -> None:
-        """
+        """Verify the server's final message.
+
         Raises:
             AuthenticationError: the server does not know the password.
         """

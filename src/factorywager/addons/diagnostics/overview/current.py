@@ -25,7 +25,9 @@ def create_overview_builder(
     paths: Sequence[str] = (),
     services: Sequence[str] | None = None,
 ) -> OverviewBuilder:
-    """Args:
+    """Create an `OverviewBuilder` for the session's store and project.
+
+    Args:
         everywhere, paths: as in `OverviewScope`.
         unused: seconds.
         services: in the place of the session's own.

@@ -37,7 +37,8 @@ class EntryDetails(NamedTuple):
 def read_entry_details(
     operations: Operations, resolver: Callable[[], Resolver], variable: str | None, ref: Ref
 ) -> Flow[EntryDetails]:
-    """
+    """Read an entry's versions, sources, uses and rotation settings.
+
     Args:
         resolver: of this directory's project; raises `NotFoundError` outside of one.
         variable: the project's, if it has one for the entry.

@@ -26,7 +26,8 @@ _START_TIMEOUT: Final = 60.0  # seconds for the server's first start, which may 
 
 
 class _Layout(NamedTuple):
-    """
+    """Where and how an agent's configuration lists its MCP servers.
+
     Attributes:
         files: the project's files that the agent reads; the first is created if none exists.
         key: of the object with the servers.

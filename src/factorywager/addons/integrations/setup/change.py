@@ -24,7 +24,8 @@ SCRIPT_HEADER: Final = "#!/bin/sh\n"
 
 
 class ToolChange(NamedTuple):
-    """
+    """A planned change to a tool's files, and the values that move to the store.
+
     Attributes:
         texts: of the files, in the order of `Integrable.paths`; ``None`` for one that is not there and stays so.
         values: what leaves the files for the store, by the names of its entries.

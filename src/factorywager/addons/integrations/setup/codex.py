@@ -27,9 +27,10 @@ _SETTINGS: Final = {"required": True, "startup_timeout_sec": 30, "tool_timeout_s
 
 
 def load_toml(text: str, path: str) -> dict[str, Any]:
-    """
+    """Parse the text of a TOML file.
+
     Raises:
-        CorruptError: it is not valid.
+        CorruptError: the text is not valid TOML.
     """
     try:
         return tomllib.loads(text.removeprefix("\ufeff"))

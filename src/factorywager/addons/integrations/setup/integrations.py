@@ -56,7 +56,8 @@ __all__ = ["INTEGRATIONS", "IntegrationOutcome", "IntegrationRecord", "Integrati
 
 
 class IntegrationOutcome(NamedTuple):
-    """
+    """The result of setting up a tool, or of undoing that.
+
     Attributes:
         stored: the entries that the files' values went to.
         entry: the one that the tool needs and the store does not have yet.
@@ -80,7 +81,8 @@ class IntegrationOutcome(NamedTuple):
 
 
 class Integrations:
-    """
+    """Configures tools to get their credentials from the store, and undoes that.
+
     Args:
         operations: on the store that the tools are to ask; it keeps the key of the ledger.
         now: seconds since 1970.

@@ -57,7 +57,8 @@ class FileLayout(NamedTuple):
 
 
 class IntegrationRun(NamedTuple):
-    """
+    """One recorded run of `fw integrate`.
+
     Attributes:
         entries: those that it stored.
         layouts: of the files that it changed; ``None`` in a journal of 1.4.0 or earlier.

@@ -45,7 +45,8 @@ _STEP_LABELS: Final = {"replace": "to replace", "revoke": "to revoke", "done": "
 
 
 class IncidentRotation:
-    """
+    """Works through every secret after an incident.
+
     Args:
         plan: returns the task for a secret's name and an optional driver.
         perform: carries a task out.

@@ -219,7 +219,8 @@ class ServerDriver(Generated):
         raise NotImplementedError
 
     def tls_policy(self, url: SplitResult) -> TlsPolicy:
-        """
+        """Return the TLS settings for a URL, from its options and the environment.
+
         Raises:
             ArgumentValueError: a TLS option is unknown, or cannot be enforced.
         """

@@ -38,7 +38,8 @@ _PROXY_VARIABLES: Final = ("HTTP_PROXY", "http_proxy", "PIP_PROXY", "CARGO_HTTP_
 
 
 class _InstallMounts(Mounts):
-    """
+    """The mounts of a sandboxed install.
+
     Attributes:
         claimed: settings files that `ToolView` has asked about.  It leaves them to us, which saves it from loading
             the patterns of all known secrets.
