@@ -67,7 +67,7 @@ def authorize_database(
     """Return the credential with this placeholder, and the database that its value points to.
 
     Raises:
-        Refusal: there is none, or no rule allows it.
+        Rejection: no credential has this placeholder, its value is no usable URL, or no rule allows the database.
     """
     known = (each for each in credentials if compare_digest(each.placeholder.encode(), placeholder))
     credential = next(known, None)

@@ -91,7 +91,7 @@ def admit_request(request: ClientRequest, credentials: Iterable[BrokerCredential
     """Put values into a request, where rules allow it.
 
     Raises:
-        Refusal: a placeholder is where no value may go, or the request is for another host.
+        Rejection: a placeholder is where no value may go, or the request is for another host.
     """
     names = {name.lower() for name, _ in request.headers}
     # A body in chunks has no other length, and servers could choose the wrong one (RFC 9112, 6.1).
@@ -259,7 +259,7 @@ class _RequestFiller:
         A part of a URL needs no ``{secret}`` or ``?parameter`` in the rule to go where the stored URL has it.
 
         Raises:
-            Refusal: there is none.
+            Rejection: no rule allows it.
         """
         method, _, _, host, port, *_ = self._request
         paths = [self._path]

@@ -234,7 +234,7 @@ class Http2Forwarder:
         if data or ends or "PADDED" in frame.flags:
             self._client.put(*frames)
 
-    # Refusals
+    # Rejections
 
     def _reject(self, stream: int, rejection: Rejection, fields: Headers) -> None:
         """Respond to a request instead of the server."""
@@ -285,7 +285,7 @@ def _parse_request(fields: Headers, host: str, port: int) -> ClientRequest:
     """Convert HTTP/2 request headers to their HTTP/1.1 form.
 
     Raises:
-        Refusal: it lacks a part.
+        Rejection: the request has no method, or no valid path.
     """
     pseudo_headers = dict(each for each in fields if each[0].startswith(b":"))
     target = pseudo_headers.get(b":path", b"")

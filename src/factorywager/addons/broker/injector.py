@@ -55,7 +55,7 @@ class CredentialInjector:
         So what follows a new rule, or a new value, works.
 
         Raises:
-            Refusal: the check's.
+            Rejection: the check still rejects the request.
         """
         try:
             return check(self._list_credentials())

@@ -33,7 +33,7 @@ class HelperLogins:
         """Register credentials. They replace any with the same name and server, and keep that placeholder.
 
         Raises:
-            Refusal: this is none.
+            Rejection: the text does not describe valid credentials.
         """
         try:
             fields = json.loads(text)

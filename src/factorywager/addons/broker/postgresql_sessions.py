@@ -115,7 +115,7 @@ class PostgreSqlProxy:
         """A session with the server, and its key; ``None`` if the server refuses the login.
 
         Raises:
-            Refusal: there is no session, and the client does not know why.
+            Rejection: no session could be opened, and the client has not been told why.
         """
         with reject_on_error(database.host):
             policy = read_tls_policy("postgresql", database.url, self._environment)
@@ -135,7 +135,7 @@ class PostgreSqlProxy:
         """A connection to the server, with TLS as the policy requires.
 
         Raises:
-            Refusal, OSError, FactoryWagerError: there is none.
+            Rejection, OSError, FactoryWagerError: the connection failed.
         """
         server = await self._routes.connect(database.host, database.port, direct=True)
         try:

@@ -367,7 +367,7 @@ def parse_proxy_request(request: ClientRequest, default_port: int) -> ClientRequ
     """Convert a proxy request into the request for the server.
 
     Raises:
-        Refusal: it is for no HTTP or HTTPS URL.
+        Rejection: the request's target is not an HTTP or HTTPS URL.
     """
     found = _URL.fullmatch(request.target)
     host, port = _parse_address(found, default_port)

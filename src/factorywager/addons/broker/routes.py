@@ -83,7 +83,7 @@ class Connector:
         """The caller's proxy for a server, with TLS or for plain HTTP.
 
         Raises:
-            Refusal: it cannot be used.
+            Rejection: the proxy cannot be used.
         """
         if (
             not (self._http_proxy if plain else self._proxy)
@@ -105,7 +105,7 @@ class Connector:
             plain: for plain HTTP requests.  If `find_proxy` has a proxy for them, the connection ends there.
 
         Raises:
-            Refusal: it cannot be reached, or its certificate is not trusted.
+            Rejection: the server cannot be reached, or its certificate is not trusted.
         """
         stream = None
         proxy = None if direct else self.find_proxy(host, port, plain=plain)

@@ -27,7 +27,7 @@ def restore_entries(
     """Restore every entry that was not changed since the run.
 
     Args:
-        sides, held: here and there, and the current states of their entries.
+        sides, side_states: here and there, and the current states of their entries.
 
     Returns:
         Whether each entry has its previous value again; and the first error of those that could not be written.

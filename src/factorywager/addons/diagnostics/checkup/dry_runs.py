@@ -42,7 +42,7 @@ from .findings import Exposure
 from .locations import CredentialFile, list_locations
 from .reading import examine_file
 
-_OLDEST_PIP: Final = (23, 1)  # see `tools.integrations.pip`
+_OLDEST_PIP: Final = (23, 1)  # see `addons.integrations.setup.pip`
 
 
 class FixPreview(NamedTuple):
