@@ -99,7 +99,9 @@ class Broker:
         self.authority = self._authority.pem
         self.environment: dict[str, str] = {}
         self._policy = policy or HostPolicy()
-        self._routes = Connector(places, trusted, proxy, no_proxy, http_proxy, policy)
+        self._routes = Connector(
+            places=places, trusted=trusted, proxy=proxy, no_proxy=no_proxy, http_proxy=http_proxy, policy=policy
+        )
         self._credentials = credentials
         self._tasks: set[asyncio.Task[None]] = set()
         self._refreshing: asyncio.Task[Any] | None = None

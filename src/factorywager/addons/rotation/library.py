@@ -107,10 +107,10 @@ def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:
     state = describe_state(journal)
     until = rotated.waits_until if state in ("installed", "draining") else None
     return RotationInfo(
-        rotated.names[0],
-        rotated.names[1:],
-        rotated.driver,
-        state,
-        datetime.fromtimestamp(journal.begun, UTC),
-        None if until is None else datetime.fromtimestamp(until, UTC),
+        name=rotated.names[0],
+        also=rotated.names[1:],
+        driver=rotated.driver,
+        state=state,
+        begun=datetime.fromtimestamp(journal.begun, UTC),
+        waits_until=None if until is None else datetime.fromtimestamp(until, UTC),
     )

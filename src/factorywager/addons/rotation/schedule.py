@@ -126,7 +126,9 @@ def plan_entry(
     task = _build_task(resolver, declaration, ref)
     is_inherited = resolver.manifest.select_service(ref.service) != ref.service
     attention_reason = _INHERITED if is_inherited else _explain_needs_attention(resolver, declaration, task, allowed)
-    return ScheduledRotation(declaration.variable, ref, task, None, attention_reason, declaration.window)
+    return ScheduledRotation(
+        variable=declaration.variable, ref=ref, task=task, due=None, person=attention_reason, window=declaration.window
+    )
 
 
 def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:

@@ -103,7 +103,15 @@ class SandboxedRun(BrokeredRun):
             self._session.output.note(f"{os.path.basename(argv[0])} sees only {seen}, and gets {gets}")
         for text in sandbox.notes:
             self._session.output.note(text)
-        return RunPlan(CommandInput(argv, ChildEnvironment(environment, {}, {}), ()), False, None, False, {}, (), ())
+        return RunPlan(
+            command_input=CommandInput(argv, ChildEnvironment(environment, {}, {}), ()),
+            masks_output=False,
+            project=None,
+            is_empty=False,
+            dotenv_overrides={},
+            warnings=(),
+            advice=(),
+        )
 
     def finish(self, status: int = 0) -> None:
         super().finish(status)

@@ -227,7 +227,12 @@ def _locate_hooks() -> Flow[_HookLocation]:
     status, _ = yield from _ask_git("-C", str(start), "check-ignore", "--quiet", str(real / STAGES[0]))
     inside = directory.is_relative_to(common) or directory.is_relative_to(top)
     return _HookLocation(
-        Path(top), directory, active, others, not inside, status == 1 and not real.is_relative_to(identify_path(common))
+        top=Path(top),
+        directory=directory,
+        active=active,
+        others=others,
+        shared=not inside,
+        tracked=status == 1 and not real.is_relative_to(identify_path(common)),
     )
 
 

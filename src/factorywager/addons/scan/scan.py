@@ -234,21 +234,21 @@ def scan_with_key(
     finally:
         fingerprints.wipe()
     return ScanReport(
-        findings.list_findings(),
-        findings.skipped,
-        gathered.left_out,
-        len(gathered.values),
-        dict(findings.searched),
-        findings.bytes,
-        perf_counter() - began,
-        findings.accepted,
-        locked,
-        key_id,
-        findings.unsearched,
-        findings.excluded(),
-        findings.masked_inputs,
-        sorted({ref for stored in gathered.values for ref in stored.refs}),
-        gathered.earlier,
+        findings=findings.list_findings(),
+        skipped=findings.skipped,
+        left_out=gathered.left_out,
+        values=len(gathered.values),
+        searched=dict(findings.searched),
+        bytes=findings.bytes,
+        seconds=perf_counter() - began,
+        accepted=findings.accepted,
+        locked=locked,
+        key_id=key_id,
+        unsearched=findings.unsearched,
+        excluded=findings.excluded(),
+        said=findings.masked_inputs,
+        searched_for=sorted({ref for stored in gathered.values for ref in stored.refs}),
+        earlier=gathered.earlier,
         needs_values=not scope.unknown,
         variables=others.variables,
         keys_in_examples=findings.keys_in_examples,
@@ -257,7 +257,23 @@ def scan_with_key(
 
 def _empty_report(key_id: str | None, seconds: float) -> ScanReport:
     """The report of a search without a target: no value was read."""
-    return ScanReport([], [], [], 0, {}, 0, seconds, 0, True, key_id, [], [], [], [], needs_values=False)
+    return ScanReport(
+        findings=[],
+        skipped=[],
+        left_out=[],
+        values=0,
+        searched={},
+        bytes=0,
+        seconds=seconds,
+        accepted=0,
+        locked=True,
+        key_id=key_id,
+        unsearched=[],
+        excluded=[],
+        said=[],
+        searched_for=[],
+        needs_values=False,
+    )
 
 
 def _search(

@@ -224,13 +224,13 @@ class Scanner:
         if self._earlier is not None and self._was_accepted(self._earlier, hit, where):
             self.findings.accept(identity)
         return Finding(
-            target,
-            kind,
-            location.line,
-            location.offset,
-            refs,
-            fingerprint,
-            identity,
+            target=target,
+            kind=kind,
+            line=location.line,
+            offset=location.offset,
+            refs=refs,
+            fingerprint=fingerprint,
+            id=identity,
             revoke=revoke,
             is_replaced=is_replaced,
         )

@@ -313,7 +313,12 @@ class _CompiledValues:
                         continue
                     escaped = place.notation != PLAIN and form.mode in (MatchMode.TEXT, MatchMode.UTF16)
                     copies = IdenticalCopies(
-                        view, stored, at, place.begin, place.end, place.notation if escaped else form.kind
+                        view=view,
+                        stored=stored,
+                        at=at,
+                        begin=place.begin,
+                        end=place.end,
+                        kind=place.notation if escaped else form.kind,
                     )
                     found.append(copies)
                     if len(variants) < _MAX_ENCODINGS:

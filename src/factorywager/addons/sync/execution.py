@@ -126,13 +126,13 @@ class PlanExecutor:
             before, after = change.sides
             items.append(
                 AppliedChange(
-                    self._pairing.key,
-                    change.name,
-                    change.action.changes_remote,
-                    before.fingerprint,
-                    after.fingerprint,
-                    known.get(change.name),
-                    None if (key := target.get_key(change.name)) == change.name else key,
+                    pairing=self._pairing.key,
+                    name=change.name,
+                    there=change.action.changes_remote,
+                    before=before.fingerprint,
+                    after=after.fingerprint,
+                    known=known.get(change.name),
+                    key=None if (key := target.get_key(change.name)) == change.name else key,
                 )
             )
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:

@@ -63,7 +63,14 @@ class ServiceSync:
 
     def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
         ours, theirs = self._secrets.operations, self._other.operations
-        remote = SyncRemote("", self._owner, theirs.name, self._service, self._remote_service, self._prefix)
+        remote = SyncRemote(
+            name="",
+            identity=self._owner,
+            store=theirs.name,
+            here=self._service,
+            there=self._remote_service,
+            prefix=self._prefix,
+        )
         # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
         project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
         syncs = Syncer(ours, theirs, remote, int(time.time()), project)

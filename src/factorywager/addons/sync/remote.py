@@ -53,12 +53,12 @@ def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
     for name, config in manifest.sync.items():
         direction = config.get("direction", "both")
         new = SyncRemote(
-            name,
-            f"{manifest.project}/{name}",
-            config["store"],
-            service,
-            config.get("service", service),
-            config.get("prefix", ""),
+            name=name,
+            identity=f"{manifest.project}/{name}",
+            store=config["store"],
+            here=service,
+            there=config.get("service", service),
+            prefix=config.get("prefix", ""),
             pulls=direction != "push",
             pushes=direction != "pull",
             deletes=config.get("delete") == "both",

@@ -183,7 +183,9 @@ class Syncer:
             agree(plan)
             yield from self._begin(base, plan, comparison)
             here, there = self._spell_sides(writer.fingerprints)
-            execution = PlanExecutor(self._operations, self.pairing, here, there, writer, base)
+            execution = PlanExecutor(
+                operations=self._operations, remote=self.pairing, here=here, there=there, writer=writer, base=base
+            )
             outcome = yield from execution.run(plan, self._now)
             if outcome.failure is None:
                 yield from _end(comparison.course)
@@ -323,7 +325,15 @@ class Syncer:
             for deletes in (False, True):
                 changes = yield from _hold_forbidden(changes, side, is_push=side is there, deletes=deletes)
         spellings = self._spellings
-        return ChangePlan(changes, seal, older, spellings.labels, spellings.twins, {*known}, outdated), comparison
+        return ChangePlan(
+            changes=changes,
+            seal=seal,
+            older=older,
+            labels=spellings.labels,
+            twins=spellings.twins,
+            synced={*known},
+            older_checkout=outdated,
+        ), comparison
 
     def _find_equal_since(
         self, comparison: _Comparison, here: SyncSide, there: SyncSide

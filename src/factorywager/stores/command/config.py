@@ -115,7 +115,13 @@ def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
         ):
             raise make_error(f"{key} must contain {{name}} exactly once", 'for example: entry = "{service}/{name}"')
     return StoreCommands(
-        table["get"], table.get("set"), table.get("delete"), table.get("list"), table.get("missing"), entry, line
+        get=table["get"],
+        set=table.get("set"),
+        delete=table.get("delete"),
+        list=table.get("list"),
+        missing=table.get("missing"),
+        entry=entry,
+        line=line,
     )
 
 

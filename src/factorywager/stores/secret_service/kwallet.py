@@ -89,4 +89,11 @@ def _query_wallet(
 
 
 def _call(path: str, method: str, signature: str, *arguments: object) -> MethodCall:
-    return MethodCall(path, api.BUS_NAME, "org.kde.KWallet", method, signature, arguments)
+    return MethodCall(
+        path=path,
+        name=api.BUS_NAME,
+        interface="org.kde.KWallet",
+        method=method,
+        signature=signature,
+        arguments=arguments,
+    )

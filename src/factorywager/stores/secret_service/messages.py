@@ -113,7 +113,9 @@ def greet_owner(owner: str) -> MethodCall:
 
     Unlike ``Peer.Ping``, it is answered by the thread that changes items and sends the signals.
     """
-    return MethodCall(ROOT, owner, _SERVICE, "ReadAlias", "s", ("default",))
+    return MethodCall(
+        path=ROOT, name=owner, interface=_SERVICE, method="ReadAlias", signature="s", arguments=("default",)
+    )
 
 
 def open_session(public_key: bytes) -> MethodCall:

@@ -82,7 +82,17 @@ class VaultAdmin:
         entries = None
         if header.mode is Mode.KEY_FILE or seconds is not None or self._access.is_open:
             entries = yield from self._access.read(lambda entries: entries.count(), terms, None)
-        return VaultState(home.path, True, header.mode, locked, seconds, entries, size, FORMAT, header.vault)
+        return VaultState(
+            path=home.path,
+            exists=True,
+            mode=header.mode,
+            locked=locked,
+            seconds_left=seconds,
+            entries=entries,
+            size=size,
+            format=FORMAT,
+            vault_id=header.vault,
+        )
 
     def unlock(self, seconds: float, terms: Terms) -> Flow[VaultState]:
         """Open the vault, and have the kernel keep its key.

@@ -137,5 +137,10 @@ class FullVaultEntries(VaultEntries):
         present = found.pop(revision, None)
         lost = len(rows) - len(found) - (present is not None) or int(present is None)
         return FullEntry(
-            ref, present, tuple(found.values()), from_microseconds(created), from_optional_microseconds(expires), lost
+            ref=ref,
+            current=present,
+            former=tuple(found.values()),
+            created=from_microseconds(created),
+            expires=from_optional_microseconds(expires),
+            unreadable_count=lost,
         )

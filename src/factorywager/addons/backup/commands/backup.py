@@ -233,17 +233,17 @@ def _install_timer(session: Session, options: Options, kind: str) -> Result[Back
     warn_if_passphrase_needed(session)
     directory = identify_path(options.file)
     timer = ScheduledCommand(
-        f"factorywager-backup-{hash_timer_name(directory, session.store)}",
-        f"Back up the {session.store} store to {directory}",
-        directory,
-        (
+        name=f"factorywager-backup-{hash_timer_name(directory, session.store)}",
+        purpose=f"Back up the {session.store} store to {directory}",
+        directory=directory,
+        arguments=(
             *("vault", "backup", directory, "--quiet", "--no-input"),
             f"--store={_name_store(session)}",
             *(f"--to={recipient}" for recipient in recipients),
             f"--keep={options.keep or _KEPT_BY_TIMER}",
         ),
-        session.settings.given(),
-        "daily",
+        environment=session.settings.given(),
+        every="daily",
     )
     result = install(
         session, timer, kind, options, lambda timer_path: _build_document(session, options, sheets, timer=timer_path)

@@ -88,7 +88,14 @@ class FixPlanner:
         )
         with closing(Operations(MemoryStore())) as operations:
             survey = gathered.survey
-            context = ImportContext(operations, ImportSelection(), survey.top, survey.list_loadable_files(), None, None)
+            context = ImportContext(
+                operations=operations,
+                selection=ImportSelection(),
+                top=survey.top,
+                dotenv_files=survey.list_loadable_files(),
+                provider=None,
+                profile=None,
+            )
             try:
                 batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
             except ConflictError:

@@ -307,7 +307,15 @@ def _build_exposure(source: CredentialFile, kind: ExposureKind, names: Sequence[
     elif kind == "text":
         what = f"secret on {names[0]}" if len(names) == 1 else _describe_lines(names)
     project = _find_project(os.path.dirname(source.path)) if kind == "dotenv" else None
-    return Exposure(kind, what, (source.path,), tuple(names), source.tool, source.is_in_use, project)
+    return Exposure(
+        kind=kind,
+        what=what,
+        files=(source.path,),
+        names=tuple(names),
+        tool=source.tool,
+        is_in_use=source.is_in_use,
+        project=project,
+    )
 
 
 def _describe_lines(names: Sequence[str]) -> str:

@@ -36,17 +36,17 @@ def create_overview_builder(
         ArgumentValueError: the manifest is not valid.
     """
     subject = OverviewScope(
-        session.operations,
-        session.services if services is None else services,
-        session.options.service,
-        everywhere,
-        partial(current.resolver, session),
-        session.open_store,
-        timedelta(seconds=unused),
-        paths,
-        session.store_option,
-        session.settings.named_store,
-        not session.has_named_service,
-        create_hint_builder(session, may_change_folder=session.command != "ui"),  # which runs the commands itself
+        operations=session.operations,
+        services=session.services if services is None else services,
+        service=session.options.service,
+        everywhere=everywhere,
+        resolver=partial(current.resolver, session),
+        another=session.open_store,
+        unused=timedelta(seconds=unused),
+        paths=paths,
+        option=session.store_option,
+        store=session.settings.named_store,
+        in_project=not session.has_named_service,
+        hints=create_hint_builder(session, may_change_folder=session.command != "ui"),  # which runs the commands itself
     )
     return OverviewBuilder(subject, datetime.now(UTC))

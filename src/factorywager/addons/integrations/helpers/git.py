@@ -146,7 +146,12 @@ def _build_store_request(
     value = Secret("\n".join(lines).encode("utf-8", "surrogateescape"))
     new = _Credential.read(value)
     question = CredentialRequest(
-        "git", "store", places, user, value, lambda stored: new.is_covered_by(_Credential.read(stored))
+        tool="git",
+        action="store",
+        places=places,
+        user=user,
+        value=value,
+        matches_value=lambda stored: new.is_covered_by(_Credential.read(stored)),
     )
     return question._replace(is_user_secret=is_token(user))
 
@@ -160,7 +165,12 @@ def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: 
     rejected = Secret(password.encode("utf-8", "surrogateescape"))
     wanted = _Credential.read(rejected).password
     question = CredentialRequest(
-        "git", "erase", places, user, rejected, lambda stored: _Credential.read(stored).password == wanted
+        tool="git",
+        action="erase",
+        places=places,
+        user=user,
+        value=rejected,
+        matches_value=lambda stored: _Credential.read(stored).password == wanted,
     )
     return question._replace(is_user_secret=is_token(user))
 

@@ -169,7 +169,15 @@ class Integrations:
                 )
         replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
         advice = change.advice if files else None
-        return IntegrationOutcome(files, stored, missing, advice, verifications, change.warnings, replaced)
+        return IntegrationOutcome(
+            files=files,
+            stored=stored,
+            entry=missing,
+            advice=advice,
+            asked=verifications,
+            warnings=change.warnings,
+            replaced=replaced,
+        )
 
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
         """Remove our setting from a tool's files, and write back its credentials; entries stay.

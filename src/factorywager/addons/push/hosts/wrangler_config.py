@@ -85,7 +85,15 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
     kept = [f"{option}={value}" for option, value in options.items() if option not in ("--env", "--name")]
     kept += [f"--envFile={file}" for file in env_files]  # Node.js would take --env-file for its own option
     is_explicit = "--env" in options or "--name" in options
-    return Worker(name, account, environment, list(environments), plain_variables, kept, is_explicit)
+    return Worker(
+        name=name,
+        account=account,
+        environment=environment,
+        environments=list(environments),
+        plain_variables=plain_variables,
+        options=kept,
+        is_explicit=is_explicit,
+    )
 
 
 def _parse_options(arguments: Sequence[str]) -> tuple[dict[str, str], list[str]]:

@@ -80,7 +80,14 @@ class MaskedFiles(NamedTuple):
 
 def find_masked_files(root: str, others: Sequence[str], registries: Registries) -> MaskedFiles:
     """Search a project and the other directories that the command sees.  No link is followed out of them."""
-    covers = MaskedFiles({}, [*filter(None, [find_hooks_directory(root)])], [], [], [], [])
+    covers = MaskedFiles(
+        replaced={},
+        read_only=[*filter(None, [find_hooks_directory(root)])],
+        installed=[],
+        packages=[],
+        dotenv_files=[],
+        modified=[],
+    )
     for directory in map(os.path.realpath, others):
         _mask_directory(directory, covers, registries)
     _mask_directory(root, covers, registries)

@@ -62,7 +62,14 @@ class SyncOptions(ProjectOptions, DryRunOptions):
 
     @property
     def consent(self) -> SyncConsent:
-        return SyncConsent(self.prune, self.deletions, self.adopt, self.here, self.there, self.newer)
+        return SyncConsent(
+            prune=self.prune,
+            deletions=self.deletions,
+            adopt=self.adopt,
+            here=self.here,
+            there=self.there,
+            newer=self.newer,
+        )
 
 
 def list_remotes(session: Session) -> Mapping[str, SyncRemote]:
@@ -94,7 +101,15 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
         project = list_project_names(manifest)
         is_team = remote.store == "team" and manifest.reads_team
         copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
-        syncs = Syncer(session.operations, other, remote, int(time.time()), project, copies, current.project(session))
+        syncs = Syncer(
+            operations=session.operations,
+            other=other,
+            remote=remote,
+            now=int(time.time()),
+            project=project,
+            copies=copies,
+            checkout=current.project(session),
+        )
         try:
             yield syncs
         finally:
