@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
 from ..model.home import default_vault_directory
-from ..model.settings import STORE, Settings, describe_origin
+from ..model.settings import SOCKET, STORE, Settings, describe_origin
 from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
     AUTO,
@@ -97,7 +97,6 @@ def open_team(settings: Settings) -> Store:
 
 
 def open_forwarded(settings: Settings) -> Store:
-    from ..model.settings import SOCKET
     from .forwarded.store import ForwardedStore
 
     return ForwardedStore(settings.find(SOCKET)[0])

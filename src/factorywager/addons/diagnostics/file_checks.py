@@ -13,8 +13,10 @@ from ...middleware.audit.switching import get_log_directory
 from ...middleware.audit.verifying import verify
 from ...middleware.audit.writing import read_log_state
 from ...project import folder_services, service_claims, trust
+from ...project.location import resolve_start_directory
 from ...stores.abilities import Diagnosis
 from ...stores.registry import PROVIDERS, Registry, open_provider
+from ...stores.team.storage import find
 
 if TYPE_CHECKING:
     from ...model.settings import Settings
@@ -74,8 +76,6 @@ def _check_audit_log(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
 
 
 def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
-    from ...stores.team.storage import find
-
     path = find("")
     if not os.path.exists(path):
         return []
@@ -90,7 +90,6 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
 
 
 def _check_manifest() -> Flow[list[Diagnosis]]:
-    from ...project.location import resolve_start_directory
     from ...project.manifest_search import ManifestSearch
 
     yield from ()

@@ -19,7 +19,7 @@ from ...errors import ConflictError, StoreError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.ref import format_ref_arguments
-from ...model.settings import has_broker_address, is_sandboxed
+from ...model.settings import has_broker_address, is_sandboxed, may_prompt
 from ...operations import Operations, make_unlocker
 
 if TYPE_CHECKING:
@@ -47,7 +47,6 @@ class Passwords:
         Raises:
             ArgumentValueError, UnavailableError: there is no such store.
         """
-        from ...model.settings import may_prompt
         from ...stores.registry import open_store_lazily
 
         unlocker = make_unlocker(may_ask=may_prompt())

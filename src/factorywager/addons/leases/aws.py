@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime
+from socket import gethostname
 from typing import Any, Final
 
 from ...errors import (
@@ -263,7 +264,6 @@ def _get_session_name(environment: Mapping[str, str]) -> str:
     if configured:
         return configured
     from getpass import getuser
-    from socket import gethostname
 
     try:
         user = getuser()

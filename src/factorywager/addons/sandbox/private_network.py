@@ -8,18 +8,18 @@ a user namespace, and no program that passes bytes on.
 from __future__ import annotations
 
 import os
+import socket
+import struct
 import sys
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import Final, NoReturn
 
 from ...errors import PlatformError
+from ...system.files.descriptor import redirect_to_null
 from ...system.launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
 from ...system.libc import call
-
-if TYPE_CHECKING:
-    import socket
-
-    from ..broker.network_sockets import NetworkSockets
+from ...system.processes import IMPORT_PATH, python_argv
+from ..broker.network_sockets import MAX_DESCRIPTORS, NetworkSockets
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); "
@@ -55,12 +55,8 @@ class PrivateNetwork:
         if sys.platform == "win32":
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
-        import socket
-        import struct  # noqa: F401
 
-        from ...system.files.descriptor import redirect_to_null  # noqa: F401
         from ...system.supervision.child import fork_child
-        from ..broker.network_sockets import MAX_DESCRIPTORS, NetworkSockets
 
         self._channel, theirs = socket.socketpair()
         with theirs:
@@ -104,8 +100,6 @@ class PrivateNetwork:
 
         The program gets an empty session keyring, and only the standard descriptors. It cannot replace `links`.
         """
-        from ...system.processes import IMPORT_PATH, python_argv
-
         for each in self._namespaces:
             os.set_inheritable(each, True)
         words = [*python_argv("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid(), len(links)])]
@@ -125,11 +119,6 @@ def _make(channel: socket.socket, trial: Sequence[str]) -> NoReturn:
     if sys.platform == "win32":
         raise NotImplementedError
     import fcntl
-    import socket
-    import struct
-
-    from ...system.files.descriptor import redirect_to_null
-    from ..broker.network_sockets import NetworkSockets
 
     try:
         user, group = os.geteuid(), os.getegid()

@@ -8,15 +8,21 @@ import sys
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
+from ...cli.project.current import load_project
+from ...errors import ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError, PlatformError
 from ...model.home import user_home
+from ...model.ref import HELPERS_SERVICE
 from ...model.settings import is_behind_broker
 from ...project.location import may_have_project, resolve_start_directory
 from ...running.child_environment import ChildEnvironment
 from ...running.plan import CommandInput, RunPlan
+from ...running.references import find_references, resolve_references
 from ...running.run_notes import is_started_at_terminal
 from ..broker.brokered_run import BrokeredRun
+from ..broker.environment import build_proxy_environment
+from ..broker.network_sockets import MAX_DESCRIPTORS
 from ..broker.process import BrokerProcess
+from . import Sandbox
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -55,9 +61,6 @@ class SandboxedRun(BrokeredRun):
         sender, receiver = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
         with sender, receiver:
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=receiver)
-            from ..broker.network_sockets import MAX_DESCRIPTORS
-            from . import Sandbox
-
             try:
                 self._sandbox = Sandbox.start()
             except PlatformError:
@@ -70,7 +73,6 @@ class SandboxedRun(BrokeredRun):
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
-        from ..broker.environment import build_proxy_environment
         from .installs.installation import find_install_target
         from .installs.registries import Registries, StoredLogins
         from .installs.sandbox import InstallSandbox
@@ -124,7 +126,6 @@ class SandboxedRun(BrokeredRun):
         """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""
         if not may_have_project(resolve_start_directory(None)):
             return ()
-        from ...cli.project.current import load_project
 
         try:
             project = load_project(self._session, self._session.settings.profiles)
@@ -157,8 +158,6 @@ class _RegistryCredentials:
         self._has_failed = False
 
     def read_reference(self, text: str) -> str | None:
-        from ...running.references import find_references, resolve_references
-
         name = b"a registry's credentials"
         found = self._read(
             lambda: resolve_references(
@@ -169,7 +168,6 @@ class _RegistryCredentials:
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
         from ...model.credential_request import CredentialRequest
-        from ...model.ref import HELPERS_SERVICE
         from ..integrations.helpers.lookup import look_up
 
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
@@ -187,8 +185,6 @@ class _RegistryCredentials:
         return self._read(lambda: Passwords(self._session.operations).get(service, user))
 
     def _read(self, begin: Callable[[], Flow[T]]) -> T | None:
-        from ...errors import CanceledError, NotFoundError
-
         if self._has_failed:
             return None
         try:

@@ -14,6 +14,7 @@ Reports of version 1.3 have format 1: a seal under a key of its own, and no seal
 
 from __future__ import annotations
 
+import hmac
 import re
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -204,8 +205,6 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
 
 def _compute_legacy_seals(operations: Operations, text: bytes) -> Flow[list[str]]:
     """The seal that version 1.3 made; none if the store does not have its key."""
-    import hmac
-
     key = yield from operations.get(_LEGACY_KEY)
     if key is None:
         return []
@@ -214,8 +213,6 @@ def _compute_legacy_seals(operations: Operations, text: bytes) -> Flow[list[str]
 
 
 def _equal(expected: str, actual: str) -> bool:
-    import hmac
-
     return hmac.compare_digest(expected.encode(), actual.encode("utf-8", "replace"))
 
 

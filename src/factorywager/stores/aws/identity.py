@@ -10,6 +10,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from threading import get_ident
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import AuthenticationError, FactoryWagerError, UnavailableError
@@ -234,7 +235,6 @@ def _add_mfa_serial(access: AwsAccess, config: AwsConfig) -> AwsAccess:
 def _suppress_botocore_logs() -> Iterator[None]:
     """Keep what botocore does on this thread out of the program's logs: at the level DEBUG, it logs tokens and keys."""
     import logging
-    from threading import get_ident
 
     thread_id = get_ident()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -139,8 +140,6 @@ class CredentialManagerStore:
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         """Poll, because Windows does not report changes. Each poll reads all credentials, then wipes their values."""
-        import os
-
         from ..snapshots import SnapshotWatch
 
         key = os.urandom(16)  # so that a fingerprint reveals nothing about the value

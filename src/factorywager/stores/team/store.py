@@ -23,6 +23,7 @@ from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
 from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE
+from ...model.settings import Settings
 from ..abilities import Creates, revised
 from ..store import Options, Terms
 from .access import ForeignFileError
@@ -33,7 +34,6 @@ from .profiles import MAIN, OutsiderError, find_profile, is_entry, is_restricted
 from .unlocked_file import UnlockedTeamFile, decrypt_value, parse_time
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
     from ..abilities import Watch
     from ..choice import StoreChoice
     from ..snapshots import Snapshot
@@ -64,8 +64,6 @@ class TeamStore:
     def __init__(
         self, place: str = "", settings: Settings | None = None, *, key_store: Callable[[], StoreChoice]
     ) -> None:
-        from ...model.settings import Settings
-
         settings = settings or Settings.current()
 
         self._access = MainAccess(place, OwnKeys(settings, key_store))

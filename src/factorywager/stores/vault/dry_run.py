@@ -11,6 +11,7 @@ from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT_KEYS_SERVICE
 from ...system.files.private import check_can_make_directory, check_writable
+from ..store import Options
 from . import generations, kernel_keyring, strays
 from .access import ReopenNeeded
 from .admin import VaultAdmin, VaultState, make_exists_error
@@ -127,7 +128,6 @@ class DryRunVaultAdmin(VaultAdmin):
                 yield Work(lambda: check_can_make_directory(directory, VAULT_FILE_ERRORS, exists=True), terms.deadline)
         elif mode is Mode.SEALED:
             from ..dry_run import DryRunStore
-            from ..store import Options
 
             value = Secret("0" * 2 * KEY_BYTES)
             try:

@@ -22,6 +22,7 @@ from ...flow import Deadline, Flow, Work
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT_KEYS_SERVICE
+from ...system.files.exchange import replace
 from ...system.files.private import create_private, make_private_directory, read_private
 from ...system.files.writing import create_atomically
 from .translate import VAULT_FILE_ERRORS
@@ -226,8 +227,6 @@ def set_aside(home: VaultDirectory, name: str) -> str | None:
     Raises:
         StoreError, OSError: it cannot be moved.
     """
-    from ...system.files.exchange import replace
-
     if not home.has(name):
         return None
     directory = home.file(_DAMAGED_FOLDER)

@@ -26,6 +26,7 @@ from ...model.paths import identify_path
 from ...model.ref import VAULT_KEYS_SERVICE
 from ...system.files.private import create_private, try_remove
 from ..provider import open_system_keyring
+from ..store import Options
 from .home import VaultDirectory, read_key_file, read_or_create_key
 from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
 from .pin import KeyModePin
@@ -166,8 +167,6 @@ class VaultKeys:
         if header.mode is Mode.SEALED:
             value = Secret.adopt(encode_hex_key(key))
             try:
-                from ..store import Options
-
                 yield from self.os_store().set(Ref(VAULT_KEYS_SERVICE, header.key_entry_name), value, terms, Options())
             finally:
                 value.wipe()

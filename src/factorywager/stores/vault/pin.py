@@ -13,6 +13,7 @@ import os
 from contextlib import suppress
 
 from ...errors import AuthenticationError, BestPracticeWarning, StoreError, warn
+from ...model.home import state_directory
 from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
 from ...system.files.private import create_private, make_private_directory, try_remove
 from .home import VaultDirectory
@@ -111,8 +112,6 @@ class KeyModePin:
     def _marker_path(self) -> str | None:
         """The empty file that marks the vault in this directory as one that has matched the settings."""
         from zlib import crc32
-
-        from ...model.home import state_directory
 
         state = state_directory()
         return state and f"{state}{os.sep}vaults{os.sep}{crc32(os.fsencode(self._home.path)):08x}"

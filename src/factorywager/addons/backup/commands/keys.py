@@ -16,6 +16,7 @@ from ....formats.age.identities import is_encrypted, read_identities
 from ....formats.age.keys import Passphrase
 from ....formats.age.plugins import PluginIdentity
 from ....formats.age.recipients import has_private_key, is_public_key, list_key_lines
+from ....model import Secret
 from ....stores.vault.passphrase_file import reveal_unicode_variants
 from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
 
     from ....cli.session import Session
     from ....formats.age.keys import Identity, PluginUnwrapper, Stanza
-    from ....model import Secret
 
 _KEY_FILE: Final = FileKind("a key file", 1 << 18)
 _KEY_FILE_HINT: Final = "pass --key FILE, where FILE contains the private key or the recovery sheet's words"
@@ -97,6 +97,4 @@ def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
 
 def _read_piped_secret(session: Session) -> Secret | None:
     """The contents of standard input; ``None`` if it is a terminal, or empty."""
-    from ....model import Secret
-
     return None if os.isatty(0) else Secret.adopt(read_stdin(Deadline(session.options.timeout))) or None

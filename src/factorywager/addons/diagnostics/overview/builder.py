@@ -19,6 +19,7 @@ from ....project.location import get_current_directory
 from ....records.last_backup import find_last_backup
 from ....stores.provider import is_user_store
 from ...backup import local_backups
+from ..attention import find_unused
 from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
 
 if TYPE_CHECKING:
@@ -347,7 +348,6 @@ class OverviewBuilder:
         self.overview = add_plaintext_copies(self.overview, [finding_document(finding) for finding in report.findings])
 
     def _load_usage(self) -> Flow[None]:
-        from ..attention import find_unused
         from .usage import count_usage, read_activity
 
         since = self.overview.now - self.subject.unused

@@ -26,6 +26,7 @@ from .host_logins import load_git_logins, load_netrc
 from .installation import InstallTarget
 from .installers import ARCHIVES, CARGO, NODE, PYTHON
 from .masked_files import find_masked_files
+from .npm_settings import load_npm_settings
 from .registries import Registries, RegistryServer, parse_server
 from .variables import NOWHERE, select_variables
 from .workspace import find_outer_repository, passes_through, read_text
@@ -229,7 +230,6 @@ def _load_settings(installation: InstallTarget, registries: Registries, hosts: C
     store = None
     if NODE in installation.ecosystems:
         from .node_tool_settings import load_node_tool_settings
-        from .npm_settings import load_npm_settings
 
         store = load_npm_settings(registries)
         load_node_tool_settings(registries, installation.root)

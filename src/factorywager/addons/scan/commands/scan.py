@@ -31,8 +31,11 @@ from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from ....cli.terminal import progress as line
 from ....cli.times import parse_past_time
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....model import __version__
 from ....model.plurals import format_count
 from ....model.settings import FORWARDED_STORE
+from ....model.shell import join_arguments
+from ....model.suggestions import suggest_name
 from ....operations import leaks
 from .. import baseline, document
 from ..files import FileLimits
@@ -54,8 +57,6 @@ def _parse_places(text: str) -> frozenset[str]:
         return frozenset(PLACES if text == "all" else ())
     places = frozenset(text.split(","))
     if not places <= set(PLACES):
-        from ....model.suggestions import suggest_name
-
         near = suggest_name(min(places - set(PLACES)), (*PLACES, "all", "none"))
         guess = "" if near is None else f"; did you mean {near}?"
         raise ArgumentValueError(f"expected all, none, or a comma-separated list of {', '.join(PLACES)}{guess}")
@@ -203,7 +204,6 @@ def run(session: Session, options: Options) -> Result[Scanned]:
 def _advise_mcp_import(paths: Sequence[str], report: ScanReport) -> list[str]:
     """Point to `import` for MCP configuration files, whose tokens are usually not in the store yet."""
     from ....migration.mcp.tokens import list_files_with_tokens
-    from ....model.shell import join_arguments
 
     files = list_files_with_tokens([*paths, *(each.target.path for each in report.findings if not each.target.blob)])
     return [f"Found tokens for MCP servers. To move them, run `fw import {join_arguments(files)}`."] if files else []
@@ -264,7 +264,6 @@ def build_scope(session: Session, options: ScopeOptions) -> Scope:
 
 
 def _sarif(report: ScanReport, status: int) -> Any:
-    from ....model import __version__
     from ..sarif import build_sarif
 
     return build_sarif(__version__, _find_homepage(), document.build_document(report), status, describe_result(report))

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import threading
 from functools import partial
+from json import dumps
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import ProjectOptions, flag, option, optional
@@ -72,8 +73,6 @@ def _sync_once(session: Session, options: Options) -> None:
             outcome = session.run(syncs.apply())
             done = {change.name for change in outcome.done}
             if done and options.json:
-                from json import dumps
-
                 session.output.write_line(
                     dumps(build_plan_document(session, syncs, outcome.plan, done, outcome.failed))
                 )
