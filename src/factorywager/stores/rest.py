@@ -5,12 +5,11 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
-from typing import Any, Final, Protocol, TypeAlias
+from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
 from ..errors import DeadlineError, PlatformError, StoreError, UnavailableError
 from ..flow import Deadline, Flow
 from ..model import Info, Ref
-from ..model.named_tuple import NamedTuple
 from ..system.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
 from .remote import Throttle, send_with_retries
 from .store import Terms

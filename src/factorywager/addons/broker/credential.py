@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
-from ...model.named_tuple import NamedTuple
 from ...project.manifest.requests import AllowedRequest
 
 

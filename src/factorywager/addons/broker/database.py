@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from hmac import compare_digest
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import SplitResult, urlsplit
 
 from ...detection.login import SCHEME, Login, find_userinfo, parse_login, strip_login
-from ...model.named_tuple import NamedTuple
 from ...project.manifest.requests import AllowedRequest
 from .credential import BrokerCredential
 from .rejection import Rejection, no_rule_error, not_stored_error

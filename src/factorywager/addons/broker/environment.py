@@ -9,9 +9,8 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...model.named_tuple import NamedTuple
 from ...model.settings import BROKER
 from ...system.files.reading import read_regular_file
 

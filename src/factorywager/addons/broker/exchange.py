@@ -5,10 +5,9 @@ from __future__ import annotations
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 from urllib.parse import quote, unquote_to_bytes
 
-from ...model.named_tuple import NamedTuple
 from ...project.manifest.requests import SECRET_MARKER, AllowedRequest, describe_as_rule, is_ambiguous_path
 from .aws_request import AwsRequest
 from .body_fields import parse_body_fields

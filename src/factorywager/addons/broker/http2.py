@@ -11,7 +11,7 @@ import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from hpack import HPACKError, NeverIndexedHeaderTuple
@@ -26,7 +26,6 @@ from hyperframe.frame import (
     WindowUpdateFrame,
 )
 
-from ...model.named_tuple import NamedTuple
 from .exchange import AdmittedRequest, ClientRequest, Headers
 from .http2_peer import MAX_FRAME_BYTES, Http2Peer, ReceivedFrame
 from .injector import CredentialInjector

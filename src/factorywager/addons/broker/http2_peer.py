@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterable, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from hpack import Decoder, Encoder, HeaderTuple
 from hyperframe.exceptions import InvalidFrameError
 from hyperframe.frame import ContinuationFrame, Frame, HeadersFrame, SettingsFrame
 
-from ...model.named_tuple import NamedTuple
 from .streams import CHUNK_SIZE, MAX_HEAD_BYTES, Stream
 
 MAX_FRAME_BYTES: Final = 1 << 14  # bytes of a frame that everybody takes (RFC 9113, 4.2)

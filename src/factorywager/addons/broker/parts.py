@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Final
-
-from ...model.named_tuple import NamedTuple
+from typing import Final, NamedTuple
 
 USER, PASSWORD, PATH = "user", "password", "path"
 

@@ -14,10 +14,9 @@ import os
 import socket
 import sys
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ...errors import PlatformError
-from ...model.named_tuple import NamedTuple
 from ...system.descendants import create_mark, set_mark
 from ...system.detached import CompanionProcess
 from ...system.processes import IMPORT_PATH, Command, python_argv

@@ -16,11 +16,10 @@ import traceback
 from base64 import b64decode
 from collections.abc import Coroutine, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...errors import UnavailableError
 from ...model.installation import format_extra_hint
-from ...model.named_tuple import NamedTuple
 from ...running.broker_client import BROKER_HOST
 
 try:

@@ -6,11 +6,10 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ...model import __version__
-from ...model.named_tuple import NamedTuple
 from ...project.location import resolve_start_directory
 from ...project.manifest import profiles
 from ...project.manifest.tree import ManifestTree, parse_manifest

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import unquote_to_bytes
 
-from ...model.named_tuple import NamedTuple
 from .credential import BrokerCredential
 from .parts import PATH, URL, USER, find_parts
 

@@ -11,13 +11,12 @@ import os
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, NamedTuple, TypeAlias
 
 from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError
 from ...model.fields import InvalidValueError
 from ...model.home import state_directory
-from ...model.named_tuple import NamedTuple
 from ...project.manifest.requests import AllowedRequest, parse_request_rule
 from ...system.files.lock import FileLock
 from ...system.files.private import make_private_directory

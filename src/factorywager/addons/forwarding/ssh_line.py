@@ -5,11 +5,10 @@ from __future__ import annotations
 import os
 import subprocess
 from collections.abc import Collection, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from ...errors import ArgumentValueError
 from ...flow import Deadline
-from ...model.named_tuple import NamedTuple
 from ...model.settings import SOCKET
 
 _WITH_VALUE: Final = "BDEFIJLOPQRSWbceilmopw"  # ssh's options that take a value

@@ -13,7 +13,7 @@ from base64 import b64decode, urlsafe_b64encode
 from collections.abc import Mapping
 from datetime import datetime
 from json import dumps, loads
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlsplit
 
 from ...errors import (
@@ -30,7 +30,6 @@ from ...errors import (
 )
 from ...flow import Flow, Pause
 from ...model import Secret
-from ...model.named_tuple import NamedTuple
 from ...model.shell import format_clock_advice, redirect_input
 from ...project.sources.lease_record import AuthLookup
 from ...stores.origin import parse_origin

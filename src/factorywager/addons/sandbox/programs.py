@@ -14,10 +14,9 @@ import re
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from ...model.home import user_home
-from ...model.named_tuple import NamedTuple
 from ...project.location import get_current_directory, is_within
 from ...system.files.reading import read_regular_file
 from ...system.processes import IMPORT_PATH

@@ -7,9 +7,7 @@ variable, the profile's section for the service, then the profile itself.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
-
-from ...model.named_tuple import NamedTuple
+from typing import Any, Final, NamedTuple
 
 # How a partition's regions begin, its domain, that of endpoints with IPv6 (botocore, partitions.json), and the region
 # that has its IAM (the same, endpoint-rule-set of iam)

@@ -11,12 +11,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from threading import get_ident
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...errors import AuthenticationError, FactoryWagerError, UnavailableError
 from ...flow import Flow, Work
 from ...model.home import user_home
-from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient
 from ..origin import parse_origin
 from ..remote import CachedLogin

@@ -7,12 +7,11 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 from ...errors import AuthenticationError, FactoryWagerError, PlatformError
 from ...flow import Flow
-from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_origin
 from ..programs import run_store_command

@@ -5,12 +5,11 @@ from __future__ import annotations
 import base64
 import os
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow
-from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient, HttpRequest
 from ..origin import parse_base_url
 from ..remote import CachedLogin, Throttle

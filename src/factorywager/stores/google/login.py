@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ...errors import AuthenticationError, UnavailableError
 from ...flow import Flow, Work
-from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient
 from ..rest import BearerAccess
 from ..store import Terms

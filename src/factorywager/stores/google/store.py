@@ -10,14 +10,13 @@ import base64
 import builtins
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
 from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, TooLongError
 from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.info import Version
-from ...model.named_tuple import NamedTuple
 from ..abilities import revised
 from ..remote import ConcurrentBulkMixin, LatestVersions, RestoreByRewriteMixin, back_off, request_each
 from ..rest import RestClient, RestResponse, RestStore

@@ -9,12 +9,11 @@ import json
 import os
 import re
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from ...errors import ArgumentValueError, CorruptError
 from ...flow import Flow
-from ...model.named_tuple import NamedTuple
 from ..programs import run_store_command
 from ..store import Terms
 from .translate import STORE, parse_failure_reason

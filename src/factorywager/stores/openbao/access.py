@@ -9,11 +9,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from ...errors import ArgumentValueError, AuthenticationError
-from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient
 from ...system.http_network import Proxy, is_localhost, parse_proxy_url
 from .location import UNIX_PREFIX, OpenBaoLocation, parse_location

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import UnavailableError
 from ...flow import Flow, Work
 from ...model import Ref
-from ...model.named_tuple import NamedTuple
 from ..store import Terms
 from .profile_access import is_vouched_for
 from .profiles import MAIN, OutsiderError

@@ -11,9 +11,7 @@ Multiple Ciphers: a page ends with a 16-byte nonce and a 16-byte tag.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
-
-from ...model.named_tuple import NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from ...model.locked import LockedBuffer

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
 from ...flow import Deadline, Flow, Work
@@ -12,7 +12,6 @@ from ...flow.fork_guard import fork_guard
 from ...flow.progress import OnProgress, Progress
 from ...model import Ref
 from ...model.locked import LockedBuffer
-from ...model.named_tuple import NamedTuple
 from .engine import BusyHandler, VaultEngine, import_apsw
 from .pages import PAGE_SIZE, DamagedDatabase, repair_page
 from .translate import translate

@@ -5,13 +5,12 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 from copy import copy
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....cli.command_session import CommandSession
 from ....cli.project import current
 from ....errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ....flow import blocking
-from ....model.named_tuple import NamedTuple
 from ....model.paths import get_current_directory, identify_path
 from ....model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
 from ....model.shell import quote_argument

@@ -10,10 +10,9 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
 from types import MappingProxyType
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from ....errors import ConflictError, CorruptError, NotFoundError
-from ....model.named_tuple import NamedTuple
 from ....model.paths import identify_path
 
 Exists: TypeAlias = Callable[[str], bool]

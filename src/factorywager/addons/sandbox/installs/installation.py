@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
-from ....model.named_tuple import NamedTuple
 from .installers import PYTHON, check_destination, identify_installer, list_ecosystems, list_inputs
 from .workspace import find_environments, find_root
 

@@ -7,10 +7,9 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from ....errors import ArgumentValueError
-from ....model.named_tuple import NamedTuple
 from ....project.dotenv.file_names import is_dotenv_name, is_example
 from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
 from ..git.committed import compare_with_head

@@ -9,10 +9,9 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, unquote, urlsplit
 
-from ....model.named_tuple import NamedTuple
 from .workspace import read_text
 
 _URL: Final = re.compile(r"""(?P<scheme>https?)://(?:(?P<login>[^\s/"'<>]*)@)?(?P<rest>[^\s"'<>,]+)""", re.IGNORECASE)
