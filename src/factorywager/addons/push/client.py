@@ -35,7 +35,7 @@ class HostClient:
     Args:
         tokens: the CLI's own credentials, if the project has them.
         timeout: seconds for each call.
-        warn: gets each of the CLI's warnings once.
+        warn: gets each of the CLI's warnings.
 
     Attributes:
         directory: where the CLI runs.
@@ -51,7 +51,6 @@ class HostClient:
         self._host = host
         self._timeout = timeout
         self._warn = warn
-        self._warnings: set[str] = set()
         self.directory = os.path.normpath(os.path.join(root, host.target.folder))
         inherited = {name: text for name, text in os.environ.items() if not name.startswith(_DROPPED_VARIABLES)}
         self.environment = {**inherited, **tokens, "NO_COLOR": "1", "PWD": self.directory}
@@ -123,18 +122,15 @@ class HostClient:
         return result
 
     def _report_warnings(self, result: ProcessResult) -> str:
-        """Pass on the warnings that are new, and return the rest of the CLI's message."""
-        printed = (result.errors, result.output.decode(errors="replace"))
-        if not result.status and not any(self._host.list_warnings(*map(_remove_colors, printed))):
+        """Pass on the CLI's warnings, and return the rest of its message."""
+        if not result.status and not any(self._host.list_warnings(_remove_colors(result.errors))):
             return ""  # masking takes time for each value that was sent
         errors = self._mask_text(result.errors.encode())
         output = self._mask_text(result.output)
-        for warning in list(self._host.list_warnings(errors, output)):
+        for warning in list(self._host.list_warnings(errors)):
             errors = errors.replace(warning, "")
             output = output.replace(warning, "")
-            if warning not in self._warnings:
-                self._warnings.add(warning)
-                self._warn(f"{self._name}: {_shorten_message(warning)}")
+            self._warn(f"{self._name}: {_shorten_message(warning)}")
         return _shorten_message(errors.strip() or output)
 
     def _mask_text(self, text: bytes) -> str:

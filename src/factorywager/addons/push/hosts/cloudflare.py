@@ -50,7 +50,7 @@ class Cloudflare(Host):
             address["account"] = self.environment[ACCOUNT_VARIABLE] = worker.account
         return Destination(f"Cloudflare Worker {worker.name}", address)
 
-    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
+    def list_warnings(self, errors: str) -> Iterator[str]:
         return iter(_WARNING.findall(errors))
 
     def build_list_call(self) -> Sequence[str]:

@@ -93,8 +93,8 @@ class GitHub(Host):
         known = {key: part for key, part in parts.items() if part}
         return Destination(name, {**known, "environment": environment.lower(), "app": app})
 
-    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
-        yield from super().list_warnings(errors, output)
+    def list_warnings(self, errors: str) -> Iterator[str]:
+        yield from super().list_warnings(errors)
         yield from (line for line in errors.splitlines() if line.startswith("! "))
 
     def build_list_call(self) -> Sequence[str]:

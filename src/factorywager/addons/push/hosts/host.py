@@ -71,8 +71,8 @@ class Host:
         """
         raise NotImplementedError
 
-    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
-        """Yield the warnings in what the CLI has printed, each as one or more whole lines of it."""
+    def list_warnings(self, errors: str) -> Iterator[str]:
+        """Yield the warnings in the CLI's standard error, each as one or more whole lines of it."""
         return (line for line in errors.splitlines() if _WARNING.match(line))
 
     def build_list_call(self) -> Sequence[str] | None:

@@ -48,7 +48,7 @@ class Vercel(Host):
         address = {"team": self._team_id, "project": self._project_id, "environment": self._environment_id}
         return Destination(f"Vercel project {name}, {self._slugs[self._environment_id]}", address)
 
-    def list_warnings(self, errors: str, output: str) -> Iterator[str]:
+    def list_warnings(self, errors: str) -> Iterator[str]:
         return filter(_WARNING.match, errors.splitlines())
 
     def build_list_call(self) -> Sequence[str]:
