@@ -127,8 +127,8 @@ class BrokeredRun:
         """The declared values as the command gets them.
 
         Raises:
-            NotFoundError, CorruptError, StoreError: see `resolve_declared.resolve_declared`; a value for requests may
-            be missing.
+            NotFoundError, CorruptError, StoreError: see `declared.resolve_declared`; a value for requests may be
+                missing.
         """
         found = yield from resolve_declared(
             resolver, names, ask=ask, imported=imported, shown=self._substitute_placeholder

@@ -34,7 +34,7 @@ def prove(
         version: of this program.
 
     Raises:
-        as `scan.scan` does.
+        StoreError, UnavailableError, ArgumentValueError: see `scan.scan`.
 
     .. versionadded:: 1.4
     """
