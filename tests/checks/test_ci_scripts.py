@@ -27,7 +27,7 @@ def test_the_test_paths_in_ci_scripts_and_settings_exist() -> None:
     files = [path for path in (ROOT / ".ci").iterdir() if path.is_file()]
     files += [*ROOT.glob(".github/workflows/*"), ROOT / "mkdocs.yml", ROOT / "CONTRIBUTING.md", ROOT / "tests/unit.txt"]
     named = {
-        path.rstrip(".,") for file in files for path in re.findall(r"(?<!-)tests/[a-z_/.{},0-9]+", file.read_text())
+        path.rstrip(".,") for file in files for path in re.findall(r"(?<!-)tests/[a-z_/.{},0-9-]+", file.read_text())
     }
     paths = {path for each in named for path in _expand_braces(each) if "/peers/" not in path}  # installed by CI
     assert len(paths) > 70
