@@ -277,7 +277,9 @@ def _format_explanation(document: Explanation) -> list[str]:
         lines.append(
             f"  {each['key']} = {format_toml_value(each['value'])}  ({each['place'] or 'default'}{meaning}{overrides})"
         )
-    receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
+    receivers = ", ".join(_RECEIVERS[level] for level in DELIVERIES[document["delivery"]])
+    if not receivers:
+        receivers = "`compose`, and `fw get` if the value is in your store"
     lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
     lines.append(f'Available to: {receivers} (deliver = "{document["delivery"]}")')
     for label, names in (("Scopes", document["scopes"]), ("Commands", document["commands"])):
