@@ -7,23 +7,24 @@ if it is under a ``[dotenv]`` table, so that it also has a line in a dotenv file
 file sets and the manifest does not declare.
 
 The first of these steps that applies decides a declared variable's value. Steps 1, 2 and 6 are only for imported
-variables. ``callers_first``, ``files_first`` and ``mint`` are arguments of `Resolver.resolve_all`.
+variables. ``callers_first``, ``files_first`` and ``mint`` are arguments of `Resolver.resolve_all`. To start a program,
+the first two are true.
 
-1. The caller's own environment variable, with ``callers_first``.
-2. A value that the user has typed on the line in the dotenv file, with ``files_first``. A line that is commented out
-   also counts, and leaves the variable without a value.
-3. The first source in the chain that has a value. A source that *fails* ends the search with its error, unless its
-   chain item has ``on_failure = "next"``.
-4. The declaration's default.
+1. The caller's own environment variable, with ``callers_first``. With ``files_first`` alone, it wins only over step 2.
+2. A line in a dotenv file that does not refer to the store:
+
+   - With ``files_first``, any line on which the user has typed a value, such as ``API_KEY=abc``. A line that the user
+     has commented out also counts, and leaves the variable without a value.
+   - Without it, only a line in a profile's file, such as ``.env.production``, if that profile has no stored value of
+     its own. This line also wins over step 1.
+
+3. The first source in the chain that has a value. The team's value replaces an outdated copy in the user's store. A
+   source that cannot be read ends the search with its error, unless its chain item has ``on_failure = "next"``.
+4. The declaration's default. A secret's default does not apply in a profile named ``prod`` or ``production``.
 5. A generated value, if the declaration asks for one. Without ``mint``, the outcome only says that it would be made.
-6. The value on the line in the dotenv file, as a fallback.
+6. Any other value on the variable's line, such as a sample from ``.env.example``.
 
-There are three exceptions:
-
-- A *composed* variable skips steps 3 to 6. It is built last, from a template and other variables, its *inputs*.
-- Where step 2 applies, the caller's variable beats the line even without ``callers_first``.
-- Without ``files_first``, a line in a profile's file, such as ``.env.production``, wins over all steps if the profile
-  has no stored value of its own.
+A *composed* variable skips steps 3 to 6. It is built last, from a template and other variables, its *inputs*.
 
 Each source gets one query for all the values that it may have, and blocking sources are queried concurrently, under one
 deadline. Only a store gets a second query, which looks for the missing values under their variable names.

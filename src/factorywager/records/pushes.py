@@ -2,6 +2,10 @@
 
 They hold names and keyed fingerprints, and no values. The key is in the store (`keys`). A second repository with the
 same service gets a file of its own, because earlier versions push to every target in the first one.
+
+A file is ``{"format", "targets", "skipped_targets"}``. The last lists the targets where every secret was skipped, which
+``--check`` and a push without a host ignore. A record without ``repository`` whose ``root`` is gone belongs to the
+service's owner, or else to the next repository that pushes.
 """
 
 from __future__ import annotations

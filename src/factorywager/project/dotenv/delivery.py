@@ -25,6 +25,7 @@ Other terms:
 - The *caller* is the process that started `fw`, usually a shell. Its variables normally win over stored values.
 - A *layout* is the set of dotenv files of one folder.
 - A *mode* is the ``test`` in ``.env.test``. A file without a mode is a *base file*, which every mode loads.
+- A *profile* is a set of stored values, chosen with ``--profile``. It also selects the files of the mode with its name.
 - A line is *shadowed* if the ``.local`` twin of its file overrides it. Its value has a separate entry in the store.
 - A *member* is an app of a monorepo that is below the project's folder and has its own manifest.
 """
