@@ -245,5 +245,5 @@ def test_a_warning_about_another_profile_names_it_first(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.deploy()
     alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
-    assert "API_KEY (production) in your vault store differs" in alice.report("set API_KEY --yes", stdin=OTHER)
-    assert "API_KEY in your vault store differs" in alice.report("run -- true")
+    assert "API_KEY (production) in your vault differs" in alice.report("set API_KEY --yes", stdin=OTHER)
+    assert "API_KEY in your vault differs" in alice.report("run -- true")

@@ -164,6 +164,11 @@ def describe_store(store: str) -> str:
     return "the vault" if store == "vault" else f"the {store} store"
 
 
+def describe_own_store(store: str) -> str:
+    """A store in a sentence that contrasts it with the team's: ``your vault`` or ``your keyring``."""
+    return "your " + describe_store(store).removeprefix("the ")
+
+
 def format_list_hint(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
     from .shell import quote_argument

@@ -1,6 +1,6 @@
 """`StoredFormat`: version numbers of the formats in which data is stored.
 
-Readers convert every older version and reject only newer ones. ``docs/reference/compatibility.md`` lists them all.
+Readers convert every older version and reject only newer ones. ``STORED-FORMATS.md`` lists them all.
 """
 
 from __future__ import annotations

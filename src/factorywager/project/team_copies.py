@@ -12,7 +12,7 @@ from ..errors import AccessDeniedError, FactoryWagerError
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.partial_values import PartialValues
-from ..model.ref import variable_to_entry_name
+from ..model.ref import describe_own_store, variable_to_entry_name
 from ..model.reference import format_reference
 from ..model.secret import is_protected
 from ..model.settings import Settings
@@ -346,7 +346,7 @@ class TeamCopies:
         return f"{self._describe_own(pair)} is outdated, so `fw run` uses the value in {self.name_file(pair)}; {advice}"
 
     def _describe_own(self, pair: EntryPair) -> str:
-        return f"{self.label_pair(pair)} in your {self.own.name} store"
+        return f"{self.label_pair(pair)} in {describe_own_store(self.own.name)}"
 
     def label_pair(self, pair: EntryPair) -> str:
         """Return a pair's name with its profile, as a warning may be about another one than the command's."""

@@ -207,7 +207,7 @@ def test_a_home_that_cannot_be_written_to_can_be_saved(command: CommandLine, key
     assert command("set", "token", stdin=b"one").status == 0
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     done = command("vault", "backup", "file", "--to", key)
-    assert (done.status, done.err) == (0, "Backed up 1 secret from the vault store to file.\n")
+    assert (done.status, done.err) == (0, "Backed up 1 secret from the vault to file.\n")
 
 
 def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, key: str) -> None:
@@ -222,7 +222,7 @@ def test_who_has_nothing_but_a_key_for_teams_keeps_it(command: CommandLine, new:
     """A colleague who reads the team's file has no other entry, and could read nothing on a new computer."""
     public = command("team", "key").out
     made = command("vault", "backup", "file", "--to", key)
-    assert (made.status, made.err) == (0, "Backed up 1 secret from the vault store to file.\n")
+    assert (made.status, made.err) == (0, "Backed up 1 secret from the vault to file.\n")
     done = new("vault", "restore", "file", "--key", "key")
     assert done.status == 0, done.err
     assert new("team", "key").out == public

@@ -85,8 +85,8 @@ def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, comman
     assert "`fw team trust`" in read_advice(alice)
     alice.do("team trust --yes")
     advice = read_advice(alice)
-    assert "your vault store has an exposed value" in advice
-    assert b"your vault store has an exposed value" in alice.fw("status").out
+    assert "your vault has an exposed value" in advice
+    assert b"your vault has an exposed value" in alice.fw("status").out
     assert f"`fw delete pay-token {PRODUCTION}`".encode() in alice.fw(f"{EXPOSED} --store team").out
     follow(alice, advice.replace("fw delete", "fw delete --yes"), command, NEW)
     advice = read_advice(alice)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from ...model import Ref
+from ...model.ref import describe_own_store
 from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
 from ...project.local_values import list_input_entries
@@ -140,7 +141,7 @@ class StrayValues:
     ) -> Flow[dict[Ref, str]]:
         """For the entries of one service. An outdated copy is left out, because the team's value is used instead."""
         command = partial(self._hints.format_entry_command, store=self._own_store)
-        subject = f"your {own.name} store has an exposed value"
+        subject = f"{describe_own_store(own.name)} has an exposed value"
         found = {
             ref: f"{subject}; replace and revoke it with `{command('rotate', ref, '--leaked')}`, or revoke it "
             f"yourself and run `{command('delete', ref)}`"

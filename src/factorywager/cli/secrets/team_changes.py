@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ...errors import ConflictError, FactoryWagerError, UnavailableError
 from ...model import Ref, Secret
+from ...model.ref import describe_own_store
 from ...model.settings import Settings
 from ...project.known_copies import ChangedSide, mark_written
 from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
@@ -217,7 +218,7 @@ class TeamCopyUpdater:
 
     def _describe(self, operations: Operations, pair: EntryPair | None = None) -> str:
         if operations.name != STORE:
-            return f"your {operations.name} store"
+            return describe_own_store(operations.name)
         return TEAM_FILE_NAME if pair is None else self.copies.name_file(pair)
 
     def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:

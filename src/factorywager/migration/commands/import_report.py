@@ -255,7 +255,7 @@ class ImportReport:
         if updated:
             yield (
                 f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} "
-                "to suit your dotenv loader."
+                "so that your dotenv loader finds their values."
             )
         if self._waiting_plans:
             files = join_names(each.file.display_path for plan in self._waiting_plans for each in plan.waiting)

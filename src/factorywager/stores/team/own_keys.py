@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ...errors import NotFoundError
 from ...flow import Flow, Work
 from ...model import Secret
+from ...model.ref import describe_store
 from ...model.settings import DELIVERED_VARIABLE, TEAM_IDENTITY_FILE
 from ..store import PLAIN, Store, Terms
 from . import storage
@@ -68,7 +69,7 @@ class OwnKeys:
                     f"set {TEAM_IDENTITY_FILE.variable} for this command too: `fw run` does not pass it on; or {hint}"
                 )
             raise NotFoundError("you do not have a team key yet", hint=hint, store=STORE)
-        return read_team_identities(key, f"the secret {IDENTITY_REF} in the {store.name} store", may_prompt=False)
+        return read_team_identities(key, f"the secret {IDENTITY_REF} in {describe_store(store.name)}", may_prompt=False)
 
     def recall_identities(self, terms: Terms) -> Flow[Sequence[TeamIdentity]]:
         """Like `list_identities`, but a key's passphrase is asked for once for all of a team's files."""

@@ -28,6 +28,7 @@ from ....model import __version__
 from ....model.home import default_vault_directory
 from ....model.paths import identify_path
 from ....model.plurals import format_count
+from ....model.ref import describe_store
 from ....stores.provider import is_user_store
 from ....system.files.private import make_private_directory
 from ....system.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
@@ -115,7 +116,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     entries = format_count(collector.entries, "secret")
     notes = [
         f"{options.past_or_would('backed', 'back').capitalize()} up {entries} "
-        f"from the {session.store} store to {path}.",
+        f"from {describe_store(session.store)} to {path}.",
         *(f"Not backed up: {each}." for each in collector.lost),
     ]
     if removed:

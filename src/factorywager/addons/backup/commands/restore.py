@@ -24,6 +24,7 @@ from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
 from ....errors import ArgumentValueError
 from ....model.plurals import format_count
+from ....model.ref import describe_store
 from ....model.shell import join_arguments
 from ....system.files.descriptor import FileErrors
 from ..file import open_backup
@@ -115,7 +116,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     return Result(
         lambda: document,
         summary=f"{options.past_or_would('restored', 'restore').capitalize()} {changed} of {total} "
-        f"to the {session.store} store (backup from {format_local(created_at)}).",
+        f"to {describe_store(session.store)} (backup from {format_local(created_at)}).",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
         status=EXIT_NEEDS_ATTENTION if counts[RestoreOutcome.CONFLICT] else 0,

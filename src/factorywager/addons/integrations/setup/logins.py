@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from ....errors import CorruptError, LockedError
 from ....flow import Flow
 from ....model import Ref
-from ....model.ref import HELPERS_SERVICE
+from ....model.ref import HELPERS_SERVICE, describe_store
 
 if TYPE_CHECKING:
     from ....operations import Operations
@@ -70,7 +70,7 @@ class StoredLogins:
                     self.values[entry] = value
                 elif service == HELPERS_SERVICE or entry in (self.moved or ()):
                     # Other missing entries are not reported, because most URLs with a user have no password.
-                    self.omit(name, f"it is not in the {self.operations.name} store", service)
+                    self.omit(name, f"it is not in {describe_store(self.operations.name)}", service)
         if not multiline and {*self.values.get(entry, "")} & {"\r", "\n"}:
             self.omit(name, "its value has multiple lines", service)
         return self.values.get(entry)

@@ -15,6 +15,7 @@ from ....cli.team.team import TeamOperations
 from ....errors import ConflictError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
+from ....model.ref import describe_own_store
 from ....model.settings import Settings
 from ....project.team_checkout import find_exposed_values
 from ....project.team_copies import read_entries, wipe_entries
@@ -185,7 +186,8 @@ class ExposedChecklist:
             with suppress(FactoryWagerError):  # a CI job has no store of its own
                 texts = self._session.run(read_text_values(own, service, everywhere=False))
             for ref, text in texts.items():
-                yield text, f"{self._label(ref)} in your {own.name} store has the old value; change or delete it first"
+                copy = f"{self._label(ref)} in {describe_own_store(own.name)}"
+                yield text, f"{copy} has the old value; change or delete it first"
 
     def _list_problems(self, status: TeamStatus, items: Collection[Ref]) -> Iterator[tuple[str | None, str]]:
         hints = get_hint_builder(self._session)

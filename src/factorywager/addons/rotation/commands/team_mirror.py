@@ -13,6 +13,7 @@ from ....cli.secrets.team_changes import get_team_copy_updater
 from ....errors import CanceledError, ConflictError, FactoryWagerError
 from ....model import Ref, Secret
 from ....model.operation import Verb
+from ....model.ref import describe_own_store
 from ....model.settings import Settings
 from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ....project.team_file import list_team_entries
@@ -122,7 +123,7 @@ class TeamMirror:
         yield from operations.set(other, Secret(value.bytes))
         yield from self._record_copy(copies, pair)
         if self._in_team:
-            self._session.output.note(f"Also updated {pair.name} in your {copies.own.name} store.")
+            self._session.output.note(f"Also updated {pair.name} in {describe_own_store(copies.own.name)}.")
         else:
             self._session.output.note(
                 f"Also updated {pair.name} in {copies.name_file(pair)}. Commit the file to share the change."
