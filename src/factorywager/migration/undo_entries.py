@@ -1,4 +1,17 @@
-"""Undo a migration's entries: decide which to remove and which to restore, then do it."""
+"""Undo a migration's entries: `decide_verdicts` decides what happens to each, and `undo_entries` does it.
+
+Terms:
+
+- A migration's journal has a *record* of each entry that it moved a value to. The record's state is ``new`` if the
+  migration created the entry, ``conflict`` if it overwrote another value, and ``unchanged`` if the entry had the same
+  value already.
+- The *previous value* is the one that a migration overwrote. Its journal keeps a copy.
+- A *claim* is another migration's record of the same entry.
+- A claim *refers* to the entry if that migration rewrote its file, which therefore needs the entry. It also *relies*
+  on this migration if both moved the same value.
+- A *successor* is a claim that takes over this migration's record and previous value. Undoing the successor later
+  restores what was there before both migrations, so they can be undone in any order.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +39,7 @@ from .transaction import MigrationContext, MigrationPhase
 _BATCH_SIZE = 250  # entries; other writers of the vault wait for less than a tenth of a second
 
 
+_Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]
 _Reason: TypeAlias = Literal["changed", "needed"]
 
 
@@ -33,14 +47,14 @@ class UndoneItem(NamedTuple):
     """The outcome for one file or entry.
 
     Attributes:
-        outcome: ``restored``; ``removed``; ``kept``; ``untouched`` (there was nothing to undo).
-        reason: why it stays: it was ``changed`` since, or it is ``needed`` by other files.
-        needed_by: such a file, or its checkout, if that is known.
+        outcome: ``restored``, ``removed``, ``kept``, or ``untouched`` if there was nothing to undo.
+        reason: why the item stays. It was ``changed`` after the migration, or it is ``needed`` by other files.
+        needed_by: a file or checkout that needs the item, if one is known.
     """
 
     what: Literal["file", "entry"]
     name: str
-    outcome: Literal["restored", "removed", "kept", "untouched"]
+    outcome: _Outcome
     reason: _Reason | None = None
     needed_by: str | None = None
 
@@ -49,10 +63,10 @@ class DryRunState:
     """The state that simulated undos would leave, so that the next dry run starts from there.
 
     Attributes:
-        undone: the identities of their migrations.
-        files: contents by path; ``None`` for a file that would be removed.
-        entries: values by entry; ``None`` for one that would be removed.
-        lost: by path, the settings that were deleted after the import, and would not come back.
+        undone: the identities of the migrations that would be undone.
+        files: the contents of files, by path. A file that would be removed has ``None``.
+        entries: the values of entries. An entry that would be removed has ``None``.
+        lost: the settings that were deleted after the import and would not come back, by the path of their file.
     """
 
     def __init__(self) -> None:
@@ -64,15 +78,16 @@ class DryRunState:
     def add_verdicts(
         self, records: JournalReader[FileRecord], journal: Journal[FileRecord], verdicts: Sequence[EntryVerdict]
     ) -> Flow[None]:
-        """Add the effects of `undo_entries`."""
+        """Record the effects that `undo_entries` would have with these verdicts."""
         previous_values = yield from _read_previous_values(records, journal, index_entries(journal))
         self.undone.add(journal.identity)
         for verdict in verdicts:
             if verdict.outcome in ("restored", "removed"):
-                self.entries[Ref(journal.items[0].service, verdict.name)] = previous_values.get(verdict.name)
+                ref = Ref(journal.items[0].service, verdict.name)
+                self.entries[ref] = previous_values.get(verdict.name)
 
     def wipe(self) -> None:
-        """Zero the values."""
+        """Overwrite the values of the entries with zeros."""
         for value in self.entries.values():
             if value is not None:
                 value.wipe()
@@ -82,14 +97,14 @@ class _EntryClaim(NamedTuple):
     """The record of an entry in another migration's journal.
 
     Attributes:
-        number: of the file whose value went there.
-        is_referenced: whether that file refers to the entry since.
+        file_number: the index in that journal of the file whose value went to the entry.
+        is_referring: whether that migration rewrote the file, so that it needs the entry.
     """
 
     journal: Journal[FileRecord]
-    number: int
-    note: EntryRecord
-    is_referenced: bool
+    file_number: int
+    record: EntryRecord
+    is_referring: bool
 
 
 class EntryVerdict(NamedTuple):
@@ -97,24 +112,25 @@ class EntryVerdict(NamedTuple):
 
     Attributes:
         outcome, reason, needed_by: as in `UndoneItem`.
-        successors: other migrations' claims that take over the entry's previous value, so that undoing them
-            restores it. Their files rely on the value of this migration, or they have overwritten it.
+        successors: the claims that take over the entry's previous value. Their files rely on the value of this
+            migration, or their migration has overwritten it.
     """
 
     name: str
-    outcome: Literal["restored", "removed", "kept", "untouched"]
+    outcome: _Outcome
     successors: Sequence[_EntryClaim] = ()
     reason: _Reason | None = None
     needed_by: str | None = None
 
     @property
     def item(self) -> UndoneItem:
-        return UndoneItem("entry", self.name, self.outcome, self.reason, self.needed_by)
+        """The verdict as it is reported to the user."""
+        return UndoneItem("entry", self.name, self.outcome, reason=self.reason, needed_by=self.needed_by)
 
 
 def index_entries(journal: Journal[FileRecord]) -> dict[str, EntryRecord]:
-    """The entries of a migration, by name."""
-    return {note.name: note for file in journal.items for note in file.entries}
+    """Return the records of a migration's entries, by the entry's name."""
+    return {record.name: record for file in journal.items for record in file.entries}
 
 
 def decide_verdicts(
@@ -126,67 +142,89 @@ def decide_verdicts(
     only_copies: set[str],
     dry_run_state: DryRunState | None = None,
 ) -> Flow[list[EntryVerdict]]:
-    """Decide on each entry; changes nothing.
+    """Decide what undoing a migration does to each of its entries, without changing anything.
 
-    An entry that still holds the migration's value gets its previous one, or is removed if it had none.  It is kept if
-    a file relies on this value.  An entry is not removed either while a file refers to it at all.  One that was deleted
-    since gets its previous value, which would be lost otherwise.
+    The first rule that fits an entry decides:
+
+    1. It is kept if it cannot be read, or if it is in ``only_copies``. If such a copy is gone, nothing is done.
+    2. It is left untouched if the migration did not write it.
+    3. If it was deleted since, it gets its previous value, unless a successor takes that over.
+    4. It is kept if its value was changed since.
+    5. It is kept if another file relies on its value, or refers to it and there is no previous value to get instead.
+    6. It gets its previous value, or is removed if it had none.
 
     Args:
-        journals: all journals; other migrations' files may rely on these entries.
-        only_copies: entries whose values have left a file that stays as it is.
+        journals: the journals of all migrations, whose files may need these entries.
+        only_copies: the entries whose values have left a file that is not being restored.
+        dry_run_state: the effects of earlier simulated undos, which count instead of what the store holds.
     """
-    service, entries = journal.items[0].service, index_entries(journal)
+    service = journal.items[0].service
+    entries = index_entries(journal)
     claims = _find_claims(journal, journals)
-    stored = yield from context.operations.get_readable(service, list(entries))
+    stored_values = yield from context.operations.get_readable(service, list(entries))
     previous_values = yield from _read_previous_values(records, journal, entries)
-    overwriting = yield from _find_overwriting_claims(records, fingerprints, journal, claims)
+    overwriting_claims = yield from _find_overwriting_claims(records, fingerprints, journal, claims)
+
     verdicts: list[EntryVerdict] = []
-    for name, note in entries.items():
-        current = (
-            stored.get(name)
-            if dry_run_state is None
-            else dry_run_state.entries.get(Ref(service, name), stored.get(name))
-        )
-        is_changed = current is not None and not fingerprints.matches_value(note.hash, current)
-        if name in stored.unreadable or (name in only_copies and current is not None):
+    for name, record in entries.items():
+        current_value = stored_values.get(name)
+        if dry_run_state is not None:
+            current_value = dry_run_state.entries.get(Ref(service, name), current_value)
+        is_changed = current_value is not None and not fingerprints.matches_value(record.hash, current_value)
+
+        if name in stored_values.unreadable or (name in only_copies and current_value is not None):
             verdicts.append(EntryVerdict(name, "kept", reason="needed"))
             continue
-        if note.state == "unchanged" or name in only_copies:
+        if record.state == "unchanged" or name in only_copies:
             verdicts.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
             continue
-        referring = [claim for claim in claims.get(name, ()) if claim.is_referenced]
-        relying = [claim for claim in referring if _is_same(fingerprints, claim.note, note, current)]
-        # a migration that wrote the entry itself has a previous value of its own
-        successors = (
-            [claim for claim in relying if claim.note.state == "unchanged"] if relying else overwriting.get(name, [])
-        )
-        if current is None:
-            is_lost = name in previous_values and not successors
-            verdicts.append(EntryVerdict(name, "restored" if is_lost else "untouched", successors))
-        elif is_changed:
-            # an interrupted migration may never have overwritten it, or its undoing has restored it already
-            verdicts.append(
-                EntryVerdict(name, "kept", successors, None if previous_values.get(name) == current else "changed")
-            )
-        elif relying or (referring and name not in previous_values):
-            user = (relying or referring)[0]
-            verdicts.append(EntryVerdict(name, "kept", successors, "needed", user.journal.items[user.number].path))
+
+        referring = [claim for claim in claims.get(name, ()) if claim.is_referring]
+        relying = [claim for claim in referring if _have_same_value(fingerprints, claim.record, record, current_value)]
+        if relying:
+            # A migration that wrote the entry itself has a previous value of its own.
+            successors = [claim for claim in relying if claim.record.state == "unchanged"]
         else:
-            verdicts.append(EntryVerdict(name, "restored" if name in previous_values else "removed", successors))
-    for secret in (*stored.values(), *previous_values.values()):
-        secret.wipe()
+            successors = overwriting_claims.get(name, [])
+
+        has_previous_value = name in previous_values
+        outcome: _Outcome
+        reason: _Reason | None = None
+        needed_by = None
+        if current_value is None:
+            outcome = "restored" if has_previous_value and not successors else "untouched"
+        elif is_changed:
+            outcome = "kept"
+            # The previous value is no change by the user: the migration or its undo was interrupted.
+            if previous_values.get(name) != current_value:
+                reason = "changed"
+        elif relying or (referring and not has_previous_value):
+            outcome = "kept"
+            reason = "needed"
+            claim = relying[0] if relying else referring[0]
+            needed_by = claim.journal.items[claim.file_number].path
+        else:
+            outcome = "restored" if has_previous_value else "removed"
+        verdicts.append(EntryVerdict(name, outcome, successors=successors, reason=reason, needed_by=needed_by))
+
+    for value in (*stored_values.values(), *previous_values.values()):
+        value.wipe()
     return verdicts
 
 
-def _is_same(fingerprints: Fingerprints, first: EntryRecord, second: EntryRecord, current: Secret | None) -> bool:
-    """Whether two migrations had the same value; under keys of their own, the entry's current value shows it."""
+def _have_same_value(
+    fingerprints: Fingerprints, first: EntryRecord, second: EntryRecord, current_value: Secret | None
+) -> bool:
+    """Tell whether two migrations moved the same value.
+
+    Fingerprints that were made with different keys differ even then. In that case, both must match the current value.
+    """
     if first.hash == second.hash:
         return True
     return (
-        current is not None
-        and fingerprints.matches_value(first.hash, current)
-        and fingerprints.matches_value(second.hash, current)
+        current_value is not None
+        and fingerprints.matches_value(first.hash, current_value)
+        and fingerprints.matches_value(second.hash, current_value)
     )
 
 
@@ -196,42 +234,51 @@ def undo_entries(
     journal: Journal[FileRecord],
     verdicts: Sequence[EntryVerdict],
 ) -> Flow[list[str]]:
-    """Remove or restore the entries as these verdicts say; returns those that the Keychain did not let us remove."""
-    service, entries = journal.items[0].service, index_entries(journal)
+    """Carry out the verdicts: update the journals of the successors, restore previous values, and remove entries.
+
+    Returns:
+        The entries that stay because the Keychain does not let this program remove them.
+    """
+    service = journal.items[0].service
+    entries = index_entries(journal)
     previous_values = yield from _read_previous_values(writer.reader, journal, entries)
-    inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryRecord]]] = {}  # by the heir's file
-    for verdict in verdicts:
-        for heir in verdict.successors:
-            _, inherited_entries = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
-            inherited_entries[verdict.name] = entries[verdict.name]
-    for heir, inherited_entries in inherited.values():
-        yield from _transfer_entries(writer, heir, inherited_entries, previous_values)
-    protected = (yield from writer.reader.read_protected(journal)).values()
-    is_one_file = isinstance((yield from context.operations.serving(context.operations.terms())), RevisesMany)
-    values_by_expiry: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
+    yield from _transfer_to_successors(writer, verdicts, entries, previous_values)
+
+    protected_attachments = yield from writer.reader.read_protected(journal)
+    protected_refs = protected_attachments.values()
+    store = yield from context.operations.serving(context.operations.terms())
+    # Such a store rewrites a whole file for each change, so it gets as few changes as possible.
+    is_one_file = isinstance(store, RevisesMany)
+
     done = 0
+    deferred_values: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date and entry
     for verdict in verdicts:
-        previous = previous_values.get(verdict.name)
-        if verdict.outcome == "restored" and previous is not None:
-            expires = entries[verdict.name].expires
-            options = Options(None if expires is None else datetime.fromisoformat(expires))
-            operations, ref = context.operations, Ref(service, verdict.name)
-            if ref in protected and not (yield from operations.exists(ref)):  # deleted since
-                operations = operations.protecting()
-            if is_one_file and ref not in protected:
-                values_by_expiry.setdefault(options.expires, {})[ref.name] = previous
+        if verdict.outcome == "removed":
+            continue
+        previous_value = previous_values.get(verdict.name)
+        if verdict.outcome == "restored" and previous_value is not None:
+            expiry_text = entries[verdict.name].expires
+            expires = None if expiry_text is None else datetime.fromisoformat(expiry_text)
+            ref = Ref(service, verdict.name)
+            if ref in protected_refs:
+                # An existing entry keeps its protection. One that was deleted since must be protected again.
+                exists = yield from context.operations.exists(ref)
+                operations = context.operations if exists else context.operations.protecting()
+                yield from operations.set(ref, previous_value, Options(expires))
+            elif is_one_file:
+                deferred_values.setdefault(expires, {})[ref.name] = previous_value
             else:
-                yield from operations.set(ref, previous, options)
-        if verdict.outcome != "removed":
-            done += 1
-            context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
-    for date, values in values_by_expiry.items():
-        yield from context.operations.set_many(service, values, Options(date))
-    removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
-    size = max(len(removed), 1) if is_one_file else _BATCH_SIZE
+                yield from context.operations.set(ref, previous_value, Options(expires))
+        done += 1
+        context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
+    for expires, values in deferred_values.items():
+        yield from context.operations.set_many(service, values, Options(expires))
+
+    names_to_remove = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
+    batch_size = max(len(names_to_remove), 1) if is_one_file else _BATCH_SIZE
     undeleted: list[str] = []
-    for at in range(0, len(removed), size):
-        batch = removed[at : at + size]
+    for start in range(0, len(names_to_remove), batch_size):
+        batch = names_to_remove[start : start + batch_size]
         undeleted += yield from _delete_entries(context, service, batch)
         for _ in batch:
             done += 1
@@ -240,7 +287,10 @@ def undo_entries(
 
 
 def _delete_entries(context: MigrationContext, service: str, names: Sequence[str]) -> Flow[list[str]]:
-    """Delete entries; returns, with a warning, those that another application owns, such as Python before an update."""
+    """Delete entries, and return those that stay because another application owns them in the Keychain.
+
+    Python counts as another application after an update. The user gets a warning for each entry that stays.
+    """
     if context.operations.name != KEYCHAIN:
         yield from context.operations.delete_many(service, names)
         return []
@@ -257,23 +307,31 @@ def _delete_entries(context: MigrationContext, service: str, names: Sequence[str
 
 
 def mark_undeleted(items: Sequence[UndoneItem], undeleted: Collection[str]) -> list[UndoneItem]:
-    """Return the planned outcomes, corrected with the result of `undo_entries`."""
-    return [
-        item._replace(outcome="kept") if item.what == "entry" and item.name in undeleted else item for item in items
-    ]
+    """Return the planned outcomes, with ``kept`` for the entries that `undo_entries` could not remove."""
+    outcomes = []
+    for item in items:
+        if item.what == "entry" and item.name in undeleted:
+            outcomes.append(item._replace(outcome="kept"))
+        else:
+            outcomes.append(item)
+    return outcomes
 
 
 def _find_claims(journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]) -> dict[str, list[_EntryClaim]]:
-    """The other migrations' records of this one's entries, those of the earliest first."""
-    service, names = journal.items[0].service, index_entries(journal).keys()
+    """Return the claims on each entry of a migration, the earliest first."""
+    service = journal.items[0].service
+    entries = index_entries(journal)
     claims: dict[str, list[_EntryClaim]] = {}
-    for other in journals:
-        for number, file in enumerate(other.items):
-            if other.identity == journal.identity or file.service != service:
+    for other_journal in journals:
+        if other_journal.identity == journal.identity:
+            continue
+        for file_number, file in enumerate(other_journal.items):
+            if file.service != service:
                 continue
-            for note in file.entries:
-                if note.name in names:
-                    claims.setdefault(note.name, []).append(_EntryClaim(other, number, note, file.after is not None))
+            for record in file.entries:
+                if record.name in entries:
+                    claim = _EntryClaim(other_journal, file_number, record, is_referring=file.after is not None)
+                    claims.setdefault(record.name, []).append(claim)
     return claims
 
 
@@ -283,63 +341,79 @@ def _find_overwriting_claims(
     journal: Journal[FileRecord],
     claims: Mapping[str, Sequence[_EntryClaim]],
 ) -> Flow[dict[str, list[_EntryClaim]]]:
-    """The claims of the migrations that have overwritten this one's values, and would restore them."""
-    following: dict[
-        str, tuple[Journal[FileRecord], list[_EntryClaim]]
-    ] = {}  # by the next migration that wrote an entry
+    """Return the claims whose previous value is the one that this migration stored, by entry.
+
+    Only the next migration that wrote an entry can have such a claim.
+    """
+    # The candidates are grouped by the identity of their journal, so that each journal is read once.
+    candidates: dict[str, list[_EntryClaim]] = {}
     for entry_claims in claims.values():
-        later = [
-            claim
-            for claim in entry_claims
-            if claim.journal.identity > journal.identity and claim.note.state != "unchanged"
-        ]
-        for claim in later:
-            if claim.journal.identity == later[0].journal.identity and claim.note.state == "conflict":
-                following.setdefault(claim.journal.identity, (claim.journal, []))[1].append(claim)
-    entries, found = index_entries(journal), dict[str, list[_EntryClaim]]()
-    for other, journal_claims in following.values():
-        previous_values = yield from _read_previous_values(
-            records, other, {claim.note.name: claim.note for claim in journal_claims}
-        )
+        # Identities sort by the time at which their migrations began.
+        later_claims = [claim for claim in entry_claims if claim.journal.identity > journal.identity]
+        later_writes = [claim for claim in later_claims if claim.record.state != "unchanged"]
+        if not later_writes:
+            continue
+        next_identity = later_writes[0].journal.identity
+        for claim in later_writes:
+            if claim.journal.identity == next_identity and claim.record.state == "conflict":
+                candidates.setdefault(next_identity, []).append(claim)
+
+    entries = index_entries(journal)
+    overwriting_claims: dict[str, list[_EntryClaim]] = {}
+    for journal_claims in candidates.values():
+        later_journal = journal_claims[0].journal
+        later_entries = {claim.record.name: claim.record for claim in journal_claims}
+        overwritten_values = yield from _read_previous_values(records, later_journal, later_entries)
         for claim in journal_claims:
-            previous = previous_values.get(claim.note.name)
-            if previous is not None and fingerprints.matches_value(entries[claim.note.name].hash, previous):
-                found.setdefault(claim.note.name, []).append(claim)
-        for previous in previous_values.values():
-            previous.wipe()
-    return found
+            name = claim.record.name
+            value = overwritten_values.get(name)
+            if value is not None and fingerprints.matches_value(entries[name].hash, value):
+                overwriting_claims.setdefault(name, []).append(claim)
+        for value in overwritten_values.values():
+            value.wipe()
+    return overwriting_claims
 
 
 def _read_previous_values(
     records: JournalReader[FileRecord], journal: Journal[FileRecord], entries: Mapping[str, EntryRecord]
 ) -> Flow[dict[str, Secret]]:
-    """The values that the entries had before the migration overwrote them."""
-    names = {
-        file_records.get_previous_value_key(name): name for name, note in entries.items() if note.state == "conflict"
-    }
-    if not names:
+    """Return the values that these entries had before the migration overwrote them, by entry."""
+    overwritten = [name for name, record in entries.items() if record.state == "conflict"]
+    if not overwritten:
         return {}
-    found = yield from records.read_saved_many(journal, list(names))
-    return {names[saved_name]: value for saved_name, value in found.items()}
+    names_by_key = {file_records.get_previous_value_key(name): name for name in overwritten}
+    values_by_key = yield from records.read_saved_many(journal, list(names_by_key))
+    return {names_by_key[key]: value for key, value in values_by_key.items()}
 
 
-def _transfer_entries(
+def _transfer_to_successors(
     writer: JournalWriter[FileRecord],
-    heir: _EntryClaim,
-    inherited_entries: Mapping[str, EntryRecord],
+    verdicts: Sequence[EntryVerdict],
+    entries: Mapping[str, EntryRecord],
     previous_values: Mapping[str, Secret],
 ) -> Flow[None]:
-    """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
-    for name in inherited_entries.keys() & previous_values.keys():
-        yield from writer.save_value(heir.journal, file_records.get_previous_value_key(name), previous_values[name])
-    file = heir.journal.items[heir.number]
-    entries = tuple(
-        note._replace(
-            state="conflict" if note.name in previous_values else "new", expires=inherited_entries[note.name].expires
-        )
-        if note.name in inherited_entries
-        else note
-        for note in file.entries
-    )
-    yield from save_move(writer, heir.journal)
-    yield from writer.update_item(heir.journal, heir.number, file._replace(entries=entries))
+    """Rewrite the successors' journals as if their migrations had found the entries as they were before this one."""
+    claims_by_file: dict[tuple[str, int], list[_EntryClaim]] = {}
+    for verdict in verdicts:
+        for claim in verdict.successors:
+            claims_by_file.setdefault((claim.journal.identity, claim.file_number), []).append(claim)
+
+    for file_claims in claims_by_file.values():
+        successor_journal = file_claims[0].journal
+        file_number = file_claims[0].file_number
+        names = {claim.record.name for claim in file_claims}
+        for name in names & previous_values.keys():
+            key = file_records.get_previous_value_key(name)
+            yield from writer.save_value(successor_journal, key, previous_values[name])
+
+        file = successor_journal.items[file_number]
+        new_records = []
+        for record in file.entries:
+            if record.name in names:
+                state = "conflict" if record.name in previous_values else "new"
+                new_records.append(record._replace(state=state, expires=entries[record.name].expires))
+            else:
+                new_records.append(record)
+        # If the successor's folder has moved, its journal must keep the new paths.
+        yield from save_move(writer, successor_journal)
+        yield from writer.update_item(successor_journal, file_number, file._replace(entries=tuple(new_records)))
