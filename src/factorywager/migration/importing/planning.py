@@ -1,4 +1,17 @@
-"""`plan_folder`: decide what happens to each secret of one folder.  It reads the store and changes nothing."""
+"""Decide what an import does with each secret of one folder. `plan_folder` reads the store, and changes nothing.
+
+Terms:
+
+- A *candidate* is a value that is still in a dotenv file. It either *moves* to the store or *stays* in the file.
+- The line of a moved secret gets one of two *forms*: a *comment* such as ``# KEY=fw://…``, or a *reference* such as
+  ``KEY=${FW_KEY_…}``, which the project's dotenv library, its *loader*, expands. The form ``value`` means that neither
+  gives programs the same value as before.
+- A *mode* is the ``test`` in ``.env.test``. A *base file* has no mode.
+- A line is *shadowed* if the ``.local`` twin of its file has another value. Its own value goes to a separate entry.
+- A *template* is a value that is built from other variables, which are its *parts*.
+- A *guard* is an addition to a reference that stops Compose if `fw run` did not start it.
+- The *table* is ``[dotenv]`` in the manifest. A *layout* is the set of dotenv files that a table leads to.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +24,7 @@ from ...model import Ref
 from ...model.paths import make_relative_path
 from ...model.reference import format_reference, is_reference
 from ...project.dotenv.defaults import find_files_with_defaults
-from ...project.dotenv.file_names import is_example, parse_mode
+from ...project.dotenv.file_names import LOCAL_SUFFIX, is_example, parse_mode
 from ...project.dotenv.forms import FormChoice, choose_form
 from ...project.dotenv.guards import find_names_to_guard
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
@@ -34,21 +47,25 @@ if TYPE_CHECKING:
     from ...operations import Operations
     from ...project.manifest.compiled import DotenvTable
     from .onepassword import OpValue
+    from .reading import ParsedValue
     from .targets import ImportTarget
 
 _WORST_CASE_VALUE: Final = "a=$(b)$&\\\\\r\n"  # a value that every loader alters if it alters any
 
 
 class SecretMove(NamedTuple):
-    """One secret that is in the store afterwards.
+    """One secret that is in the store after the import.
 
     Attributes:
-        found: with the text that is stored.
-        replacement: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
-        delivered_value: the value that programs get; `UNREAD_VALUE` if an earlier import moved it, and it cannot be
-        read now.
-        is_new: whether it leaves the file now; an earlier import moved it otherwise.
-        is_displaced: whether an earlier secret goes to another entry now, because ``.env.local`` takes its own.
+        found: the variable, with the text that is stored.
+        replacement: the new text of its line: ``fw://…`` for a comment, or ``${…}`` for a reference. It is empty if the
+            line stays as it is.
+        delivered_value: the value that programs get. It is `UNREAD_VALUE` if an earlier import moved the secret, and it
+            cannot be read now.
+        is_new: whether the secret leaves the file now. Otherwise, an earlier import moved it.
+        reason: why the value looks like a secret.
+        is_displaced: whether the secret of an earlier import goes to another entry, because ``.env.local`` takes over
+            its entry.
     """
 
     file: ImportFile
@@ -66,26 +83,29 @@ class SecretMove(NamedTuple):
 
     @property
     def is_reference(self) -> bool:
-        """Whether its line becomes a reference now."""
+        """Whether the secret's line becomes a reference now."""
         return self.replacement.startswith("$")
 
     @property
     def variable(self) -> str:
         """The variable in which `run` passes the value to its new line."""
-        return get_reference_variable(self.replacement) if self.is_reference else self.found.key
+        if self.is_reference:
+            return get_reference_variable(self.replacement)
+        return self.found.key
 
 
 class FolderPlan(NamedTuple):
     """The import of one folder.
 
     Attributes:
-        table: its ``[dotenv]`` table from now on.
+        table: the folder's ``[dotenv]`` table after the import.
         skipped: the values that stay in their files, with the reasons.
         derived_variables: the variables that stay, and that are built from secrets.
-        contents: the files' new bytes, by real path.
-        replaceable_entries: entries whose value goes to another entry, so that they may be overwritten.
+        contents: the new bytes of the files that change, by real path.
+        replaceable_entries: the entries that may be overwritten, because their values go to other entries.
         cautions: the variables that will behave differently, by a clause that says how.
-        waiting: the lines for which a folder without secrets gets its first manifest, so that `set` reaches the app.
+        waiting: the lines that still lack their secret. For them, a folder without secrets gets its first manifest, so
+            that a later `set` reaches the app.
     """
 
     target: ImportTarget
@@ -108,12 +128,12 @@ class ImportContext(NamedTuple):
 
     Attributes:
         top: the root of the repository, or else of the import.
-        dotenv_files: see `RepositorySurvey.list_loadable_files`.
-        provider: the store that comments name; ``None`` for the usual one.
-        profile: the profile for files without a mode, if the user chose one.
+        dotenv_files: the result of `RepositorySurvey.list_loadable_files`.
+        provider: the store that comments specify, or ``None`` for the default store.
+        profile: the profile for base files, if the user chose one.
         forced: the variables that move even if they then override another file.
-        op_values: the values with 1Password references; the last one for a line counts.
-        loaded_mode_files: see `RepositorySurvey.list_loaded_mode_files`.
+        op_values: the values with 1Password references. The last one for a line counts.
+        loaded_mode_files: the result of `RepositorySurvey.list_loaded_mode_files`.
     """
 
     operations: Operations
@@ -130,22 +150,31 @@ class ImportContext(NamedTuple):
 def plan_folder(
     context: ImportContext, target: ImportTarget, files: Sequence[ImportFile], siblings: Collection[str] | None
 ) -> Flow[FolderPlan]:
-    """The plan for one folder.
+    """Return the plan for one folder.
 
     Args:
-        siblings: the variables that the other apps of a monorepo set; ``None`` if there are no others.
+        siblings: the variables that the other apps of a monorepo set, or ``None`` if there are no other apps.
 
     Raises:
         ConflictError: a secret of an earlier import can no longer be delivered.
     """
     planner = _FolderPlanner(context, target, files, siblings)
-    # The stronger files come first: a weaker one's lines depend on what is left in them.
-    for file in sorted(files, key=lambda each: (each.mode is None, not each.path.endswith(".local"))):
+    # The form of a line depends on what is left in the files that override it, so those are planned first.
+    for file in sorted(files, key=_rank_strongest_first):
         yield from planner.plan_file(file)
     return planner.finish()
 
 
+def _rank_strongest_first(file: ImportFile) -> tuple[bool, bool]:
+    """Return a sort key that puts the files of modes before base files, and in each group the ``.local`` ones first."""
+    is_base = file.mode is None
+    is_local = file.path.endswith(LOCAL_SUFFIX)
+    return is_base, not is_local
+
+
 class _FolderPlanner:
+    """Collects the plan of one folder. Call `plan_file` for each file, and then `finish`."""
+
     def __init__(
         self,
         context: ImportContext,
@@ -157,242 +186,374 @@ class _FolderPlanner:
         self._target = target
         self._files = files
         self._siblings = siblings
+
+        # The plan so far. `FolderPlan` describes these.
+        self._table = _draft_table(context, target, files)
         self._contents: dict[str, bytes] = {}
         self._moves: dict[tuple[str, str], SecretMove] = {}  # by path and variable
-        self._left: list[ImportCandidate] = []
-        self._replaces: set[str] = set()
+        self._skipped: list[ImportCandidate] = []
+        self._replaceable_entries: set[str] = set()
         self._cautions: dict[str, list[str]] = {}
-        self._table = _draft_table(context, target, files)
-        self._original = self._layout = DotenvLayout(self._table, context.top)
+
+        self._original_layout = DotenvLayout(self._table, context.top)
+        # The files as the plan so far leaves them. A change of `_table` or `_contents` replaces this layout.
+        self._layout = self._original_layout
+
         self._candidates = list_candidates(target, files, self._layout, context.selection, context.op_values)
-        self._readings = {each.name: each.reading for each in self._candidates if each.reading.used_variables}
-        self._parts = {part for reading in self._readings.values() for part in reading.used_variables}
-        self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}
-        self._entries = EntryNamer(context.operations, target)
-        self._guarded = {
-            file.path: find_names_to_guard(file.path, [*self._table.loaders, *(each.loader for each in file.readers)])
-            for file in files
-        }
+        self._templates: dict[str, ParsedValue] = {}
+        self._base_values: dict[str, str] = {}
+        for candidate in self._candidates:
+            if candidate.reading.used_variables:
+                self._templates[candidate.name] = candidate.reading
+            if candidate.file.mode is None:
+                self._base_values[candidate.name] = candidate.found.value
+        self._parts = {part for template in self._templates.values() for part in template.used_variables}
+
+        self._namer = EntryNamer(context.operations, target)
+        self._names_to_guard: dict[str, set[str]] = {}  # by path
+        for file in files:
+            file_loaders = [reader.loader for reader in file.readers]
+            self._names_to_guard[file.path] = find_names_to_guard(file.path, [*self._table.loaders, *file_loaders])
 
     def plan_file(self, file: ImportFile) -> Flow[None]:
-        """Plan the values of one file, and the lines that an earlier import left in it."""
-        indexed = next(each for each in self._layout.imported if each.path == file.path)
-        service = self._target.get_profile_service(file.mode or self._context.profile)
-        file_candidates = [each for each in self._candidates if each.file is file]
-        self._left += [each for each in file_candidates if not each.is_wanted]
-        wanted = [each for each in file_candidates if each.is_wanted]
-        yield from self._entries.assign_entries(service, [each.found for each in wanted], indexed)
+        """Plan the values of one file, then the lines that an earlier import left in it, and then its new contents."""
+        dotenv_file = next(imported for imported in self._layout.imported if imported.path == file.path)
+        profile = file.mode or self._context.profile
+        service = self._target.get_profile_service(profile)
+
+        candidates = [candidate for candidate in self._candidates if candidate.file is file]
+        wanted = [candidate for candidate in candidates if candidate.is_wanted]
+        self._skipped += [candidate for candidate in candidates if not candidate.is_wanted]
+        yield from self._namer.assign_entries(service, [candidate.found for candidate in wanted], dotenv_file)
         for candidate in wanted:
             if is_reference(candidate.found.value):
-                value = yield from read_value_to_store(
-                    self._context.operations, candidate.found, follows_references=True
-                )
-                if value is None:
-                    self._left.append(
-                        candidate._replace(
-                            secret_reason=None, skip_reason="a reference", must_stay=True, is_wanted=False
-                        )
-                    )
-                    continue
-                text = value.reveal()
-                candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
-            self._plan_value(candidate, indexed, service)
-        for found, entry in (
-            yield from self._entries.list_already_imported(file.mode or self._context.profile, indexed)
-        ):
-            self._plan_already_imported(file, indexed, found, entry, service)
-        moves = [move for move in self._moves.values() if move.file is file and move.replacement]
-        raw = replace_values(file.source.raw, [(move.found, move.replacement) for move in moves if move.is_new])
-        if relinked := {move.found.key: move.replacement for move in moves if not move.is_new}:
-            raw = replace_lines(raw, relinked)
-        if raw != file.source.raw:
-            self._contents[indexed.real_path] = raw
+                yield from self._plan_store_address(candidate, dotenv_file, service)
+            else:
+                self._plan_value(candidate, dotenv_file, service)
+
+        already_imported = yield from self._namer.list_already_imported(profile, dotenv_file)
+        for secret, entry in already_imported:
+            self._plan_already_imported(file, dotenv_file, secret, entry, service)
+
+        changes = [move for move in self._moves.values() if move.file is file and move.replacement]
+        replaced_values = [(move.found, move.replacement) for move in changes if move.is_new]
+        adjusted_lines = {move.found.key: move.replacement for move in changes if not move.is_new}
+        content = replace_values(file.source.raw, replaced_values)
+        if adjusted_lines:
+            content = replace_lines(content, adjusted_lines)
+        if content != file.source.raw:
+            self._contents[dotenv_file.real_path] = content
             self._layout = DotenvLayout(self._table, self._context.top, contents=self._contents)
 
-    def finish(self) -> FolderPlan:
-        """The plan, once all files are planned."""
-        order = {file.path: index for index, file in enumerate(self._files)}
-        moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
-        stored = {
-            move.found.key: move.delivered_value for move in moves if move.file.mode is None and not move.is_shadowed
-        }
-        layout = DotenvLayout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
-        expander, dependents = (
-            DotenvExpander(layout, {}, stored.get),
-            list_dependents(self._readings, stored) - stored.keys(),
-        )
-        expands = not layout.loaders or any(each.expands for each in layout.loaders)
-        built = [name for name in self._readings if expands and name in dependents and expander.read(name)]
-        names = collect_dependencies(layout, [*(move.found.key for move in moves), *built])
-        if not layout.loaders:  # `run` passes the settings on then, so their other files matter too
-            names.update(name for file in layout.imported for name in file.lines)
-        others = [
-            make_relative_path(file.path, self._target.folder)
-            for file in layout.files[len(layout.imported) :]
-            if not names.isdisjoint(file.lines)
-        ]
-        others = [each for each in others if (each.count(os.sep) > 1 or is_example(each)) and each[:2] != os.pardir]
-        others += self._list_nested_default_files(layout, stored)
-        others = list(dict.fromkeys([*others, *self._list_missed_mode_files(layout)]))
-        # the manifest is shared, so it names a file outside of the repository only if a reference needs that
-        used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
-        needs_setup = not moves and self._target.manifest_file is None
-        waiting = list_waiting_lines(self._left, self._context.selection) if needs_setup else []
-        used.update(each.file.path for each in waiting)
-        table = self._table._replace(
-            files=[
-                each
-                for each in self._table.files
-                if each in self._target.dotenv_table.files or layout.resolve_path(each) in used
-            ],
-            others=[each.replace(os.sep, "/") for each in others],
-        )
-        replaces = frozenset(self._replaces)
-        return FolderPlan(
-            self._target,
-            self._files,
-            table,
-            moves,
-            self._left,
-            built,
-            self._contents,
-            replaces,
-            self._cautions,
-            waiting,
-        )
+    def _plan_store_address(self, candidate: ImportCandidate, dotenv_file: DotenvFile, service: str) -> Flow[None]:
+        """Plan a line such as ``KEY=fw://…`` with the value that it points to. If that cannot be read, it stays."""
+        value = yield from read_value_to_store(self._context.operations, candidate.found, follows_references=True)
+        if value is None:
+            staying = candidate._replace(secret_reason=None, skip_reason="a reference", must_stay=True, is_wanted=False)
+            self._skipped.append(staying)
+            return
+        resolved = candidate.found._replace(value=value.reveal())
+        self._plan_value(candidate._replace(found=resolved), dotenv_file, service)
 
-    def _list_missed_mode_files(self, layout: DotenvLayout) -> list[str]:
-        """The files such as ``.env.production`` that the project loads, and that `run` would take for unread."""
-        nearby = DotenvLayout(self._table._replace(others=[]), self._context.top, contents=self._contents)
-        missed = [file for file in layout.files if not layout.is_unread(file) and nearby.is_unread(file)]
-        return [make_relative_path(file.path, self._target.folder) for file in missed]
+    def _plan_value(self, candidate: ImportCandidate, dotenv_file: DotenvFile, service: str) -> None:
+        """Add a candidate to the moves, or to the skipped values with the first reason why it must stay."""
+        name = candidate.name
+        file = candidate.file
 
-    def _list_nested_default_files(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
-        """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
-        nearby, folder = DotenvLayout(self._table._replace(others=[]), self._context.top), self._target.folder
-        paths = {
-            path
-            for name in {name for file in layout.imported for name in file.lines}
-            for path in layout.find_default_setters(name)
-            if (name in secrets or not is_test_path(path, folder)) and path not in nearby.find_default_setters(name)
-        }
-        return sorted(make_relative_path(path, folder) for path in paths)
-
-    def _plan_value(self, candidate: ImportCandidate, indexed: DotenvFile, service: str) -> None:
-        name, found, file = candidate.name, candidate.found, candidate.file
-        stronger = self._moves.get((file.path + ".local", name))
-        value: str | None = found.value
+        # A template is stored as it is written, and programs get it with its parts filled in.
+        to_store = candidate.found
+        delivered_value: str | None = to_store.value
         if candidate.is_template:
             template = unquote_template(candidate.reading.raw_text)
-            value = template and DotenvExpander(self._original, {}, self._plain.get).read(name)
-            found = found._replace(value=template or "")
-        entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered_value != value
+            to_store = to_store._replace(value=template or "")
+            if template:
+                delivered_value = DotenvExpander(self._original_layout, {}, self._base_values.get).read(name)
+            else:
+                delivered_value = template
+
+        entry = self._namer.get_name(name)
+        local_move = self._moves.get((file.path + LOCAL_SUFFIX, name))
+        is_shadowed = local_move is not None and local_move.delivered_value != delivered_value
+
         stay_reason = find_reason_to_stay(
             candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed
         )
         if stay_reason is None and not is_shadowed:
-            stay_reason = self._entries.claim(service, entry, found.value, file.display_path)
-        if stay_reason is None and not value:
+            # This reserves the entry, unless another file has reserved it for a different value.
+            stay_reason = self._namer.claim(service, entry, to_store.value, file.display_path)
+        if stay_reason is not None:
+            self._keep_in_file(candidate, stay_reason)
+            return
+        if not delivered_value:
             stay_reason = "it mixes a secret with other variables; move the secret to a separate variable"
-        if stay_reason is None and value:
-            choice = self._choose_form(indexed, name, value)
-            if choice.form == "value":
-                choice = self._override_other_files(indexed, name, value, choice)
-            stay_reason = choice.reason if choice.form == "value" else None
-        if stay_reason is not None or not value:
-            self._left.append(candidate._replace(skip_reason=stay_reason or "", must_stay=True))
+            self._keep_in_file(candidate, stay_reason)
+            return
+
+        choice = self._choose_form(dotenv_file, name, delivered_value)
+        if choice.form == "value":
+            choice = self._override_other_files(dotenv_file, name, delivered_value, choice)
+        if choice.form == "value":
+            self._keep_in_file(candidate, choice.reason)
             return
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)
-        entry = get_shadowed_entry_name(entry) if is_shadowed else entry
-        text = self._format_line_text(file, choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
+
+        if is_shadowed:
+            entry = get_shadowed_entry_name(entry)
+        replacement = self._format_line_text(file, choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
         self._moves[file.path, name] = SecretMove(
-            file, found, entry, text, value, True, is_shadowed, candidate.secret_reason
+            file=file,
+            found=to_store,
+            entry=entry,
+            replacement=replacement,
+            delivered_value=delivered_value,
+            is_new=True,
+            is_shadowed=is_shadowed,
+            reason=candidate.secret_reason,
         )
 
+    def _keep_in_file(self, candidate: ImportCandidate, reason: str) -> None:
+        self._skipped.append(candidate._replace(skip_reason=reason, must_stay=True))
+
     def _plan_already_imported(
-        self, file: ImportFile, indexed: DotenvFile, found: FoundValue, entry: str, service: str
+        self, file: ImportFile, dotenv_file: DotenvFile, secret: FoundValue, entry: str, service: str
     ) -> None:
-        """Adjust the line of a secret that is in the store already, as new files or loaders require."""
-        name, line = found.key, indexed.lines[found.key]
-        stronger = self._moves.get((file.path + ".local", name))
-        is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
-        if is_displaced and found.value == UNREAD_VALUE and name in self._entries.protected:
+        """Add a secret of an earlier import to the moves, with a new line if new files or loaders require one.
+
+        Raises:
+            ConflictError: no form delivers the secret any more, or it is protected and would have to change its entry.
+        """
+        name = secret.key
+        line = dotenv_file.lines[name]
+        is_value_known = secret.value != UNREAD_VALUE
+
+        # If the file's .local twin now brings another value, that takes the entry, and this one gets a separate entry.
+        local_move = self._moves.get((file.path + LOCAL_SUFFIX, name))
+        local_differs = local_move is not None and local_move.found.value != secret.value
+        is_newly_shadowed = local_differs and not line.is_shadowed
+        if is_newly_shadowed and not is_value_known and name in self._namer.protected:
             raise ConflictError(
                 f"{name} is protected, and {file.display_path}.local sets it too; nothing was imported",
                 hint=f"store that value with `fw set {name}`, and remove it from the file",
             )
-        is_displaced = is_displaced and found.value != UNREAD_VALUE
-        if is_displaced:  # .env.local takes the entry
-            self._replaces.add(entry)
+        is_displaced = is_newly_shadowed and is_value_known
+        is_shadowed = line.is_shadowed or is_displaced
+        if is_displaced:
+            self._replaceable_entries.add(entry)
             entry = get_shadowed_entry_name(entry)
-        # Without the value, a line changes only if that is safe for any value, or if `run` would fail otherwise.
-        choice = self._choose_form(indexed, name, _WORST_CASE_VALUE if found.value == UNREAD_VALUE else found.value)
-        if choice.form == "value" and found.value == UNREAD_VALUE:
-            choice = self._choose_form(indexed, name, UNREAD_VALUE)
+
+        if is_value_known:
+            choice = self._choose_form(dotenv_file, name, secret.value)
+        else:
+            # Prefer a form that is safe for any value. If there is none, assume a value without special characters.
+            choice = self._choose_form(dotenv_file, name, _WORST_CASE_VALUE)
+            if choice.form == "value":
+                choice = self._choose_form(dotenv_file, name, UNREAD_VALUE)
         if choice.form == "value":
             raise ConflictError(
                 f"`fw run` can no longer provide {name} from {file.display_path} as before: {choice.reason}",
                 hint="remove the variable from the other file, add that file to `hides` under [dotenv] in "
                 "factorywager.toml, or put the secrets back with `fw import --undo --all`",
             )
-        is_reference_ = line.form == "reference"
-        is_outdated = is_reference_ and TURBO in self._table.loaders and not is_turbo_reference(line.text)
-        is_outdated = is_outdated or line.is_guarded != (name in self._guarded[file.path])
-        is_shadowed, text = line.is_shadowed or is_displaced, ""
-        if is_displaced or is_outdated or (choice.form == "reference" and not is_reference_):
-            form = "reference" if is_reference_ and not line.is_guarded else choice.form
-            text = self._format_line_text(file, form, name, Ref(service, entry), is_shadowed=is_shadowed)
+
+        has_reference = line.form == "reference"
+        becomes_reference = choice.form == "reference" and not has_reference
+        needs_turbo_reference = has_reference and TURBO in self._table.loaders and not is_turbo_reference(line.text)
+        needs_guard = name in self._names_to_guard[file.path]
+        replacement = ""
+        if is_displaced or becomes_reference or needs_turbo_reference or line.is_guarded != needs_guard:
+            # A reference stays one, unless it may only have been written to carry a guard.
+            form = "reference" if has_reference and not line.is_guarded else choice.form
+            replacement = self._format_line_text(file, form, name, Ref(service, entry), is_shadowed=is_shadowed)
         self._moves[file.path, name] = SecretMove(
-            file, found, entry, text, found.value, False, is_shadowed, is_displaced=is_displaced
+            file=file,
+            found=secret,
+            entry=entry,
+            replacement=replacement,
+            delivered_value=secret.value,
+            is_new=False,
+            is_shadowed=is_shadowed,
+            is_displaced=is_displaced,
         )
 
     def _choose_form(self, file: DotenvFile, name: str, value: str, layout: DotenvLayout | None = None) -> FormChoice:
+        """Choose the form of a secret's line, in the layout of the plan so far unless another one is given."""
         is_shared = self._siblings is not None and name in self._siblings
-        is_wanted = self._siblings is not None or name in self._parts
-        return choose_form(layout or self._layout, file, name, value, is_wanted=is_wanted, is_shared=is_shared)
+        prefers_reference = self._siblings is not None or name in self._parts
+        return choose_form(layout or self._layout, file, name, value, is_wanted=prefers_reference, is_shared=is_shared)
 
     def _override_other_files(self, file: DotenvFile, name: str, value: str, choice: FormChoice) -> FormChoice:
-        """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
-        other_files = [
-            make_relative_path(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)
-        ]
-        hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in other_files)])
-        table = self._table._replace(hides=list(hides))
+        """Choose a form for a secret that has none, by letting it override the other files that set its variable.
+
+        That takes ``--only NAME``, and adds those files to ``hides`` in the plan's table. Otherwise the secret stays,
+        and its reason suggests the option if that would help.
+
+        Args:
+            choice: the result of `_choose_form`, which says why the secret has to stay.
+        """
+        rivals = self._layout.find_rivals(name, file)
+        rival_paths = [make_relative_path(rival.path, self._target.folder) for rival in rivals]
+        hides = [*self._table.hides, *(path.replace(os.sep, "/") for path in rival_paths)]
+        table = self._table._replace(hides=_remove_duplicates(hides))
         layout = DotenvLayout(table, self._context.top, contents=self._contents)
-        forced = self._choose_form(file, name, value, layout)
-        if forced.form == "value":
+        overriding_choice = self._choose_form(file, name, value, layout)
+        if overriding_choice.form == "value":
             return choice
         if name not in self._context.forced:
             return choice._replace(reason=f"{choice.reason}; if your app does not load that file, use `--only NAME`")
-        self._table, self._layout = table, layout
-        return forced._replace(reason=f"the stored value now overrides {', '.join(other_files)}")
+        self._table = table
+        self._layout = layout
+        return overriding_choice._replace(reason=f"the stored value now overrides {', '.join(rival_paths)}")
 
     def _format_line_text(self, file: ImportFile, form: str, name: str, ref: Ref, *, is_shadowed: bool) -> str:
-        is_guarded = name in self._guarded[file.path]
+        """Return `SecretMove.replacement` for a form. A line that needs a guard is always a reference."""
+        is_guarded = name in self._names_to_guard[file.path]
         if form == "comment" and not is_guarded:
             return format_reference(ref, self._context.provider)
         return make_reference(name, turbo=TURBO in self._table.loaders, shadowed=is_shadowed, guarded=is_guarded)
 
+    def finish(self) -> FolderPlan:
+        """Return the plan, with a table that lists only the files that `run` needs to know about."""
+        file_order = {file.path: index for index, file in enumerate(self._files)}
+        moves = sorted(self._moves.values(), key=lambda move: (file_order[move.file.path], move.found.line or 0))
+
+        base_secrets: dict[str, str] = {}
+        for move in moves:
+            if move.file.mode is None and not move.is_shadowed:
+                base_secrets[move.found.key] = move.delivered_value
+        table_with_secrets = self._table._replace(variables=list(base_secrets))
+        layout = DotenvLayout(table_with_secrets, self._context.top, contents=self._contents)
+        derived_variables = self._list_derived_variables(layout, base_secrets)
+
+        moved_names = [move.found.key for move in moves]
+        other_files = [
+            *self._list_hard_to_find_files(layout, [*moved_names, *derived_variables]),
+            *self._list_nested_default_files(layout, base_secrets),
+            *self._list_missed_mode_files(layout),
+        ]
+
+        waiting = []
+        if not moves and self._target.manifest_file is None:
+            waiting = list_waiting_lines(self._skipped, self._context.selection)
+
+        used_paths = {candidate.file.path for candidate in waiting}
+        for move in moves:
+            # The manifest is shared, so it lists a file outside of the repository only if a reference needs that.
+            if move.is_reference or is_within(move.file.path, self._context.top):
+                used_paths.add(move.file.path)
+        listed_files = []
+        for path in self._table.files:
+            was_listed = path in self._target.dotenv_table.files
+            if was_listed or layout.resolve_path(path) in used_paths:
+                listed_files.append(path)
+
+        others = [path.replace(os.sep, "/") for path in _remove_duplicates(other_files)]
+        return FolderPlan(
+            target=self._target,
+            files=self._files,
+            table=self._table._replace(files=listed_files, others=others),
+            moves=moves,
+            skipped=self._skipped,
+            derived_variables=derived_variables,
+            contents=self._contents,
+            replaceable_entries=frozenset(self._replaceable_entries),
+            cautions=self._cautions,
+            waiting=waiting,
+        )
+
+    def _list_derived_variables(self, layout: DotenvLayout, secrets: Mapping[str, str]) -> list[str]:
+        """Return the templates that stay in their files, and that get a value from these secrets."""
+        # Without a loader, `run` expands the templates itself.
+        are_expanded = not layout.loaders or any(loader.expands for loader in layout.loaders)
+        if not are_expanded:
+            return []
+        expander = DotenvExpander(layout, {}, secrets.get)
+        dependents = list_dependents(self._templates, secrets) - secrets.keys()
+        return [name for name in self._templates if name in dependents and expander.read(name)]
+
+    def _list_hard_to_find_files(self, layout: DotenvLayout, variables: Sequence[str]) -> list[str]:
+        """Return the dotenv files that set these variables or their parts, and that `run` does not find by itself.
+
+        `run` searches the folder, those above it and one level below it, and skips example files.
+        """
+        names = collect_dependencies(layout, variables)
+        if not layout.loaders:
+            # `run` passes the settings on then, so the other files that set them matter too.
+            for file in layout.imported:
+                names.update(file.lines)
+
+        paths = []
+        unimported_files = layout.files[len(layout.imported) :]
+        for file in unimported_files:
+            if names.isdisjoint(file.lines):
+                continue
+            path = make_relative_path(file.path, self._target.folder)
+            if path.startswith(os.pardir):
+                continue
+            if path.count(os.sep) > 1 or is_example(path):
+                paths.append(path)
+        return paths
+
+    def _list_nested_default_files(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
+        """Return the code and configuration files that give a variable a default, and that `run` does not find."""
+        folder = self._target.folder
+        layout_without_others = DotenvLayout(self._table._replace(others=[]), self._context.top)
+        names = {name for file in layout.imported for name in file.lines}
+        paths = set()
+        for name in names:
+            for path in layout.find_default_setters(name):
+                # Tests get no settings from `run`, so only their defaults for secrets matter.
+                is_relevant = name in secrets or not is_test_path(path, folder)
+                if is_relevant and path not in layout_without_others.find_default_setters(name):
+                    paths.add(path)
+        return sorted(make_relative_path(path, folder) for path in paths)
+
+    def _list_missed_mode_files(self, layout: DotenvLayout) -> list[str]:
+        """Return the files such as ``.env.production`` that the project loads, although `run` would not notice."""
+        layout_without_others = DotenvLayout(
+            self._table._replace(others=[]), self._context.top, contents=self._contents
+        )
+        paths = []
+        for file in layout.files:
+            is_loaded = not layout.is_unread(file)
+            if is_loaded and layout_without_others.is_unread(file):
+                paths.append(make_relative_path(file.path, self._target.folder))
+        return paths
+
 
 def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[ImportFile]) -> DotenvTable:
-    """Draft the table with these files, their loaders, and every file below that may set the same variables."""
-    before, folder = target.dotenv_table, target.folder
-    found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER_LOADER]
-    paths = [make_relative_path(file.path, folder).replace(os.sep, "/") for file in files]
-    names = {*before.variables, *(found.key for file in files for found in file.source.values)}
+    """Return the folder's table with these files, their loaders, and every file below that may set the same variables.
+
+    `_FolderPlanner.finish` removes the files that turn out not to matter.
+    """
+    old_table = target.dotenv_table
+    folder = target.folder
+
+    paths = list(old_table.files)
+    loaders = list(old_table.loaders)
+    names = set(old_table.variables)
+    for file in files:
+        paths.append(make_relative_path(file.path, folder).replace(os.sep, "/"))
+        loaders += [reader.loader for reader in file.readers if reader.loader != DOCKER_LOADER]
+        names.update(value.key for value in file.source.values)
+
     own_folders = {os.path.dirname(file.path) for file in files}
-    others = [
-        path
-        for path in context.dotenv_files
-        if path.startswith(folder + os.sep)
-        if path in context.loaded_mode_files
-        or os.path.dirname(path) not in own_folders
-        or parse_mode(os.path.basename(path)) is None
-    ]
-    others += find_files_with_defaults(folder, names, [file.path for file in files])
-    return before._replace(
-        files=list(dict.fromkeys([*before.files, *paths])),
-        loaders=list(dict.fromkeys([*before.loaders, *found])),
-        others=[make_relative_path(path, folder) for path in others],
+    other_paths = []
+    for path in context.dotenv_files:
+        if not path.startswith(folder + os.sep):
+            continue
+        # Listing a mode's file beside the imported ones would tell `run` that the project loads it.
+        is_own_mode_file = os.path.dirname(path) in own_folders and parse_mode(os.path.basename(path)) is not None
+        if path in context.loaded_mode_files or not is_own_mode_file:
+            other_paths.append(path)
+    other_paths += find_files_with_defaults(folder, names, [file.path for file in files])
+
+    return old_table._replace(
+        files=_remove_duplicates(paths),
+        loaders=_remove_duplicates(loaders),
+        others=[make_relative_path(path, folder) for path in other_paths],
     )
+
+
+def _remove_duplicates(items: Sequence[str]) -> list[str]:
+    return list(dict.fromkeys(items))
