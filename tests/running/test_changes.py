@@ -65,6 +65,10 @@ def ask(user, line=ASK, **variables):
     return dict(entry.split("=", 1) for entry in entries if "=" in entry)
 
 
+def list_marked(given):
+    return {entry.partition(":")[0] for entry in given[MARK].split(",")}
+
+
 def read_reference(user, name, file=".env"):
     return re.search(rf"(?m)^{name}=(\$.*)", (user.directory / file).read_text())[1]
 
@@ -113,12 +117,12 @@ def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
 def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
     append(shop, ".env", "REPLICA_URL=${DATABASE_URL}-replica\n")
     given = ask(shop)
-    listed = given[MARK].split(",")
+    listed = list_marked(given)
     assert "API_KEY" not in given
-    assert {"API_KEY", "REPLICA_URL", MARK} <= {*listed}
-    assert {name for name, value in given.items() if PASSWORD in value or KEY in value} <= {*listed}
+    assert {"API_KEY", "REPLICA_URL", MARK} <= listed
+    assert {name for name, value in given.items() if PASSWORD in value or KEY in value} <= listed
     assert "PORT" not in listed
-    assert "API_KEY" not in ask(shop, API_KEY="mine")[MARK].split(",")
+    assert "API_KEY" not in list_marked(ask(shop, API_KEY="mine"))
 
 
 def test_the_root_of_a_monorepo_answers_for_its_apps(user):
@@ -127,7 +131,7 @@ def test_the_root_of_a_monorepo_answers_for_its_apps(user):
         files[f"apps/{app}/package.json"] = json.dumps({"dependencies": {"next": "15"}})
         files[f"apps/{app}/.env"] = f"API_KEY={key}\n{app.upper()}_URL=https://${{API_KEY}}@example.com\n"
     turn_on_hooks(import_project(user, files))
-    assert {"API_KEY", "API_URL", "WEB_URL"} <= {*ask(user)[MARK].split(",")}
+    assert {"API_KEY", "API_URL", "WEB_URL"} <= list_marked(ask(user))
     assert ask(user, API_KEY=read_reference(user, "API_KEY", "apps/web/.env"))["API_KEY"] == OTHER_KEY
     assert "API_KEY" not in ask(user, API_KEY="")
 

@@ -14,15 +14,16 @@ from ..cli.project import current
 from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError
 from ..model.home import start_hooks_directory
 from ..model.settings import BROKER, BROKER_ENV, PREFIX, is_behind_broker
-from ..project.delivery_record import KIND_SETTING, encode_delivery_record
+from ..project.delivery_record import KIND_SETTING, describe_choice, encode_delivery_record
 from ..project.start_hooks.checkouts import is_own_project
+from ..project.start_hooks.sealing import compute_tag, load_sealing_key, unseal_variables
 from ..project.start_hooks.switches import MARK, OFF
 from ..system.proc_stat import read_proc_stat
-from .environment import read_own_environment
+from .environment import encode_name, read_own_environment
 from .plan import build_plan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection, Mapping
 
     from ..cli.session import Session
     from .plan import RunPlan
@@ -47,19 +48,24 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
         return EXIT_NOT_LOADED
     session.settings = session.settings.under(interactive="0")
     session.interactive = False
+    parent = dict(read_own_environment())
     try:
-        if current.manifest(session) is None:
+        manifest = current.manifest(session)
+        if manifest is None:
             return EXIT_NOT_LOADED
         if not is_own_project(current.project(session)):
             raise AccessDeniedError(
                 "you have not imported or set up this checkout", hint="review it, then run `fw setup`"
             )
+        unsealed = unseal_variables(os.environ)
+        os.environ.update(unsealed)
         plan = build_plan(resources)
+        mark = _format_mark(plan, unsealed, describe_choice(manifest, session.settings))
     except FactoryWagerError as error:
         _print_error(session, error)
         return EXIT_NOT_LOADED
     report(plan._replace(is_empty=False, advice=(), one_time_notices=[*plan.one_time_notices, *plan.advice]))
-    session.output.write(b"".join(entry + b"\0" for entry in _list_changes(plan)))
+    session.output.write(b"".join(entry + b"\0" for entry in _list_changes(plan, parent, mark)))
     return 0
 
 
@@ -88,14 +94,28 @@ def _print_error(session: Session, error: FactoryWagerError) -> None:
     session.output.warning("the program starts without this project's secrets; start it with `fw run`")
 
 
-def _list_changes(plan: RunPlan) -> list[bytes]:
-    parent = read_own_environment()
+def _format_mark(plan: RunPlan, unsealed: Collection[str], usual_choice: str) -> bytes:
+    """List the variables that may hold a secret, with a tag where a program below a launcher would get the same value.
+
+    Args:
+        usual_choice: see `describe_choice`. Another one, such as the mode of `pytest`, depends on the command.
+    """
     origins = plan.command_input.origins
+    child = plan.command_input.child_env.environment
+    changed = {*map(encode_name, unsealed)}
+    secrets = {name for name, (kind, *_) in origins.items() if kind != KIND_SETTING} | {*plan.loader_secrets} | changed
+    of_mode = {name for name, (_, _, choice, _) in origins.items() if choice != usual_choice} & {*plan.loader_secrets}
+    key = load_sealing_key()
+    tags = {name: compute_tag(key, child[name]).hex().encode() for name in (secrets & {*origins}) - changed - of_mode}
+    entries = [b"%b:%b" % (name, tags[name]) if name in tags else name for name in sorted(secrets)]
+    return b",".join([*entries, MARK.encode()])
+
+
+def _list_changes(plan: RunPlan, parent: Mapping[bytes, bytes], mark: bytes) -> list[bytes]:
     child = dict(plan.command_input.child_env.environment)
-    child |= encode_delivery_record(child, origins)
+    child |= encode_delivery_record(child, plan.command_input.origins)
     changed = {name: value for name, value in child.items() if parent.get(name) != value}
     # The program may use the library, which needs the caller's own settings.
     removed = [name for name in parent if name not in child and not name.startswith(PREFIX.encode())]
-    secrets = {name for name, (kind, *_) in origins.items() if kind != KIND_SETTING} | {*plan.loader_secrets}
-    changed[MARK.encode()] = b",".join([*sorted(secrets), MARK.encode()])
+    changed[MARK.encode()] = mark
     return [*removed, *(b"%b=%b" % entry for entry in changed.items())]

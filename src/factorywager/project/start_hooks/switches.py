@@ -8,7 +8,8 @@ from typing import Final
 
 from ...model.home import start_hooks_directory
 
-# `OFF`, or the names that a hook has loaded and an installer must not inherit. Turborepo passes on only TURBO_*.
+# `OFF`, or the variables that a hook has loaded and an installer must not inherit, each as NAME or NAME:TAG (see
+# `sealing`). Turborepo passes on only TURBO_*.
 MARK: Final = "TURBO_FW_STARTED"
 OFF: Final = "off"
 

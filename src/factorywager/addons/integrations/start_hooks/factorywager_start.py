@@ -27,6 +27,7 @@ TIMEOUT = 30  # seconds; fw gives up on a store before that
 # Whatever runs below these is part of an install. The other installers also run the project's own programs.
 BUILDERS = ("pip", "setup.py", "_in_process.py")
 REFERENCE_PATTERN = r"(?:TURBO_)?FW_(\w+?)(?:__BASE)?_[0-9A-F]{8}"
+TAG_BYTES = 12
 PROJECT_FILES = (".git", "factorywager.toml", "pyproject.toml")
 # The parameters of `Popen`, up to the last one that matters here.
 POPEN_PARAMETERS = (
@@ -67,8 +68,8 @@ def prepare_program() -> None:
         or "node_modules" in current.split(os.sep)
     )
     if is_installing or is_installer(name):
-        for variable in os.environ.get(MARK, MARK).split(","):
-            os.environ.pop(variable, None)
+        if MARK in os.environ:
+            ChildGuard().drop_loaded()
         if is_installing or name.removesuffix(".exe").rstrip("0123456789.") in BUILDERS:
             os.environ[MARK] = OFF
         return
@@ -222,9 +223,18 @@ class ChildGuard:
     """Makes `Popen` start an installer without the loaded variables. As a finder, it waits for `subprocess`."""
 
     def __init__(self) -> None:
-        variables = os.environ[MARK].upper() if os.name == "nt" else os.environ[MARK]
+        mark = os.environ[MARK].upper() if os.name == "nt" else os.environ[MARK]
+        # Each is NAME:TAG if fw would deliver the same value again, and else NAME.
+        self.entries = {entry.partition(":")[0]: entry for entry in (*mark.split(","), MARK)}
         # A variable that is not set yet may be built from a secret when the program loads .env.
-        self.loaded = {variable: os.environ.get(variable) for variable in (*variables.split(","), MARK)}
+        self.loaded = {variable: os.environ.get(variable) for variable in self.entries}
+
+    def drop_loaded(self) -> None:
+        """Hide the loaded variables from this program, which is an installer."""
+        kept = self.hide_secrets(dict(os.environ), list(self.loaded))
+        for variable in self.loaded:
+            os.environ.pop(variable, None)
+        os.environ.update(kept)
 
     def install(self) -> None:
         if "subprocess" in sys.modules:
@@ -280,24 +290,34 @@ class ChildGuard:
         variables = {os.fsdecode(variable): os.fsdecode(value) for variable, value in given.items()}
         withheld = [variable for variable in self.loaded if not self.is_own_value(variable, variables.get(variable))]
         if any(map(is_installer, names)):
-            kept = {variable: value for variable, value in variables.items() if variable not in withheld}
-            options["env"] = kept | self.restore_references(variables)
+            options["env"] = self.hide_secrets(variables, withheld)
         elif variables.get(MARK) == self.loaded[MARK] and len(withheld) < len(self.loaded):
-            options["env"] = {**variables, MARK: ",".join(withheld)}
+            options["env"] = {**variables, MARK: ",".join(self.entries[variable] for variable in withheld)}
 
     def is_own_value(self, variable: str, value: "str | None") -> bool:
-        """Whether the program chose a value, which must reach its child.
-
-        Otherwise `uv run alembic`, given a test database, would lose it and ask for the real one.
-        """
-        if value is None:
-            return False
+        """Whether the program, or its dotenv loader, has set a value that has no secret in it."""
         if variable == MARK:
             return value == OFF
-        if self.loaded[variable] is not None:
-            return value != self.loaded[variable]
-        # The program's dotenv loader has set it, perhaps from a file without secrets.
+        if value is None or value == self.loaded[variable]:
+            return False
         return not any(secret and remove_escapes(secret) in remove_escapes(value) for secret in self.loaded.values())
+
+    def hide_secrets(self, variables: "dict[str, str]", withheld: "list[str]") -> "dict[str, str]":
+        """Drop the withheld variables that are as fw delivered them, and seal the others.
+
+        Otherwise `uv run alembic`, given a test database, would lose it and ask for the real one. The format is that of
+        project/start_hooks/sealing.py.
+        """
+        from hashlib import sha256
+
+        key = read_key()
+        kept = {variable: value for variable, value in variables.items() if variable not in withheld}
+        for variable in variables.keys() - kept.keys() - {MARK}:
+            plain = os.fsencode(variables[variable])
+            tag = sha256(key + plain).digest()[:TAG_BYTES]
+            if tag.hex() != self.entries[variable].partition(":")[2].lower():
+                kept[variable] = seal_value(plain, tag, key)
+        return kept | self.restore_references(variables)
 
     def restore_references(self, variables: "dict[str, str]") -> "dict[str, str]":
         """Return the reference for each secret that was read from a dotenv file. It says from which file."""
@@ -310,6 +330,22 @@ class ChildGuard:
                 references[match[1], remove_escapes(secret)] = reference
         keys = {variable: (variable.upper(), remove_escapes(value)) for variable, value in variables.items()}
         return {variable: f"${{{references[key]}}}" for variable, key in keys.items() if key in references}
+
+
+def seal_value(plain: bytes, tag: bytes, key: bytes) -> str:
+    from hashlib import pbkdf2_hmac
+
+    stream = pbkdf2_hmac("sha256", key, tag, 1, len(plain) + 1)  # the length must not be 0
+    encrypted = bytes(byte ^ mask for byte, mask in zip(plain, stream, strict=False))
+    return f"${{FW_SEALED_{(tag + encrypted).hex()}}}"
+
+
+def read_key() -> bytes:
+    try:
+        with open(os.path.join(os.path.dirname(RECORD), "hook", "key"), "rb") as file:
+            return file.read()
+    except OSError:
+        return os.urandom(32)  # fw then says that it cannot decrypt the values
 
 
 def remove_escapes(value: str) -> str:

@@ -16,6 +16,7 @@ from ....model.ref import escape_text
 from ....project.location import may_have_project
 from ....project.start_hooks.checkouts import is_in_own_checkout
 from ....project.start_hooks.node_hook import format_settings_line, has_shell_hook, is_node_hook_broken, read_node_hook
+from ....project.start_hooks.sealing import load_sealing_key
 from ....project.start_hooks.switches import MARK, format_node_option, is_node_hook_on, locate_node_hook
 from ....system.files.private import make_private_directory
 from ....system.files.store_changes import mark_change
@@ -57,6 +58,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         result = "Would install the hook for Node." if files else "The hook for Node is already installed."
         return HookChange(files, [result, *_list_missing_steps(session)])
     make_private_directory(start_hooks_directory())
+    load_sealing_key()  # a program may start where the home directory is read-only
     _write_hook(script)
     has_node = _is_node_working()
     if has_node and (failure := _run_node(_IS_PRELOADED)):

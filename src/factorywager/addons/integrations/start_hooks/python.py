@@ -33,6 +33,7 @@ from ....project.start_hooks.python_hooks import (
     remove_python_hook,
     write_record,
 )
+from ....project.start_hooks.sealing import load_sealing_key
 from ....project.start_hooks.switches import MARK
 from ....system.files.private import remove
 from ....system.files.reading import read_regular_file
@@ -248,6 +249,7 @@ def _has_contents(path: str, contents: bytes) -> bool:
 def _write_hook(hook: PythonHook, contents: dict[str, bytes], *, is_new: bool) -> None:
     """Write the files and the record, and check that Python runs the hook. A new one that fails is removed."""
     write_record(hook)
+    load_sealing_key()  # a program may start where the home directory is read-only
     for path, raw in contents.items():
         write_atomically(path, raw, 0o644)
     for path in list_compiled_files(hook.site_packages):  # Python compares only the size, and the time in seconds

@@ -9,12 +9,13 @@ const fs = require("fs");
 const path = require("path");
 const { isMainThread } = require("worker_threads");
 
-const MARK = SETTINGS.mark; // "off", or the names of the variables that a hook has loaded
+const MARK = SETTINGS.mark; // "off", or the variables that a hook has loaded, each as NAME or NAME:TAG
 const INSTALLER = new RegExp(`^(?:${SETTINGS.installers})$`, process.platform === "win32" ? "i" : "");
 // The caches of npx, pnpm dlx, yarn dlx and bunx, which a project may keep in its checkout.
 const DOWNLOAD = /[\\/](?:(?:_npx|dlx)[\\/][0-9a-z]{16,}|dlx-\d+|bunx-\d+-[^\\/]+)[\\/]/;
 const INLINE_CODE = /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/;
 const REFERENCE = /^(?:TURBO_)?FW_(\w+?)(?:__BASE)?_[0-9A-F]{8}$/;
+const TAG_BYTES = 12;
 const PRELOAD = /--require (?:"([^"]*\/project\/dotenv\/preload\.cjs)"|(\S*\/project\/dotenv\/preload\.cjs))/;
 // What shows that a folder may have a project. On an older branch, only the imported dotenv file does.
 const PROJECT_FILES = [
@@ -177,30 +178,51 @@ function wrap(owner, name, changeArguments) {
 // test database, must not lose that and ask for the real one.
 function filterVariables(variables, words, loaded) {
   const own = variables.filter(([name, value]) => isOwnValue(name, value, loaded)).map(([name]) => name);
-  const names = [...loaded.keys()].filter((name) => !own.includes(name));
+  const entries = loaded.get(MARK).split(",");
+  const mark = entries.filter((entry) => !own.includes(entry.split(":")[0])).join(",");
   const programs = words.join(" ").split(/[\s"'`;&|()<>]+/);
-  if (programs.some((word) => INSTALLER.test(path.basename(word)))) return hideSecrets(variables, names, loaded);
-  const mark = names.join(",");
+  if (programs.some((word) => INSTALLER.test(path.basename(word)))) return hideSecrets(variables, mark, loaded);
   return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? mark : value]);
 }
 
+// Whether the program, or its dotenv loader, has set a value that has no secret in it.
 function isOwnValue(name, value, loaded) {
   if (!loaded.has(name)) return false;
   if (name === MARK) return value === "off";
-  if (loaded.get(name) !== undefined) return value !== loaded.get(name);
-  // The program's dotenv loader has set it, perhaps from a file without secrets.
+  if (value === loaded.get(name)) return false;
   return ![...loaded.values()].some((secret) => secret && removeEscapes(value).includes(removeEscapes(secret)));
 }
 
-// Drop the named variables. One that was read from a dotenv file gets its reference back, which says from which file.
-function hideSecrets(variables, names, loaded) {
+// Hide the variables of a mark. One that was read from a dotenv file gets its reference back, which says from which
+// file. One that is as fw delivered it is dropped, and any other is sealed; see project/start_hooks/sealing.py.
+function hideSecrets(variables, mark, loaded) {
+  const tags = parseMark(mark);
+  const key = readKey();
   const references = [...loaded].filter(([name, secret]) => secret && REFERENCE.test(name));
   return variables.flatMap(([name, value]) => {
     const candidates = references.filter(([reference]) => REFERENCE.exec(reference)[1] === name.toUpperCase());
     const [reference] = candidates.find(([, secret]) => removeEscapes(secret) === removeEscapes(value)) ?? [];
     if (reference) return [[name, `\${${reference}}`]];
-    return names.includes(name) ? [] : [[name, value]];
+    if (!tags.has(name)) return [[name, value]];
+    if (name === MARK || value === undefined) return [];
+    const plain = Buffer.from(String(value));
+    const tag = require("crypto").createHash("sha256").update(key).update(plain).digest().subarray(0, TAG_BYTES);
+    return tag.toString("hex") === tags.get(name) ? [] : [[name, sealValue(plain, tag, key)]];
   });
+}
+
+function sealValue(plain, tag, key) {
+  const stream = require("crypto").pbkdf2Sync(key, tag, 1, plain.length + 1, "sha256"); // the length must not be 0
+  const encrypted = plain.map((byte, at) => byte ^ stream[at]);
+  return `\${FW_SEALED_${Buffer.concat([tag, encrypted]).toString("hex")}}`;
+}
+
+function readKey() {
+  try {
+    return fs.readFileSync(path.join(__dirname, "hook", "key"));
+  } catch {
+    return require("crypto").randomBytes(32); // fw then says that it cannot decrypt the values
+  }
 }
 
 // fw escapes a value for a loader that would expand it.
@@ -208,13 +230,18 @@ function removeEscapes(value) {
   return String(value).replaceAll("\\", "");
 }
 
+// Return the tag of each variable; it is undefined unless fw would deliver the same value again.
+function parseMark(mark) {
+  return new Map(mark.split(",").map((entry) => entry.split(":")));
+}
+
 function readLoaded() {
-  return new Map(process.env[MARK].split(",").map((name) => [name, process.env[name]]));
+  const names = [...parseMark(process.env[MARK]).keys(), MARK];
+  return new Map(names.map((name) => [name, process.env[name]]));
 }
 
 function dropLoaded() {
-  const loaded = readLoaded();
-  const kept = new Map(hideSecrets(Object.entries(process.env), [...loaded.keys()], loaded));
+  const kept = new Map(hideSecrets(Object.entries(process.env), process.env[MARK], readLoaded()));
   for (const [name, value] of Object.entries(process.env)) {
     if (!kept.has(name)) delete process.env[name];
     else if (kept.get(name) !== value) process.env[name] = kept.get(name);
