@@ -32,6 +32,8 @@ PYTHON = {
 }
 COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
+BUILD_OVERWRITES = {"dev": "node --env-file=.env app.js", "build": OVERWRITING["dev"]}
+STARTS_BUILD = {**BUILD_OVERWRITES, "dev": "npm run build"}
 MOVE = Question("[Y/n/choose]: ", "")
 YES = Question("[y/N]: ", "y")
 
@@ -109,8 +111,10 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
         (False, {}, "fw run -- npm run dev"),
         (True, COMPOSE, "fw run -- npm run dev"),
         (True, {"package.json": json.dumps({"scripts": OVERWRITING})}, "fw run -- npm run dev"),
+        (True, {"package.json": json.dumps({"scripts": BUILD_OVERWRITES})}, "npm run dev"),
+        (True, {"package.json": json.dumps({"scripts": STARTS_BUILD})}, "fw run -- npm run dev"),
     ],
-    ids=["covered", "no shell hook", "another loader", "overwritten options"],
+    ids=["covered", "no shell hook", "another loader", "overwritten options", "in another script", "indirectly"],
 )
 def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hook, files, start):
     write(user, ENV, NODE, files)
@@ -235,6 +239,28 @@ def test_check_names_a_checkout_without_a_record(user):
     (warning,) = list_warnings(user)
     follow_hint(user, warning)
     assert list_warnings(user) == []
+
+
+def test_check_names_a_worktree_that_lacks_the_python_hook(user):
+    set_up_python(user)
+    user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
+    user.directory = user.home / "other"
+    create_environment(user)
+    warnings = list_warnings(user)
+    assert "does not have the Python hook" in warnings[-1]
+    for warning in warnings:
+        follow_hint(user, warning)
+    assert (list_warnings(user), gets_secret(user)) == ([], True)
+
+
+def test_an_agents_setup_does_not_make_a_worktree_the_users_own(user):
+    set_up_python(user)
+    user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
+    user.directory = user.home / "other"
+    user.do("agent run -- fw setup")
+    create_environment(user)
+    assert user.fw("agent run -- fw integrate python").status != 0
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
 
 
 def test_check_names_a_script_that_overwrites_the_options(user):

@@ -73,11 +73,12 @@ def read_reference(user, name, file=".env"):
     return re.search(rf"(?m)^{name}=(\$.*)", (user.directory / file).read_text())[1]
 
 
-def check_nothing_is_loaded(user, reason):
+def check_nothing_is_loaded(user, reason, command):
     done = user.fw(ASK)
     assert (done.status, done.out) == (1, b"")
     assert reason in done.err
-    assert done.err.endswith("start it with `fw run`\n")
+    assert done.err.endswith("starts without this project's secrets\n")
+    assert command is None or re.findall(r"`fw (\w+)", done.err) == [command]
     assert len(done.err.splitlines()) <= 6
 
 
@@ -138,20 +139,20 @@ def test_the_root_of_a_monorepo_answers_for_its_apps(user):
 
 def test_many_missing_values_make_a_short_error(shop):
     append(shop, "factorywager.toml", "".join(f"TOKEN_{number} = {{ required = true }}\n" for number in range(9)))
-    check_nothing_is_loaded(shop, "9 variables are missing")
+    check_nothing_is_loaded(shop, "9 variables are missing", "setup")
 
 
 def test_a_protected_value_brings_up_no_prompt(shop):
     shop.prepare_protection()
     shop.do("protect API_KEY")
-    check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected")
+    check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected", "run")
 
 
 def test_no_lease_is_requested_even_for_an_optional_value(shop):
     lease = '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n'
     append(shop, "factorywager.toml", f'TOKEN = {{ chain = ["lender"], required = false }}\n{lease}')
     shop.do("allow")
-    check_nothing_is_loaded(shop, "TOKEN is leased")
+    check_nothing_is_loaded(shop, "TOKEN is leased", "run")
     assert not (shop.directory / "asked").exists()
 
 
@@ -159,7 +160,7 @@ def test_a_file_is_an_error_once_it_has_a_value(shop):
     append(shop, "factorywager.toml", 'TLS_KEY = { as = { file = "key.pem" }, required = false }\n')
     assert ask(shop)["DATABASE_URL"] == URL
     shop.do("set TLS_KEY", OTHER_KEY)
-    check_nothing_is_loaded(shop, "TLS_KEY is passed as a file")
+    check_nothing_is_loaded(shop, "TLS_KEY is passed as a file", "run")
 
 
 def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
@@ -169,7 +170,7 @@ def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
     keyring.lock()
     prompter = Prompter(keyring.bus, "cancel")
     try:
-        check_nothing_is_loaded(user, "locked")
+        check_nothing_is_loaded(user, "locked", None)
         assert prompter.prompts_after(keyring) == []
     finally:
         prompter.stop()
@@ -178,7 +179,7 @@ def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
 def test_only_a_checkout_on_record_is_answered(shop):
     shop.shell("cp -r . ../copy")
     shop.directory = shop.home / "copy"
-    check_nothing_is_loaded(shop, "run `fw setup`")
+    check_nothing_is_loaded(shop, "not imported or set up", "setup")
     shop.directory = shop.home
     assert shop.fw(ASK) == (1, b"", "")
 

@@ -5,13 +5,15 @@ from __future__ import annotations
 import os
 import re
 from contextlib import closing
+from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final
 
 from ..model.paths import format_path
 from ..model.plurals import join_first
 from ..project.delivery import list_deliverable
-from ..project.dotenv.loaders import RUNNERS
+from ..project.dotenv.loaders import LOADERS, NODE, PYTHON, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ..project.start_hooks.installers import INSTALLER_PATTERN
 from .starting.folder import ProjectFolder
 
 if TYPE_CHECKING:
@@ -21,22 +23,14 @@ if TYPE_CHECKING:
     from ..project.project import Project
     from ..project.resolver import Resolver
 
-NODE: Final = "node"
-PYTHON: Final = "python"
-
-_LOADERS: Final = {
-    NODE: "dotenv dotenv-override dotenv-parse dotenv-flow env-cmd node wrangler dotenv-expand dotenv-cli dotenvx "
-    "next vite",
-    PYTHON: "python-dotenv python-dotenv-override dotenv-values pydantic-settings django-environ python-decouple "
-    "starlette uv",
-}
-_RUNTIME_OF_LOADER: Final = {loader: runtime for runtime, names in _LOADERS.items() for loader in names.split()}
 # The first words of the commands of `find_start_command`.
 _RUNTIME_OF_PROGRAM: Final = {
     **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
     **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
 }
 _SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=((?:"[^"]*"|'[^']*'|[^\s"';&|])*)""")
+_CROSS_ENV: Final = re.compile(r"\bcross-env(?:-shell)? +(?:\w+=\S* +)*$")
+_WORD: Final = re.compile(r"""[^\s"'`;&|()<>]+""")
 _MAX_NAMES: Final = 4  # names in a warning
 
 
@@ -48,7 +42,8 @@ def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
             tables.append(member.manifest.dotenvs[-1])
     folders: dict[str | None, list[str]] = {}
     for table in tables:
-        for runtime in {_RUNTIME_OF_LOADER.get(loader) for loader in table.loaders if loader not in RUNNERS}:
+        loaders = [LOADERS.get(name) for name in table.loaders if name not in RUNNERS]
+        for runtime in {None if loader is None else loader.runtime for loader in loaders}:
             folders.setdefault(runtime, []).append(table.directory)
     return folders
 
@@ -111,5 +106,33 @@ def describe_overwritten_options(folders: Iterable[str]) -> Iterator[str]:
             )
 
 
+def drops_node_hook(command: str, folders: Iterable[str]) -> bool:
+    """Whether a command may lead to a script that drops the Node hook, in any of these folders."""
+    scripts = [(name, str(text)) for folder in folders for name, text in ProjectFolder(folder).read_scripts().items()]
+    pending = [command]
+    while pending:
+        line = pending.pop()
+        if _overwrites_options(line):
+            return True
+        # As in `run-p dev:*` and `concurrently npm:api`. npm also runs a script's pre and post scripts.
+        words = [re.sub(r"^(?:npm|pnpm|yarn):", "", word) for word in _WORD.findall(line)]
+        patterns = [when + word for word in words for when in ("", "pre", "post")]
+        started = [(name, text) for name, text in scripts if any(fnmatchcase(name, pattern) for pattern in patterns)]
+        scripts = [script for script in scripts if script not in started]
+        pending += [text for _, text in started]
+    return False
+
+
 def _overwrites_options(script: str) -> bool:
-    return any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(script))
+    return any(
+        "NODE_OPTIONS" not in match[1] and not _passes_secrets(script[: match.start()], script[match.end() :])
+        for match in _SETS_NODE_OPTIONS.finditer(script)
+    )
+
+
+def _passes_secrets(before: str, after: str) -> bool:
+    """Whether cross-env makes an assignment. It gets the secrets itself, and passes them to all but an installer."""
+    command = re.match(r"""(?:"[^"]*"|'[^']*'|[^;&|])*""", after)
+    assert command is not None
+    programs = map(os.path.basename, _WORD.findall(command[0]))
+    return bool(_CROSS_ENV.search(before)) and not any(re.fullmatch(INSTALLER_PATTERN, name) for name in programs)

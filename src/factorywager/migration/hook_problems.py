@@ -6,14 +6,17 @@ import os
 from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError
-from ..model.paths import format_path
+from ..model.paths import format_path, identify_path
 from ..model.settings import Settings, is_behind_broker
+from ..project.dotenv.loaders import PYTHON
 from ..project.hints import HintBuilder, format_project_command
+from ..project.location import MANIFEST_NAME
+from ..project.requirement import find_in_main_work_tree
 from ..project.start_hooks.checkouts import is_own_project
-from ..project.start_hooks.node_hook import is_node_hook_broken
+from ..project.start_hooks.node_hook import has_node_package, is_node_hook_broken
 from ..project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
 from ..project.start_hooks.switches import is_node_hook_on
-from .hook_fit import PYTHON, describe_overwritten_options, describe_unloadable, find_unloadable, list_app_folders
+from .hook_fit import describe_overwritten_options, describe_unloadable, find_unloadable, list_app_folders
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,13 +40,18 @@ def find_hook_warnings(resolver: Resolver, *, offline: bool) -> Flow[list[str]]:
         if not offline and (reasons := (yield from find_unloadable(resolver))):
             warnings.append(describe_unloadable(reasons, format_project_command(resolver, "run")))
     except FactoryWagerError as error:
-        return [f"cannot check the start hooks: {error.message}{f'; {error.hint}' if error.hint else ''}"]
+        return [f"cannot check the start hooks: {describe_with_hint(error)}"]
     return warnings
+
+
+def describe_with_hint(error: FactoryWagerError) -> str:
+    """An error as the end of a warning."""
+    return f"{error.message}; {error.hint}" if error.hint else error.message
 
 
 def uses_hooks(project: Project) -> bool:
     """Whether the user expects a hook to serve this project."""
-    return _uses_node_hook(project) or bool(list_python_hooks(project.root))
+    return _uses_node_hook(project) or _uses_python_hook(project)
 
 
 def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
@@ -62,7 +70,7 @@ def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
             yield f"{shown} no longer has the Python hook, so its programs get no secrets", hint
         elif not hook.has_program:
             yield f"the Python hook in {shown} calls a copy of fw that no longer exists", hint
-    if hooks and not existing and (environment := find_environment(project.directory)):
+    if not existing and _uses_python_hook(project) and (environment := find_environment(project.directory)):
         yield (
             f"{format_path(environment)} does not have the Python hook, so its programs get no secrets",
             f"run `{format_python_command(project, environment)}`",
@@ -76,5 +84,12 @@ def format_python_command(project: Project, environment: str) -> str:
 
 
 def _uses_node_hook(project: Project) -> bool:
-    folders = list_app_folders(project) if is_node_hook_on() else []
-    return any(os.path.isfile(os.path.join(folder, "package.json")) for folder in folders)
+    return is_node_hook_on() and has_node_package(project)
+
+
+def _uses_python_hook(project: Project) -> bool:
+    """A new worktree is expected to work like the main one."""
+    if list_python_hooks(project.root):
+        return True
+    main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
+    return main is not None and bool(list_python_hooks(os.path.dirname(identify_path(main))))

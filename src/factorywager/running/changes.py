@@ -90,8 +90,9 @@ def _print_error(session: Session, error: FactoryWagerError) -> None:
     summary, *problems = describe_error(error).split("\n  ")
     if len(problems) > _MAX_PROBLEMS:
         problems[_MAX_PROBLEMS - 1 :] = [f"and {len(problems) - _MAX_PROBLEMS + 1} more"]
-    session.output.write_error_text("\n  ".join([summary, *problems]), error.hint)
-    session.output.warning("the program starts without this project's secrets; start it with `fw run`")
+    hint = "start the program with `fw run`, which can unlock it" if error.is_protected else error.hint
+    session.output.write_error_text("\n  ".join([summary, *problems]), hint)
+    session.output.warning("the program starts without this project's secrets")
 
 
 def _format_mark(plan: RunPlan, unsealed: Collection[str], usual_choice: str) -> bytes:

@@ -198,11 +198,12 @@ def resolve_declared(
 
 def _reject_supervised(outcomes: Iterable[ValueOutcome]) -> None:
     """Reject the values that need `fw` to keep running beside the program."""
+    hint = "start the program with `fw run`"
     for outcome in outcomes:
         if outcome.status is ValueStatus.WOULD_LEASE:
-            raise ArgumentValueError(f"{outcome.name} is leased for each run")
+            raise ArgumentValueError(f"{outcome.name} is leased for each run", hint=hint)
         if outcome.value is not None and outcome.declaration.file is not None:
-            raise ArgumentValueError(f"{outcome.name} is passed as a file")
+            raise ArgumentValueError(f"{outcome.name} is passed as a file", hint=hint)
 
 
 def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:

@@ -78,11 +78,16 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
 
 
 def _mention_setup(session: Session) -> None:
-    """Say once for each project that its checkout is not on record."""
+    """Say once for each Node project that its checkout is not on record."""
+    from ..project.start_hooks.node_hook import has_node_package
+
     try:
-        root = current.project(session).root
+        project = current.project(session)
     except FactoryWagerError:
         return  # there is no project, or the hook has reported its mistake
-    text = f"Node programs in {shorten_path(root)} get no secrets until you review its manifest and run `fw setup`"
+    if not has_node_package(project):
+        return
+    root = shorten_path(project.root)
+    text = f"Node programs in {root} get no secrets until you review its manifest and run `fw setup`"
     if is_new_notice(text, mark_seen=not session.output.quiet):
         session.output.warning(text)

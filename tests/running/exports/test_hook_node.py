@@ -185,6 +185,8 @@ def test_a_new_worktree_says_once_to_run_setup_which_helps(command: CommandLine,
     commit(command, "factorywager.toml")
     _turn_on(command)
     assert not _is_answered(command, "git worktree add -q ../tree; cd ../tree")
+    assert "Node" not in _run_shell(command, f"cd ../tree; {_SHOW}")[1]
+    write(command, {"../tree/package.json": "{}"})
     script = f"cd ../tree; {_SHOW}cd /; prompt; cd - >&2; FW setup --dry-run; {_SHOW}FW setup; {_SHOW}"
     lines, messages = _run_shell(command, script)
     assert (lines, messages.count("run `fw setup`")) == (["unset", "unset", "OURS"], 1)

@@ -19,21 +19,21 @@ from ...model.paths import format_path, identify_path
 from ...model.ref import escape_text
 from ...model.settings import is_behind_broker
 from ...model.shell import chain_commands
+from ...project.dotenv.loaders import NODE, PYTHON
 from ...project.location import is_within
 from ...project.start_hooks.checkouts import is_own_project
 from ...project.start_hooks.node_hook import has_shell_hook, is_node_hook_broken
 from ...project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
 from ...project.start_hooks.switches import is_node_hook_on
 from ..hook_fit import (
-    NODE,
-    PYTHON,
     describe_overwritten_options,
+    drops_node_hook,
     find_start_runtime,
     find_unloadable,
     list_app_folders,
     map_runtimes,
 )
-from ..hook_problems import format_python_command
+from ..hook_problems import describe_with_hint, format_python_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -98,7 +98,9 @@ class HookOffer:
 
     def warn_of_scripts(self) -> None:
         """Name the scripts that the Node hook cannot reach, if it is on."""
-        for text in self._describe_scripts():
+        if self._project is None or not is_node_hook_on():
+            return
+        for text in describe_overwritten_options(list_app_folders(self._project)):
             self._session.output.warning(text)
 
     def format_command(self) -> str | None:
@@ -113,12 +115,13 @@ class HookOffer:
         """Whether a start command needs no `fw run`."""
         if self._project is None or not self._is_every_loader_covered or self.format_command() is not None:
             return False
-        if self._fits_node and (not has_shell_hook(self._session.parent_pid) or self._describe_scripts()):
-            return False
         runtime = find_start_runtime(command)
+        if runtime == NODE:
+            is_active = self._fits_node and has_shell_hook(self._session.parent_pid)
+            return is_active and not drops_node_hook(command, list_app_folders(self._project))
         if runtime == PYTHON and command.split()[1] == "run":  # uv and its like ignore an environment elsewhere
-            return any(is_within(each, self._project.root) for each in self._environments)
-        return bool(self._environments) if runtime == PYTHON else runtime == NODE and self._fits_node
+            return any(is_within(environment, self._project.root) for environment in self._environments)
+        return runtime == PYTHON and bool(self._environments)
 
     def _needs_node_hook(self) -> bool:
         return self._fits_node and (not is_node_hook_on() or is_node_hook_broken())
@@ -127,11 +130,6 @@ class HookOffer:
         hooks = [] if self._project is None else list_python_hooks(self._project.root)
         hooked = {hook.environment for hook in hooks if hook.has_files and hook.has_program}
         return [each for each in self._environments if each not in hooked]
-
-    def _describe_scripts(self) -> list[str]:
-        if self._project is None or not is_node_hook_on():
-            return []
-        return list(describe_overwritten_options(list_app_folders(self._project)))
 
 
 def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str | tuple[()]:
@@ -173,7 +171,7 @@ def _warn_of_failure(session: Session, result: str) -> Iterator[None]:
     try:
         yield
     except FactoryWagerError as error:
-        session.output.warning(f"{result}: {error.message}{f'; {error.hint}' if error.hint else ''}")
+        session.output.warning(f"{result}: {describe_with_hint(error)}")
 
 
 def _can_integrate() -> bool:

@@ -9,6 +9,7 @@ from ...cli.project import current
 from ...cli.project.linking import link_variables
 from ...flow import Deadline
 from ...model.paths import format_path
+from ...model.settings import is_behind_broker
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
 from ...project.dotenv.values import is_sample, list_used_variables
@@ -83,7 +84,8 @@ def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]
 def mark_checkout_imported(session: Session, resolver: Resolver) -> None:
     """Record each folder's service, as an import does, and warn about dotenv lines that hide a stored value."""
     for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
-        if find_folder_service(folder, above=False) is None:
+        # The start hooks trust a recorded folder, so an agent must not record one.
+        if not is_behind_broker() and find_folder_service(folder, above=False) is None:
             change = plan_service_record(folder, current.load_project(session, (), folder).manifest.service)
             if change is not None:
                 change.write()

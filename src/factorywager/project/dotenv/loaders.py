@@ -27,6 +27,7 @@ class DotenvLoader(NamedTuple):
         skips_local: whether it leaves out ``.env.local`` in test mode.
         reexpands: whether it expands ``$`` again in a value that it got from the environment.
         modes: those whose files, such as ``.env.production``, it loads without being given their names.
+        runtime: the one whose start hook serves it; ``None`` if only `fw run` does.
     """
 
     name: str
@@ -40,7 +41,11 @@ class DotenvLoader(NamedTuple):
     skips_local: bool = False
     reexpands: bool = False
     modes: tuple[str, ...] = ()
+    runtime: str | None = None
 
+
+NODE: Final = "node"
+PYTHON: Final = "python"
 
 TURBO: Final = "turbo"
 TOX: Final = "tox"
@@ -56,32 +61,61 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
     each.name: each
     for each in (
         # Node and Bun
-        DotenvLoader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True),
+        DotenvLoader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True, runtime=NODE),
         DotenvLoader(
-            "dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True
+            "dotenv-override",
+            "dotenv with override",
+            "node",
+            expands=False,
+            preloadable=True,
+            overrides=True,
+            runtime=NODE,
         ),
-        DotenvLoader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, ignores_environment=True),
         DotenvLoader(
-            "dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True, modes=ANY_MODE
+            "dotenv-parse",
+            "dotenv.parse",
+            "node",
+            expands=False,
+            preloadable=True,
+            ignores_environment=True,
+            runtime=NODE,
         ),
-        DotenvLoader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
-        DotenvLoader("node", "node --env-file", "node", expands=False, preloadable=True),
-        DotenvLoader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, ignores_environment=True),
-        DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
-        DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
-        DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
-        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True, modes=_USUAL_MODES),
-        DotenvLoader("vite", "Vite", "expand", reexpands=True, modes=ANY_MODE),
+        DotenvLoader(
+            "dotenv-flow",
+            "dotenv-flow",
+            "node",
+            expands=False,
+            preloadable=True,
+            skips_local=True,
+            modes=ANY_MODE,
+            runtime=NODE,
+        ),
+        DotenvLoader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True, runtime=NODE),
+        DotenvLoader("node", "node --env-file", "node", expands=False, preloadable=True, runtime=NODE),
+        DotenvLoader(
+            "wrangler",
+            "Wrangler",
+            "dotenv-cli",
+            expands=False,
+            preloadable=True,
+            ignores_environment=True,
+            runtime=NODE,
+        ),
+        DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True, runtime=NODE),
+        DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True, runtime=NODE),
+        DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True, runtime=NODE),
+        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True, modes=_USUAL_MODES, runtime=NODE),
+        DotenvLoader("vite", "Vite", "expand", reexpands=True, modes=ANY_MODE, runtime=NODE),
         DotenvLoader("bun", "Bun", "bun", skips_local=True, modes=_USUAL_MODES),
         # Python
-        DotenvLoader("python-dotenv", "python-dotenv", "python"),
-        DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
-        DotenvLoader("dotenv-values", "dotenv_values", "python", ignores_environment=True),
-        DotenvLoader("pydantic-settings", "pydantic-settings", "python"),
-        DotenvLoader("django-environ", "django-environ", "django-environ", expands=False),
-        DotenvLoader("python-decouple", "python-decouple", "decouple", expands=False),
-        DotenvLoader("starlette", "Starlette's Config", "decouple", expands=False),
-        DotenvLoader("uv", "uv --env-file", "dotenvy"),
+        DotenvLoader("python-dotenv", "python-dotenv", "python", runtime=PYTHON),
+        DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True, runtime=PYTHON),
+        DotenvLoader("dotenv-values", "dotenv_values", "python", ignores_environment=True, runtime=PYTHON),
+        DotenvLoader("pydantic-settings", "pydantic-settings", "python", runtime=PYTHON),
+        DotenvLoader("django-environ", "django-environ", "django-environ", expands=False, runtime=PYTHON),
+        DotenvLoader("python-decouple", "python-decouple", "decouple", expands=False, runtime=PYTHON),
+        DotenvLoader("starlette", "Starlette's Config", "decouple", expands=False, runtime=PYTHON),
+        DotenvLoader("uv", "uv --env-file", "dotenvy", runtime=PYTHON),
         # PHP, Ruby, Go, Rust
         DotenvLoader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
         DotenvLoader("symfony", "Symfony", "symfony", skips_local=True, modes=ANY_MODE),

@@ -6,9 +6,13 @@ import json
 import os
 import re
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from ...model.home import state_directory
 from .switches import format_node_option, is_node_hook_on, locate_node_hook
+
+if TYPE_CHECKING:
+    from ..project import Project
 
 
 def format_settings_line(settings: Mapping[str, object]) -> str:
@@ -33,6 +37,12 @@ def is_node_hook_broken() -> bool:
         return line is None or not os.access(json.loads(line[1])["program"], os.X_OK)
     except (ValueError, KeyError, TypeError):
         return True
+
+
+def has_node_package(project: Project) -> bool:
+    """Whether a project, its monorepo or one of its apps has a package.json."""
+    folders = (project.root, project.directory, *project.list_member_folders())
+    return any(os.path.isfile(os.path.join(folder, "package.json")) for folder in folders)
 
 
 def has_shell_hook(shell_pid: int) -> bool:

@@ -127,6 +127,22 @@ def test_script_that_overwrites_node_options_gets_nothing(user):
     assert user.collect("npm run large").startswith("undefined ")
 
 
+@pytest.mark.parametrize(
+    "script",
+    [
+        "cross-env A=1 NODE_OPTIONS=--no-warnings node bare.js && npm -v",
+        "cross-env NODE_OPTIONS=--no-warnings npm run bare",
+        "cross-env A=1 true && NODE_OPTIONS=--no-warnings node bare.js",
+    ],
+)
+def test_check_warns_of_cross_env_only_if_secrets_are_lost(user, script):
+    enter_project(user, "site")
+    package = json.loads(_SITE["package.json"])
+    package["scripts"] |= {"bare": "node bare.js", "large": script}
+    write_files(user.directory, {"package.json": json.dumps(package)})
+    assert ("overwrites NODE_OPTIONS" in user.do("check --json")) == (user.collect("npm run large") != BOTH)
+
+
 @pytest.mark.parametrize("line", ["npm run dev", "npx nx run api:dev"])
 def test_except_still_holds_below_a_task_runner(user, line):
     enter_project(user, "mono")

@@ -187,3 +187,20 @@ def test_program_below_a_launcher_gets_its_parents_choice(project, line, choice,
     assert child["API_TOKEN"] == expected
     assert TOKEN not in (project.home / "launcher.env").read_text()
     assert "tokTest" not in (project.home / "launcher.env").read_text()
+
+
+def test_program_below_a_launcher_keeps_the_mode_of_pytest(project):
+    """django-environ expands no reference, so fw chooses the test file's value from the command line."""
+    require("make")
+    project.do("import --undo")
+    project.write(".env", f"API_TOKEN={TOKEN}\n")
+    project.write(".env.test", "API_TOKEN=tokTest7c1d9e3b5a2f4Kq\n")
+    project.write("requirements.txt", "django-environ\n")
+    project.write("app.py", "import environ\nenviron.Env.read_env('.env')\n")
+    project.write("Makefile", "run:\n\t@env > ~/launcher.env; python bare.py\n")
+    project.write("test_app.py", "import bare, subprocess\ndef test_app():\n    subprocess.run('make')\n")
+    project.do("import .env .env.test --yes")
+    project.do("integrate python")
+    environments, _ = project.observe("PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 pytest -q")
+    assert [environment["API_TOKEN"] for environment in environments] == ["tokTest7c1d9e3b5a2f4Kq"] * 2
+    assert "tokTest" not in (project.home / "launcher.env").read_text()

@@ -15,6 +15,7 @@ from ....model.paths import get_current_directory
 from ....model.ref import escape_text
 from ....project.location import may_have_project
 from ....project.start_hooks.checkouts import is_in_own_checkout
+from ....project.start_hooks.installers import INSTALL_EVENTS, INSTALLER_PATTERN
 from ....project.start_hooks.node_hook import format_settings_line, has_shell_hook, is_node_hook_broken, read_node_hook
 from ....project.start_hooks.sealing import load_sealing_key
 from ....project.start_hooks.switches import MARK, format_node_option, is_node_hook_on, locate_node_hook
@@ -24,7 +25,6 @@ from ....system.files.writing import write_atomically
 from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -97,7 +97,9 @@ def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
 
 
 def list_states(session: Session) -> list[IntegrationState]:
-    return [IntegrationState("node", locate_node_hook(), is_node_hook_on(), not is_node_hook_broken())]
+    return [
+        IntegrationState("node", locate_node_hook(), integrated=is_node_hook_on(), startable=not is_node_hook_broken())
+    ]
 
 
 def check_hook() -> list[tuple[str, str]]:

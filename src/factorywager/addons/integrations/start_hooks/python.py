@@ -17,9 +17,11 @@ from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, Fact
 from ....flow.request import Deadline
 from ....model.home import start_hooks_directory
 from ....model.paths import format_path, get_current_directory, identify_path
+from ....model.settings import is_behind_broker
 from ....project.folder_services import find_folder_service, plan_service_record
 from ....project.location import is_within
 from ....project.start_hooks.checkouts import is_own_project
+from ....project.start_hooks.installers import INSTALL_EVENTS, INSTALLER_PATTERN
 from ....project.start_hooks.python_hooks import (
     MODULE,
     PythonHook,
@@ -42,7 +44,6 @@ from ....system.processes import Command, RunProcess, find_program
 from ....system.repositories import list_search_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -69,7 +70,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     with suppress(CorruptError):  # it is written again
         before = read_record(locate_record(environment))
     checkouts = dict.fromkeys([*(before.checkouts if before else ()), project.root])
-    hook = PythonHook(environment, site_packages, _locate_fw(), tuple(checkouts))
+    hook = PythonHook(environment, site_packages, program=_locate_fw(), checkouts=tuple(checkouts))
     contents = {path: raw for path, raw in _build_files(hook, version).items() if not _has_contents(path, raw)}
     for path in contents:
         check_can_write(path)
@@ -97,7 +98,7 @@ def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
             raise ArgumentValueError(f"{format_path(environment)} is not a virtual environment")
         if read_record(locate_record(environment)) is None:  # it was moved or copied, or the record was deleted
             with suppress(PlatformError):
-                hook = PythonHook(environment, _describe_environment(environment)[1], "", ())
+                hook = PythonHook(environment, _describe_environment(environment)[1], program="", checkouts=())
                 found += [(hook, environment)] if list_hook_files(hook.site_packages) else []
     changed = []
     notes = []
@@ -113,12 +114,12 @@ def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
 
 def list_states(session: Session) -> list[IntegrationState]:
     states = [
-        IntegrationState("python", hook.path, True, hook.has_files and hook.has_program)
+        IntegrationState("python", hook.path, integrated=True, startable=hook.has_files and hook.has_program)
         for root in _list_roots(session)
         for hook in list_python_hooks(root)
     ]
     if not states and (environment := find_environment(get_current_directory())):
-        return [IntegrationState("python", environment, False, True)]
+        return [IntegrationState("python", environment, integrated=False, startable=True)]
     return states
 
 
@@ -202,6 +203,8 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
     """Record the checkout as set up, and return whether it was not yet."""
     if is_own_project(project):
         return False
+    if is_behind_broker():
+        raise AccessDeniedError("this checkout is not set up", hint="ask the user to review it and run `fw setup`")
     if find_folder_service(project.directory, above=False) is None:
         change = plan_service_record(project.directory, project.manifest.service)
         if dry_run:
