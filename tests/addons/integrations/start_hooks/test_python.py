@@ -55,6 +55,7 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
     assert "Would turn off" in project.fw("integrate python --undo --dry-run").err
     assert project.expect_secrets("python app.py") == ""
     project.do("integrate python --undo")
+    (project.home / HOOKS / "hook/key").unlink()  # all hooks share it
     assert read_files(project.root, project.home / HOOKS) == before
     assert project.expect_no_secrets("python app.py") == ""
     assert "is not set up" in project.fw("integrate python --undo").err
@@ -232,7 +233,7 @@ def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
     hooked.do("delete --yes API_TOKEN")
     errors = hooked.expect_no_secrets("python app.py")
     assert "API_TOKEN" in errors
-    assert "fw run" in errors
+    assert "fw setup API_TOKEN" in errors
 
 
 @pytest.mark.parametrize(
