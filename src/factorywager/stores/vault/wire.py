@@ -126,7 +126,7 @@ def decode_header(data: bytes) -> VaultHeader:
     """
     try:
         return _decode_header(data)
-    except (ValueError, IndexError, CorruptError):
+    except (ValueError, KeyError, CorruptError):
         raise CorruptError(
             "the vault's header is damaged",
             hint="restore vault.header from a copy of the vault's directory; if you have none, run `fw store repair "
@@ -243,7 +243,7 @@ def decode_copy(copy: LockedBuffer) -> VaultHeader:
     """
     view = copy.view
     end = len(view) - _CHECK_BYTES
-    text = bytes(view[: min(end, MAX_HEADER_SIZE)]) if end > 0 and _sha256(view[:end]) == view[end:] else b""
+    text = bytes(view[: min(end, MAX_HEADER_SIZE)]) if _sha256(view[:end]) == view[end:] else b""
     # no line has a line break in it, so this is the last one
     size = text.find(b"\n", text.find(b"\ncheck ") + 1) + 1
     header = decode_header(text[:size])
