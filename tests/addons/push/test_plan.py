@@ -22,6 +22,7 @@ _LOCAL = {
     "same": _make_local(fingerprint="old"),
     "new": _make_local(),
     "inherited": _make_local("inherited"),
+    "same inherited": _make_local("inherited", "old"),
     "shell": _make_local("environment"),
     "mixed": _make_local("inherited", is_own=True),
     "edited": _make_local("dotenv", None, is_own=True),
@@ -49,6 +50,9 @@ _HOST = {
     "unstamped": (_UNSTAMPED, {"KEY": None}),
     "unlisted": (_UNSTAMPED, None),
     "borrowed": (_STAMPED._replace(origin="inherited"), {"KEY": "monday"}),
+    "borrowed, unstamped": (_UNSTAMPED._replace(origin="inherited"), {"KEY": None}),
+    "changed, borrowed": (_STAMPED._replace(origin="inherited"), {"KEY": "tuesday"}),
+    "new, unlisted": (None, None),
     "from shell": (_STAMPED._replace(origin="environment"), {"KEY": "monday"}),
     "attempted": (PushedSecret(UNKNOWN, None, "profile"), {"KEY": "tuesday"}),
     "attempted, absent": (PushedSecret(UNKNOWN, None, "profile"), {}),
@@ -103,6 +107,7 @@ def test_a_change_on_the_host_is_overwritten_only_with_force(local, host, flags,
         ("undeclared", "foreign", "--prune --force", None),
         ("undeclared", "unlisted", "--prune", "removed"),
         ("missing", "pushed", "--prune", "delete"),
+        ("missing", "pushed", "--only", "removed"),
         ("inherited", "pushed", "", "removed"),
         ("inherited", "pushed", "--only", "update"),
         ("inherited", "pushed", "--only --prune", "delete"),
@@ -188,3 +193,64 @@ def test_a_skip_is_harmless_only_if_the_profile_has_no_such_secret(local, host, 
     step = _make_step(local, host, "")
     assert (step.action, step.is_outdated) == ("skip", not is_harmless)
     assert _make_step(local, host, "--only").is_outdated
+
+
+@pytest.mark.parametrize(
+    ("local", "host", "flags", "is_change", "is_outdated"),
+    [
+        ("new", "empty", "", True, True),
+        ("new", "pushed", "", True, True),
+        ("undeclared", "pushed", "--prune", True, True),
+        ("undeclared", "pushed", "", False, True),
+        ("same", "pushed", "", False, False),
+        ("same inherited", "borrowed, unstamped", "--force", False, False),
+        ("new", "from shell", "", True, True),
+        ("edited", "from shell", "", False, True),
+        ("development line", "from shell", "", False, True),
+        ("file", "from shell", "", False, True),
+    ],
+)
+def test_a_step_tells_whether_the_host_must_change(local, host, flags, is_change, is_outdated):
+    step = _make_step(local, host, flags)
+    assert (step.is_change, step.is_outdated) == (is_change, is_outdated)
+
+
+def test_a_host_without_a_list_gets_a_new_secret():
+    assert _plan("new", "new, unlisted", "") == "add"
+
+
+@pytest.mark.parametrize(
+    ("local", "host", "flags", "detail"),
+    [
+        ("new", "pushed", "", ""),
+        ("same", "deleted", "--force", ""),
+        ("new", "foreign", "--force", "overwrites the host's own value"),
+        ("inherited", "changed, borrowed", "--only --force", "not this profile's own value; overwrites the host's"),
+        ("new", "foreign", "", "already on the host"),
+        ("new", "deleted", "", "deleted on the host"),
+        ("new", "changed", "", "changed on the host"),
+        ("inherited", "empty", "", "not this profile's own value (send it with --only KEY)"),
+        ("file", "empty", "", "as a file (send it with --only KEY)"),
+    ],
+)
+def test_a_row_says_what_is_overwritten_or_in_the_way(local, host, flags, detail):
+    actual = _make_step(local, host, flags).detail
+    assert detail in actual if detail else not actual
+
+
+@pytest.mark.parametrize(
+    ("origin", "secrets", "inherited", "detail"),
+    [
+        ("environment", ["KEY"], [], "the value is from your shell"),
+        ("environment", ["PASSWORD"], [], "a part of the value is from your shell"),
+        ("inherited", ["KEY"], ["KEY", "HOST"], "inherited, not this profile's own value"),
+        ("inherited", [], ["KEY"], "inherited, not this profile's own value"),
+        ("inherited", ["PASSWORD"], ["PASSWORD", "HOST"], "built from the inherited PASSWORD, HOST"),
+        ("profile", ["PASSWORD"], ["KEY", "HOST"], "built from the inherited HOST, dotenv line"),
+        ("profile", ["PASSWORD"], ["KEY"], "built from the inherited dotenv line"),
+        ("profile", ["KEY"], [], ""),
+    ],
+)
+def test_a_row_names_what_is_not_the_profiles_own(origin, secrets, inherited, detail):
+    local = _make_local(origin, secrets=secrets, inherited=inherited)
+    assert plan_step("KEY", local, None, {}, PushRequest(["KEY"], force=False, prune=False)).detail == detail

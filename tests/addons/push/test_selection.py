@@ -1,0 +1,313 @@
+"""Which variables a target gets, and with which values. `fw push` runs in this process, against a host in memory."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.addons.push import pushing, values
+from factorywager.addons.push.hosts import HOSTS
+from factorywager.addons.push.hosts.host import Call, Host
+from factorywager.cli.main import main
+from factorywager.cli.session import Session
+from factorywager.errors import SecretReleasedError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.records.pushes import Destination
+from factorywager.stores.vault.store import VaultStore
+from harness.protection import make_unlocker, protect
+
+PRODUCTION, DEVELOPMENT = "local.shop/production", "local.shop"
+HEAD = '[project]\nname = "shop"\nservice = "local.shop"\n[profiles.production]\ninherits = ["default"]\n'
+DOTENV = '[dotenv]\nfiles = [".env", ".env.production"]\nloaders = ["next"]\n'
+
+
+def answer(result=None):
+    yield from ()
+    return result
+
+
+class MemoryHost(Host):
+    title, programs, tokens, max_bytes = "Example", ("example",), ("HOST_TOKEN",), 1000
+
+    def find_destination(self, client, project):
+        return answer(Destination("Example", {}))
+
+    def build_calls(self, changes):
+        return (Call([name], []) for name in changes)
+
+
+class Shop:
+    """A project in the current folder.
+
+    Attributes:
+        host: the host's secrets.
+        tokens: what the host's CLI got from the project at the last push.
+        prompts: the entries that each prompt for the passphrase named.
+        details, messages: each row's explanation, and stderr, of the last push.
+    """
+
+    def __init__(self, capfd):
+        self.host, self.tokens, self.prompts = {}, {}, []
+        self._capfd = capfd
+
+    def declare(self, secrets, tables=""):
+        Path("factorywager.toml").write_text(f"{HEAD}{tables}[secrets]\n{secrets}")
+
+    def store(self, service=PRODUCTION, **entries):
+        with closing(VaultStore()) as store:
+            run(Operations(store).set_many(service, {name: Secret(text) for name, text in entries.items()}))
+
+    def protect(self, **entries):
+        with closing(VaultStore()) as store:
+            for name, text in entries.items():
+                protect(store, PRODUCTION, name, text)
+
+    def push(self, line="", status=0):
+        """Return each secret's action, or the reason for skipping it."""
+        actual = main(["push", "github", "--profile", "production", "--yes", "--json", *line.split()])
+        output, self.messages = self._capfd.readouterr()
+        assert actual == status, self.messages
+        rows = json.loads(output)["targets"][0]["secrets"]
+        self.details = {row["name"]: row["detail"] for row in rows}
+        assert len(rows) == len(self.details)
+        return {row["name"]: row["reason"] or row["action"] for row in rows}
+
+    def open_client(self, host, root, tokens, timeout, warn):
+        self.tokens = tokens
+        return SimpleNamespace(check_version=answer, list_secrets=lambda: answer(dict(self.host)), send=self._send)
+
+    def unlock_key(self, program, record, refs):
+        self.prompts.append(sorted(ref.name for ref in refs))
+        return make_unlocker().ask(record, refs)
+
+    def _send(self, call, changes):
+        (name,) = call.names
+        if changes[name] is None:
+            del self.host[name]
+        else:
+            self.host[name] = changes[name].decode()
+        return answer()
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch, capfd):
+    shop = Shop(capfd)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.setitem(HOSTS, "github", MemoryHost)
+    monkeypatch.setattr(pushing, "HostClient", shop.open_client)
+    monkeypatch.setattr(Session, "unlock_key", shop.unlock_key)
+    return shop
+
+
+def test_withheld_secrets_and_the_token_are_sent_only_if_named(shop):
+    shop.declare("""
+        KEY = {}
+        HOST_TOKEN = { name = "token" }
+        ADMIN = { deliver = "get" }
+        ROOT = { deliver = "never" }
+        PORT = { secret = false, default = "80" }
+    """)
+    shop.store(key="k", token="t", admin="a", root="r")
+    assert shop.push() == {"KEY": "add", "HOST_TOKEN": "token", "ADMIN": "withheld", "ROOT": "withheld"}
+    assert [name for name, detail in shop.details.items() if f"--only {name}" in detail] == ["HOST_TOKEN", "ADMIN"]
+    assert shop.host == {"KEY": "k"}
+    assert shop.push("--only ADMIN --only HOST_TOKEN") == {"ADMIN": "add", "HOST_TOKEN": "add"}
+    shop.store(admin="a2")
+    assert shop.push() == {"KEY": "unchanged", "HOST_TOKEN": "unchanged", "ADMIN": "update", "ROOT": "withheld"}
+    assert shop.host == {"KEY": "k", "HOST_TOKEN": "t", "ADMIN": "a2"}
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("--only ROOT", "fw project explain ROOT"),
+        ("--only PORT", "fw project explain PORT"),
+        ("--only OTHER --scope web", "fw project explain OTHER"),
+        ("--only KEY --only KYE", "not declared"),
+    ],
+)
+def test_a_name_that_may_not_be_pushed_stops_the_push(shop, line, message):
+    shop.declare('KEY = {}\nOTHER = {}\nROOT = { deliver = "never" }', f'{DOTENV}[scopes]\nweb = ["KEY"]\n')
+    Path(".env.production").write_text("PORT=80\n")
+    shop.store(key="k", other="o", root="r")
+    shop.push(line, 2)
+    assert message in shop.messages
+    assert shop.host == {}
+
+
+def test_a_secret_that_is_withheld_later_is_no_longer_updated(shop):
+    shop.declare("KEY = {}\nOTHER = {}")
+    shop.store(key="k", other="o")
+    shop.push("--only KEY")
+    shop.declare('KEY = { deliver = "never" }\nOTHER = {}')
+    shop.store(key="k2")
+    assert shop.push("--only KEY --force", 22) == {"KEY": "removed"}
+    assert "removed here (delete it with --prune)" in shop.details["KEY"]
+    assert shop.host == {"KEY": "k"}
+
+
+def test_a_scope_keeps_the_other_secrets_away(shop):
+    shop.declare("KEY = {}\nOLD = {}\nOTHER = {}", '[scopes]\nweb = ["KEY"]\n')
+    shop.store(key="k", old="o", other="o")
+    shop.push("--only OLD")
+    shop.store(old="o2")
+    assert shop.push("--scope web", 22) == {"KEY": "add", "OLD": "removed"}
+    assert "outside the scope web" in shop.details["OLD"]
+    assert shop.host == {"KEY": "k", "OLD": "o"}
+
+
+def test_an_invalid_value_stops_the_push_before_any_write(shop):
+    shop.declare('KEY = {}\nCOUNT = { type = "int" }')
+    shop.store(key="k", count="many")
+    shop.push("", 14)
+    assert "COUNT" in shop.messages
+    assert shop.host == {}
+
+
+def test_the_cli_gets_the_projects_token_unless_the_shell_has_one(shop, monkeypatch):
+    shop.declare('KEY = {}\nHOST_TOKEN = { name = "token", deliver = "get" }')
+    shop.store(key="k", token="t")
+    shop.push()
+    assert (shop.tokens, "Using the project's HOST_TOKEN" in shop.messages) == ({"HOST_TOKEN": "t"}, True)
+    monkeypatch.setenv("HOST_TOKEN", "mine")
+    shop.push()
+    assert (shop.tokens, "Using" in shop.messages) == ({}, False)
+
+
+def test_the_cli_gets_the_token_of_an_edited_line(shop):
+    shop.declare('HOST_TOKEN = { name = "token" }', DOTENV)
+    Path(".env.production").write_text("HOST_TOKEN=edited\n")
+    shop.store(token="stored")
+    shop.push()
+    assert shop.tokens == {"HOST_TOKEN": "edited"}
+
+
+@pytest.mark.parametrize(("keys", "status"), [('deliver = "never"', 0), ('type = "int"', 14)])
+def test_a_withheld_or_invalid_token_does_not_reach_the_cli(shop, keys, status):
+    shop.declare(f'KEY = {{}}\nHOST_TOKEN = {{ name = "token", {keys} }}')
+    shop.store(key="k", token="t")
+    shop.push("", status)
+    assert shop.tokens == {}
+
+
+def test_the_shell_replaces_only_a_named_inherited_value(shop, monkeypatch):
+    shop.declare('KEY = { chain = ["env", "store"] }\nOWN = { chain = ["env", "store"] }')
+    shop.store(own="o")
+    shop.store(DEVELOPMENT, key="development")
+    monkeypatch.setenv("KEY", "shell")
+    monkeypatch.setenv("OWN", "shell")
+    assert (shop.push(), "ignores" in shop.messages) == ({"KEY": "inherited", "OWN": "add"}, False)
+    shop.push("--only KEY --only OWN")
+    assert ("ignores OWN in your shell" in shop.messages, "ignores KEY" in shop.messages) == (True, False)
+    assert shop.push() == {"KEY": "unchanged", "OWN": "unchanged"}
+    assert shop.host == {"KEY": "shell", "OWN": "o"}
+
+
+def test_one_prompt_unlocks_only_what_is_sent(shop):
+    shop.declare('KEY = {}\nPART = {}\nURL = { compose = "app:${PART}" }\nHOST_TOKEN = { name = "token" }\nPLAIN = {}')
+    shop.store(plain="p", token="t")
+    shop.protect(key="k", part="p")
+    assert shop.push("--dry-run")["URL"] == "add"
+    assert shop.prompts == []
+    shop.push("--only URL --only KEY")
+    assert shop.push()["PLAIN"] == "add"
+    assert shop.prompts == [["key", "part"], ["key", "part"]]
+    assert shop.host == {"KEY": "k", "PART": "p", "URL": "app:p", "PLAIN": "p"}
+
+
+def test_a_protected_token_is_unlocked_with_the_secrets(shop):
+    shop.declare('KEY = {}\nHOST_TOKEN = { name = "token" }')
+    shop.protect(key="k", token="t")
+    shop.push()
+    assert (shop.prompts, shop.tokens, shop.host) == ([["key", "token"]], {"HOST_TOKEN": "t"}, {"KEY": "k"})
+
+
+def test_a_protected_value_is_validated_once_it_is_unlocked(shop):
+    shop.declare('COUNT = { type = "int" }')
+    shop.protect(count="many")
+    shop.push("", 14)
+    assert shop.host == {}
+
+
+def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeypatch):
+    def delete_key(*arguments):
+        with closing(VaultStore()) as store:
+            run(Operations(store).delete(Ref(PRODUCTION, "key")))
+
+    shop.declare("PLAIN = {}\nKEY = {}")
+    shop.store(plain="p")
+    shop.protect(key="k")
+    monkeypatch.setattr(MemoryHost, "check_arguments", delete_key)
+    shop.push("", 12)
+    assert ("KEY was deleted" in shop.messages, shop.host) == (True, {})
+
+
+def test_a_change_during_the_push_is_left_for_the_next_one(shop, monkeypatch):
+    shop.declare("KEY = {}")
+    shop.store(key="planned")
+    monkeypatch.setattr(MemoryHost, "check_arguments", lambda *_: shop.store(key="changed"))
+    shop.push()
+    assert shop.host == {"KEY": "planned"}
+    assert (shop.push(), shop.host) == ({"KEY": "update"}, {"KEY": "changed"})
+
+
+def test_the_values_are_wiped_after_the_push(shop, monkeypatch):
+    variables = {}
+    shop.declare("KEY = {}")
+    shop.store(key="k")
+    monkeypatch.setattr(values, "find_older_variables", lambda _, read, __: answer(variables.update(read) or {}))
+    shop.push()
+    with pytest.raises(SecretReleasedError):
+        variables["KEY"].outcome.value.reveal()
+
+
+def test_an_older_value_is_held_back_even_if_it_is_protected(shop, monkeypatch):
+    def find_older_variables(resolver, variables, expected):
+        replaced = [name for name, local in variables.items() if local.outcome.value == Secret("replaced")]
+        return answer(dict.fromkeys([*replaced, *{"BRANCH", "NAMED"}.intersection(expected)], "merge main"))
+
+    shop.declare("BRANCH = {}")
+    shop.store(branch="b", plain="replaced")
+    shop.protect(key="replaced")
+    shop.push()
+    shop.declare("KEY = {}\nPLAIN = {}")
+    monkeypatch.setattr(values, "find_older_variables", find_older_variables)
+    assert shop.push("--prune", 22) == {"KEY": "older", "PLAIN": "older", "BRANCH": "older"}
+    shop.declare("NAMED = {}")
+    assert shop.push("--only NAMED", 22) == {"NAMED": "older"}
+    assert shop.host == {"BRANCH": "b"}
+
+
+def test_a_line_is_neither_changed_nor_pruned_without_its_file(shop, monkeypatch):
+    shop.declare("KEY = {}", DOTENV)
+    Path(".env").write_text("DB_HOST=localhost\nURL=app:${KEY}@${DB_HOST}${SUFFIX}\n")
+    Path(".env.production").write_text("DB_HOST=db.example\nSUFFIX=\n")
+    shop.store(key="k")
+    assert shop.push() == {"KEY": "add", "URL": "add"}
+    assert "SUFFIX is empty in .env.production:2" in shop.details["URL"]
+    Path(".env").unlink()
+    assert shop.push("--prune --force", 22) == {"KEY": "unchanged", "URL": "missing"}
+    assert ".env is missing" in shop.details["URL"]
+    monkeypatch.setattr(values, "find_older_variables", lambda *_: answer({"URL": "merge main"}))
+    assert (shop.push("", 22)["URL"], shop.details["URL"]) == ("older", "merge main")
+    assert shop.host == {"KEY": "k", "URL": "app:k@db.example"}
+    monkeypatch.setattr(values, "find_older_variables", lambda *_: answer({}))
+    assert shop.push("--only URL --force --prune") == {"URL": "delete"}
+
+
+def test_a_secret_without_a_value_to_send_says_why(shop):
+    shop.declare("KEY = {}\nEDITED = {}\nUNSET = {}", f'{DOTENV}[scopes]\nweb = ["KEY"]\n')
+    Path(".env.production").write_text("EDITED=made-up-4f7d2b9c\n# OTHER=fw://local.shop/production/other\n")
+    shop.store(key="k")
+    assert shop.push("", 22) == {"KEY": "add", "EDITED": "dotenv", "UNSET": "missing", "OTHER": "dotenv"}
+    assert "in plaintext in .env.production:1" in shop.details["EDITED"]
+    assert "has no value" in shop.details["UNSET"]
+    assert "does not declare it" in shop.details["OTHER"]
+    assert shop.push("--scope web") == {"KEY": "unchanged"}
