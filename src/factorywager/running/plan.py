@@ -1,9 +1,14 @@
-"""`build_plan`: work out the command that `run` starts, and everything that it gets."""
+"""`build_plan` works out the command that `fw run` starts, and the variables and files that it gets.
+
+The *caller* is whoever started `fw`, and ``parent`` holds the caller's environment variables. A *declared* variable has
+a table in the manifest. A *reference* is a value such as ``fw://SERVICE/NAME``, which is replaced by the secret. The
+*broker* is the proxy of `fw agent run`. It gives the command *placeholders* instead of secrets, except for the
+*revealed* variables, which the user has chosen.
+"""
 
 from __future__ import annotations
 
 import os
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..cli.project import current
@@ -16,7 +21,7 @@ from .recording import OriginTracker
 from .references import find_references, find_unresolved_in_dotenv
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ..model import Ref
     from ..project.delivery_record import VariableOrigin
@@ -25,23 +30,26 @@ if TYPE_CHECKING:
     from .declared import DeclaredValues
     from .resources import RunResources
 
-_NPM: Final = ("npm", "npx", "pnpm", "pnpx")
-_AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")  # those that `fw integrate` gives `fw agent mcp`
+_NPM_PROGRAMS: Final = ("npm", "npx", "pnpm", "pnpx")
+# The agents that `fw integrate` configures to start `fw agent mcp`.
+_AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")
 
 
 class CommandInput(NamedTuple):
-    """The command's arguments, environment and files.  Equal inputs need no restart.
+    """The command's arguments, environment and files. A watched command is not restarted while these stay equal.
 
     Attributes:
-        child_env: its environment.
+        child_env: the command's environment.
+        files: the values that are delivered as files, each with its file's description.
         npmrc: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
+        origins: where each delivered variable came from, so that a nested `fw` can tell it from the user's own.
     """
 
     argv: Sequence[str]
     child_env: ChildEnvironment
     files: Sequence[tuple[DeliveryFile, bytes]]
     npmrc: bytes | None = None
-    origins: Mapping[bytes, VariableOrigin] = {}  # for the record
+    origins: Mapping[bytes, VariableOrigin] = {}
 
     def __repr__(self) -> str:
         return f"CommandInput({self.child_env!r}, {len(self.files)} files)"
@@ -56,7 +64,7 @@ class RunPlan(NamedTuple):
         dotenv_overrides: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about dotenv files, shown on every run at a terminal, and otherwise once per directory.
         one_time_notices: notices that are shown once per directory.
-        loader_secrets: see `DeclaredValues`.
+        loader_secrets: for a start hook, the variables that the program's own dotenv loader may give a secret.
     """
 
     command_input: CommandInput
@@ -74,297 +82,432 @@ class RunPlan(NamedTuple):
 
 
 class _ResolvedCommand(NamedTuple):
-    """The command line, and the project that gives it values."""
+    """The command line, and the project that gives it values.
+
+    Attributes:
+        scope: the name of the set of declared variables that the command is limited to.
+        masks_output, profile: what the command's ``[commands.NAME]`` table asks for, if it has one.
+    """
 
     argv: Sequence[str]
     project: Project | None = None
     scope: str | None = None
     masks_output: bool = False
-    profile: str | None = None  # of a command in the manifest
+    profile: str | None = None
 
 
 def build_plan(resources: RunResources) -> RunPlan:
-    """The plan as of now.  It opens the resources that have to exist before a value is read.
+    """Read the current values, and return the plan for the command.
+
+    This also opens the files, leases and watch that the command needs in ``resources``, and sets its ``watched_paths``.
 
     Raises:
         FactoryWagerError: the manifest is wrong, or a value is missing or cannot be delivered.
     """
-    request, broker = resources.request, resources.broker
+    request = resources.request
+    broker = resources.broker
     command = _find_command(resources)
-    parent, warnings, advice, mentions = read_own_environment(), list[str](), list[str](), list[str]()
-    if broker is not None and not request.is_sandboxed:  # no server outside can be reached from there
+    parent = read_own_environment()
+    if broker is not None and not request.is_sandboxed:  # a sandbox cannot reach a shared server anyway
         from .shared_servers import reject_server_commands
 
         reject_server_commands(command.argv)
-    is_brokered = BROKER.encode() in parent  # the placeholders are there already
+
+    # The function is called only if there is a prompt, and sees `parent` as it is at that time.
     unlocker = resources.session.unlocker
     unlocker.expect_refs(lambda: _list_referenced_refs(resources, command, parent))
-    declared = None if is_brokered else _find_declared(resources, command, warnings, advice, mentions)
+
+    warnings: list[str] = []
+    advice: list[str] = []
+    notices: list[str] = []
+    declared = None
+    # A caller that runs under a broker has its placeholders already, and gets no stored value.
+    is_caller_brokered = BROKER.encode() in parent
+    if not is_caller_brokered:
+        declared = _read_declared_values(
+            resources, command, warn=warnings.append, advise=advice.append, mention=notices.append
+        )
+
+    # Remove the inherited values that an earlier `fw` delivered, and that this run replaces.
     tracker = OriginTracker(command.project, resources.session.settings, declared)
-    kept = [*request.excluded_names, *(() if broker is None else broker.revealed_names)]
-    parent = tracker.remove_replaced(parent, kept, everything=broker is not None)
-    allowed = () if is_brokered else None if broker is None else broker.revealed_names
+    kept_names = list(request.excluded_names)
+    if broker is not None:
+        kept_names += broker.revealed_names
+    parent = tracker.remove_replaced(parent, kept_names, everything=broker is not None)
+
     if command.project is None and not request.env_file:
         warnings += _check_dotenv_references(parent)
-    wanted = EnvironmentRequest(request.env_file, request.only, request.excluded_names, not request.no_inherit, allowed)
-    prepared, npmrc = _prepare(resources, command.argv, parent, wanted, declared, warnings)
-    if broker is not None or any("codex" in word for word in command.argv):
-        from .shared_servers import avoid_codex_server
-
-        prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
-    profile = ",".join(resources.session.settings.profiles) or command.profile
-    if profile and (broker is not None or any(agent in word for word in command.argv for agent in _AGENTS)):
-        selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw agent mcp` must use it too
-        prepared = prepared._replace(environment={**prepared.environment, **selected})
-    if any(b"op://" in value for value in prepared.environment.values()):
-        warnings += _check_op_references(
-            prepared, command.argv, request.env_file, () if declared is None else declared.known_names
-        )
-    is_chosen = request.env_file or request.only or request.excluded_names or command.scope
-    has_values = prepared.secret_values or (
-        declared is not None and (declared.values or declared.files or declared.is_imported)
+    selection = _build_environment_request(resources, is_caller_brokered=is_caller_brokered)
+    child_env, npmrc = _build_child_environment(
+        resources, command.argv, parent, selection, declared, warn=warnings.append
     )
-    overriding = {} if declared is None or broker is not None else declared.dotenv_overrides
-    origins = tracker.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
+    child_env = _add_agent_variables(resources, command, child_env)
+    warnings += _check_op_references(child_env, command.argv, request.env_file, declared)
+
+    origins = {}
+    if broker is None:
+        origins = tracker.find_origins(child_env, has_unlocked=bool(unlocker.keys))
+
+    dotenv_overrides = {}
+    if broker is None and declared is not None:
+        for name, value in declared.dotenv_overrides.items():
+            if parent.get(name) != value:
+                dotenv_overrides[name] = value
+
+    gets_values = bool(child_env.secret_values)
+    files: Sequence[tuple[DeliveryFile, bytes]] = ()
+    loader_secrets: Collection[bytes] = ()
+    if declared is not None:
+        gets_values = bool(gets_values or declared.values or declared.files or declared.is_imported)
+        files = declared.files
+        loader_secrets = declared.loader_secrets
+
+    has_chosen_variables = request.env_file or request.only or request.excluded_names or command.scope
+    needs_no_explanation = gets_values or has_chosen_variables or warnings or broker is not None
     return RunPlan(
-        CommandInput(command.argv, prepared, () if declared is None else declared.files, npmrc, origins),
-        request.masks_output or command.masks_output,
-        command.project,
-        not (is_chosen or has_values or warnings or broker is not None),
-        {name: value for name, value in overriding.items() if parent.get(name) != value},
-        warnings,
-        advice,
-        mentions,
-        () if declared is None else declared.loader_secrets,
+        command_input=CommandInput(command.argv, child_env, files=files, npmrc=npmrc, origins=origins),
+        masks_output=request.masks_output or command.masks_output,
+        project=command.project,
+        is_empty=not needs_no_explanation,
+        dotenv_overrides=dotenv_overrides,
+        warnings=warnings,
+        advice=advice,
+        one_time_notices=notices,
+        loader_secrets=loader_secrets,
+    )
+
+
+def _find_command(resources: RunResources) -> _ResolvedCommand:
+    """Load the current directory's project if there is one, and expand a command that is given as ``@NAME``."""
+    session = resources.session
+    request = resources.request
+    argv = request.command
+    is_manifest_command = argv[0].startswith("@")
+    needs_project = (
+        is_manifest_command or request.scope is not None or request.has_profile or resources.broker is not None
+    )
+    if not needs_project:
+        from ..project.location import get_current_directory, may_have_project
+
+        if not may_have_project(get_current_directory()):
+            return _ResolvedCommand(argv)
+
+    try:
+        if request.is_for_hook:
+            project = current.project(session)
+        else:
+            # The session's cached project would be out of date when a watch builds the plan again.
+            project = current.load_project(session, session.settings.profiles)
+    except NotFoundError:
+        if needs_project:
+            raise
+        return _ResolvedCommand(argv)
+
+    resources.watched_paths = [*project.existing_paths, *project.missing_paths, *project.source_files]
+    if is_manifest_command:
+        return _find_manifest_command(resources, project, argv[0].removeprefix("@"))
+    return _ResolvedCommand(argv, project, request.scope)
+
+
+def _find_manifest_command(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
+    """Return the command of a ``[commands.NAME]`` table and start its watch, if the user has allowed the project."""
+    from ..project.trust import Trust
+
+    session = resources.session
+    request = resources.request
+    commands = project.manifest.commands
+    definition = commands.get(name)
+    if definition is None:
+        from ..model.suggestions import suggest_name
+
+        suggestion = suggest_name(name, commands)
+        if suggestion:
+            hint = f"did you mean @{suggestion}?"
+        elif commands:
+            known_names = ", ".join(f"@{command_name}" for command_name in commands)
+            hint = f"use one of: {known_names}"
+        else:
+            hint = f"define it under [commands.{name}]"
+        raise ArgumentValueError(f"no command named @{name} in factorywager.toml", hint=hint)
+
+    # A profile that the user has selected wins over the command's own.
+    command_profile = definition.get("profile")
+    applied_profile = None if session.settings.profiles else command_profile
+    if applied_profile:
+        project = current.load_project(session, [applied_profile])
+
+    trust = Trust()
+    watched_paths = [*project.existing_paths, *project.missing_paths, *project.source_files]
+    trust_record = trust.locate_record(project)
+    if trust_record:
+        watched_paths.append(trust_record)
+    resources.watched_paths = watched_paths
+    trust.require(project, f"@{name} was not run", applied_profile)
+
+    watch_mode = definition.get("watch", "no")
+    if watch_mode != "no":
+        default_signal = "SIGTERM" if watch_mode == "restart" else "SIGHUP"
+        resources.start_watch(watch_mode, definition.get("signal") or default_signal)
+    return _ResolvedCommand(
+        argv=[*definition["run"], *request.command[1:]],
+        project=project,
+        scope=request.scope or definition.get("scope"),
+        masks_output=bool(definition.get("mask")),
+        profile=command_profile,
     )
 
 
 def _list_referenced_refs(
     resources: RunResources, command: _ResolvedCommand, parent: Mapping[bytes, bytes]
 ) -> Iterator[Ref]:
-    """Yield the entries that `prepare_environment` will resolve, so an earlier prompt can name them."""
+    """Yield the entries that `prepare_environment` will read for references, so an earlier prompt can list them."""
     from ..formats.dotenv import read_values
     from ..system.files.reading import read_regular_file
 
-    request, broker = resources.request, resources.broker
+    request = resources.request
     variables = dict(parent)
-    for path in filter(os.path.isfile, request.env_file):  # a pipe can be read only once
-        written = read_values(read_regular_file(path, 1 << 24), path, {})
-        variables |= {encode_name(name): os.fsencode(value) for name, value in written.items()}
-    hidden = {
-        *map(
-            encode_name, [*request.excluded_names, *(command.project.manifest.declarations if command.project else ())]
-        )
-    }
-    admitted = {*map(encode_name, request.only)} or {*variables}
-    if broker is not None:
-        admitted &= {*map(encode_name, broker.revealed_names)}
+    for path in request.env_file:
+        if not os.path.isfile(path):  # a pipe can be read only once
+            continue
+        contents = read_regular_file(path, 1 << 24)
+        for variable, value in read_values(contents, path, {}).items():
+            variables[encode_name(variable)] = os.fsencode(value)
+
+    resolved_names = set(map(encode_name, request.only)) if request.only else set(variables)
+    resolved_names -= set(map(encode_name, request.excluded_names))
+    if command.project is not None:
+        resolved_names -= set(map(encode_name, command.project.manifest.declarations))
+    if resources.broker is not None:
+        resolved_names &= set(map(encode_name, resources.broker.revealed_names))
+
     for name, reference in find_references(variables, "the environment", whole=False).items():
-        if name in admitted and name not in hidden:
+        if name in resolved_names:
             yield reference.ref
 
 
-def _find_command(resources: RunResources) -> _ResolvedCommand:
-    session, request = resources.session, resources.request
-    words = request.command
-    command_name = words[0][1:] if words[0].startswith("@") else None
-    needed = (
-        command_name is not None or request.scope is not None or request.has_profile or resources.broker is not None
-    )
-    if not needed:
-        from ..project.location import get_current_directory, may_have_project
-
-        if not may_have_project(get_current_directory()):
-            return _ResolvedCommand(words)
-    try:
-        project = (
-            current.project(session)
-            if request.is_for_hook
-            else current.load_project(session, session.settings.profiles)
-        )
-    except NotFoundError:
-        if needed:
-            raise
-        return _ResolvedCommand(words)
-    resources.watched_paths = [*project.existing_paths, *project.missing_paths, *project.source_files]
-    return (
-        _ResolvedCommand(words, project, request.scope)
-        if command_name is None
-        else _find_manifest_command(resources, project, command_name)
-    )
-
-
-def _find_manifest_command(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
-    """Take a command from the manifest, once its user has allowed that."""
-    from ..project.trust import Trust
-
-    session, request = resources.session, resources.request
-    definition = project.manifest.commands.get(name)
-    if definition is None:
-        from ..model.suggestions import suggest_name
-
-        known = ", ".join(f"@{each}" for each in project.manifest.commands)
-        hint = f"use one of: {known}" if known else f"define it under [commands.{name}]"
-        if suggestion := suggest_name(name, project.manifest.commands):
-            hint = f"did you mean @{suggestion}?"
-        raise ArgumentValueError(f"no command named @{name} in factorywager.toml", hint=hint)
-    profile = definition.get("profile")
-    if profile and not session.settings.profiles:
-        project = current.load_project(session, [profile])
-    trust = Trust()
-    resources.watched_paths = [
-        *project.existing_paths,
-        *project.missing_paths,
-        *project.source_files,
-        *filter(None, [trust.locate_record(project)]),
-    ]
-    trust.require(project, f"@{name} was not run", None if session.settings.profiles else profile)
-    masks_output, watch_mode = bool(definition.get("mask")), definition.get("watch", "no")
-    if watch_mode != "no":
-        resources.start_watch(
-            watch_mode, definition.get("signal") or ("SIGTERM" if watch_mode == "restart" else "SIGHUP")
-        )
-    return _ResolvedCommand(
-        [*definition["run"], *request.command[1:]],
-        project,
-        request.scope or definition.get("scope"),
-        masks_output,
-        profile,
-    )
-
-
-def _find_declared(
-    resources: RunResources, command: _ResolvedCommand, warnings: list[str], advice: list[str], mentions: list[str]
+def _read_declared_values(
+    resources: RunResources,
+    command: _ResolvedCommand,
+    *,
+    warn: Callable[[str], None],
+    advise: Callable[[str], None],
+    mention: Callable[[str], None],
 ) -> DeclaredValues | None:
-    """The values that the project gives the command."""
+    """Return the values that the project gives the command, or ``None`` if there is no project.
+
+    Args:
+        warn, advise, mention: receive the messages about dotenv files; see `DeliveryRequest`.
+    """
     project = command.project
     if project is None:
         return None
     from .declared import match_declared_case, resolve_declared, select_declared
 
-    session, request, broker = resources.session, resources.request, resources.broker
+    session = resources.session
+    request = resources.request
+    broker = resources.broker
     manifest = project.manifest
-    only, excluded_names = (
-        match_declared_case(request.only, manifest),
-        match_declared_case(request.excluded_names, manifest),
-    )
-    names = select_declared(manifest, command.scope, only, excluded_names, "run" if broker is None else "broker")
+
+    only = match_declared_case(request.only, manifest)
+    excluded_names = match_declared_case(request.excluded_names, manifest)
+    level = "run" if broker is None else "broker"
+    names = select_declared(manifest, command.scope, only, excluded_names, level)
     if broker is not None:
         names = broker.select_variables(project, names)
+
     if not request.is_for_hook:
         resources.open_for_declarations(manifest, names)
     leases = None if resources.leases is None else resources.leases.leases
     resolver = current.create_resolver(session, project, resources.ask, leases)
-    imported = None
+
+    dotenv_request = None
     if manifest.dotenvs or manifest.members:
         from ..project.dotenv.delivery import DeliveryRequest, make_name_filter
 
-        may_deliver = make_name_filter(manifest, names, only, excluded_names, is_scoped=command.scope is not None)
-        imported = DeliveryRequest(
-            resolver.environment,
-            warnings.append,
-            command.argv,
+        is_selected = make_name_filter(manifest, names, only, excluded_names, is_scoped=command.scope is not None)
+
+        def is_revealed_and_selected(name: str) -> bool:
+            assert broker is not None
+            return name in broker.revealed_names and is_selected(name)
+
+        dotenv_request = DeliveryRequest(
+            environment=resolver.environment,
+            warn=warn,
+            argv=command.argv,
             requested=only,
-            may_deliver=may_deliver
-            if broker is None
-            else lambda name: name in broker.revealed_names and may_deliver(name),
+            may_deliver=is_selected if broker is None else is_revealed_and_selected,
             callers_first=not request.no_inherit,
-            advise=advice.append,
-            mention=mentions.append,
-            # a placeholder does not show whether a reference can deliver the value
+            advise=advise,
+            mention=mention,
             may_edit=broker is None,  # a placeholder does not show whether a reference can deliver the value
         )
+
     try:
         may_ask = resources.has_answers or (session.can_prompt_at_terminal and manifest.may_prompt)
-        find = partial(resolve_declared, is_for_hook=request.is_for_hook) if broker is None else broker.resolve_declared
-        found = session.run(find(resolver, names, ask=may_ask, imported=imported))
-        if found.files:
-            resources.open_folder([file.variable for file, _ in found.files])
-        return found if command.scope is None else found._replace(settings={})
+        if broker is None:
+            flow = resolve_declared(
+                resolver, names, ask=may_ask, imported=dotenv_request, is_for_hook=request.is_for_hook
+            )
+        else:
+            flow = broker.resolve_declared(resolver, names, ask=may_ask, imported=dotenv_request)
+        declared = session.run(flow)
+        if declared.files:
+            resources.open_folder([file.variable for file, _ in declared.files])
+        if command.scope is not None:
+            # A scope also excludes the undeclared variables of the dotenv files.
+            declared = declared._replace(settings={})
+        return declared
     finally:
-        if imported is not None:
-            resources.watched_paths += [path for layout in resolver.dotenv.layouts for path in layout.watched]
+        # After an error too, so that a watch notices when the user fixes a file.
+        if dotenv_request is not None:
+            for layout in resolver.dotenv.layouts:
+                resources.watched_paths += layout.watched
             resources.watched_paths += resolver.dotenv.watched
         resolver.close()
 
 
 def _check_dotenv_references(parent: Mapping[bytes, bytes]) -> list[str]:
-    """The warnings about a ``.env`` file that has references, where there is no project.
+    """Return a warning if ``.env`` has references. Outside a project, nothing resolves them.
 
     Raises:
-        NotFoundError: its secrets were imported, and the manifest is gone.
+        NotFoundError: the file's secrets were imported, and the manifest is gone.
     """
-    referring, imported = find_unresolved_in_dotenv(parent)
-    if imported:
+    referring_names, imported_names = find_unresolved_in_dotenv(parent)
+    if imported_names:
         raise NotFoundError(
-            f"factorywager.toml is missing, so the command would not get {', '.join(imported)}",
+            f"factorywager.toml is missing, so the command would not get {', '.join(imported_names)}",
             hint="restore factorywager.toml, or run `fw import` to recreate it",
         )
-    return (
-        ["the references in .env were not resolved; use `fw run --env-file .env` to resolve them"] if referring else []
+    if referring_names:
+        return ["the references in .env were not resolved; use `fw run --env-file .env` to resolve them"]
+    return []
+
+
+def _build_environment_request(resources: RunResources, *, is_caller_brokered: bool) -> EnvironmentRequest:
+    """Return the user's choice of variables, and the variables whose references may be resolved."""
+    resolvable: Collection[str] | None
+    if is_caller_brokered:
+        resolvable = ()
+    elif resources.broker is not None:
+        resolvable = resources.broker.revealed_names
+    else:
+        resolvable = None  # all of them
+
+    request = resources.request
+    return EnvironmentRequest(
+        files=request.env_file,
+        only=request.only,
+        excluded_names=request.excluded_names,
+        inherit=not request.no_inherit,
+        resolvable=resolvable,
     )
 
 
+def _build_child_environment(
+    resources: RunResources,
+    argv: Sequence[str],
+    parent: Mapping[bytes, bytes],
+    selection: EnvironmentRequest,
+    declared: DeclaredValues | None,
+    *,
+    warn: Callable[[str], None],
+) -> tuple[ChildEnvironment, bytes | None]:
+    """Return the command's environment with its references resolved, and `CommandInput.npmrc`.
+
+    npm and pnpm also get the registry credentials that were moved from their configuration files to the store.
+    """
+    session = resources.session
+    program = os.path.basename(argv[0])
+    is_npm = program in _NPM_PROGRAMS
+    is_brokered = selection.resolvable is not None
+
+    if is_npm:
+        from .npm_credentials import find_unneeded_logins, list_npm_references  # the import takes 2 ms
+
+        npm_references = list_npm_references(parent)
+        parent = {**parent, **npm_references}
+        unneeded_logins = {}
+        if not selection.only:
+            unneeded_logins = session.run(find_unneeded_logins(session.operations, argv, npm_references))
+        if unneeded_logins:
+            selection = selection._replace(excluded_names=[*selection.excluded_names, *unneeded_logins])
+            entry_names = ", ".join(sorted(set(unneeded_logins.values())))
+            warn(
+                f"skipped the protected {entry_names}; "
+                "if a script needs it, start the npm command in that script with `fw run`"
+            )
+        if selection.resolvable is not None:
+            # These values are read only to be exchanged for placeholders below.
+            login_variables = [os.fsdecode(name) for name in npm_references if name.startswith(b"npm_")]
+            selection = selection._replace(resolvable=[*selection.resolvable, *login_variables])
+
+    child_env = session.run(prepare_environment(session.operations, parent, selection, declared))
+    if resources.broker is not None:
+        child_env = resources.broker.route_environment(program, child_env, parent)
+
+    npmrc = None
+    if is_npm:
+        from .npm_credentials import build_global_npmrc, replace_with_placeholders
+
+        if is_brokered:
+            child_env = session.run(replace_with_placeholders(child_env))
+        if not resources.request.is_sandboxed:  # the file's path would not exist in the sandbox
+            npmrc = session.run(build_global_npmrc(argv[0], child_env))
+    return child_env, npmrc
+
+
+def _add_agent_variables(
+    resources: RunResources, command: _ResolvedCommand, child_env: ChildEnvironment
+) -> ChildEnvironment:
+    """Return the environment with the variables that a coding agent needs, if the command may start one."""
+    has_broker = resources.broker is not None
+    may_start_codex = has_broker or any("codex" in word for word in command.argv)
+    if may_start_codex:
+        from .shared_servers import avoid_codex_server
+
+        child_env = child_env._replace(environment=avoid_codex_server(child_env.environment))
+
+    profile = ",".join(resources.session.settings.profiles) or command.profile
+    if not profile:
+        return child_env
+    may_start_agent = has_broker or any(agent in word for word in command.argv for agent in _AGENTS)
+    if may_start_agent:
+        # The `fw agent mcp` that the agent starts must use the same profile.
+        environment = {**child_env.environment, PROFILE.variable.encode(): os.fsencode(profile)}
+        child_env = child_env._replace(environment=environment)
+    return child_env
+
+
 def _check_op_references(
-    prepared: ChildEnvironment, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]
+    child_env: ChildEnvironment, argv: Sequence[str], env_files: Sequence[str], declared: DeclaredValues | None
 ) -> list[str]:
-    """The warning about 1Password references that the command inherits.  The resolver warns of declared ones."""
+    """Return a warning if the command gets unresolved 1Password references. The resolver warns of declared ones."""
+    if not any(b"op://" in value for value in child_env.environment.values()):
+        return []
     from ..model.op_references import describe_unresolved, has_op_reference, runs_op
     from ..model.shell import quote_argument
 
     if runs_op(argv):
         return []
-    if written := [
-        os.fsdecode(name) for name, value in prepared.file_literals.items() if has_op_reference(os.fsdecode(value))
-    ]:
+
+    names_in_files = []
+    for name, value in child_env.file_literals.items():
+        if has_op_reference(os.fsdecode(value)):
+            names_in_files.append(os.fsdecode(name))
+    if names_in_files:
+        problem = describe_unresolved(names_in_files, "the env file")
+        paths = " ".join(map(quote_argument, env_files))
         return [
-            f"{describe_unresolved(written, 'the env file')}; run `fw import {' '.join(map(quote_argument, files))}` "
-            f"to store the values, or let op resolve them: `fw run --env-file FILE -- op run -- COMMAND`"
+            f"{problem}; run `fw import {paths}` to store the values, "
+            "or let op resolve them: `fw run --env-file FILE -- op run -- COMMAND`"
         ]
-    names = [
-        os.fsdecode(name)
-        for name, value in prepared.environment.items()
-        if value.startswith(b"op://") and name not in declared
-    ]
-    if not names:
-        return []
-    return [f"{describe_unresolved(names, 'the environment')}; use `op run` to resolve references"]
 
-
-def _prepare(
-    resources: RunResources,
-    argv: Sequence[str],
-    parent: Mapping[bytes, bytes],
-    wanted: EnvironmentRequest,
-    declared: DeclaredValues | None,
-    warnings: list[str],
-) -> tuple[ChildEnvironment, bytes | None]:
-    """The environment, and the configuration file that npm gets if the command is npm."""
-    session, broker, name = resources.session, resources.broker, os.path.basename(argv[0])
-    if name in _NPM:
-        from .npm_credentials import find_unneeded_logins, list_npm_references  # costs 2 ms
-
-        npm_references = list_npm_references(parent)
-        parent = {**parent, **npm_references}
-        if not wanted.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, npm_references))):
-            wanted = wanted._replace(excluded_names=[*wanted.excluded_names, *skipped])
-            warnings.append(
-                f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
-                f"npm command in that script with `fw run`"
-            )
-        if wanted.resolvable is not None:
-            wanted = wanted._replace(
-                resolvable=[*wanted.resolvable, *(os.fsdecode(each) for each in npm_references if each[:4] == b"npm_")]
-            )
-    prepared = session.run(prepare_environment(session.operations, parent, wanted, declared))
-    if broker is not None:
-        prepared = broker.route_environment(name, prepared, parent)
-    if name not in _NPM:
-        return prepared, None
-    from .npm_credentials import build_global_npmrc, replace_with_placeholders
-
-    if wanted.resolvable is not None:
-        prepared = session.run(replace_with_placeholders(prepared))
-    if resources.request.is_sandboxed:  # the file's path would lead nowhere there
-        return prepared, None
-    return prepared, session.run(build_global_npmrc(argv[0], prepared))
+    declared_names = () if declared is None else declared.known_names
+    inherited_names = []
+    for name, value in child_env.environment.items():
+        if value.startswith(b"op://") and name not in declared_names:
+            inherited_names.append(os.fsdecode(name))
+    if inherited_names:
+        problem = describe_unresolved(inherited_names, "the environment")
+        return [f"{problem}; use `op run` to resolve references"]
+    return []
