@@ -1,16 +1,24 @@
 """Map a name or pattern that the user typed to a stored entry, and an entry back to its variable.
 
-In a project's services, ``STRIPE_KEY`` and ``stripe-key`` mean the same entry. If both exist, a declared variable means
-the one that `run` uses, and with ``--service`` or a reference the exact name wins. Other services take names as given.
-A new entry gets the name as typed, by which the library, Bun and references read it, unless that name is a variable.
+An *entry* is a stored secret, identified by a service and a name. A *declaration* is a variable's table in the
+manifest. ``STRIPE_KEY``, ``stripe-key`` and ``stripe_key`` are *spellings* of one name, and ``stripe-key`` is the
+*usual* one for an entry. The *candidates* of a typed name are the entries that it may mean. The *shared service* is the
+one that is used outside projects. A *fixed name* is one that `store-token`, `store-db` or `generate-jwt` keeps there.
+A name is *exact* if the user has also given its service, with ``--service`` or in a reference (``fw://SERVICE/NAME``).
 
-Reading falls back to the service that all projects share. A change stays in the project and in the selected profile.
+In a project's services, all spellings mean the same entry. If several exist, an exact name means the entry that is
+spelled like it, and a declared variable means the one that `fw run` uses. Other services take names as given.
+
+A new entry gets the name as typed, because the library, Bun and references read it by that name. In a project, a name
+that stands for a variable gets the usual spelling instead.
+
+Reading falls back to the shared service. A change stays in the project and in the selected profile.
 """
 
 from __future__ import annotations
 
 import os
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
@@ -29,90 +37,121 @@ if TYPE_CHECKING:
     from ..session import Session
 
 LOCAL_STORES: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
-"""The stores that are asked only for a hint; a server may take long to answer."""
+"""The stores that answer fast enough for a lookup that only improves a message."""
 
 
 # --- from a name to its entry -----------------------------------------------------------------
 
 
 def resolve_for_reading(session: Session, name: str) -> Ref:
-    """The entry that a name means, whether or not it exists."""
+    """Return the entry that a name means, whether or not it exists."""
     session.tolerate_broken_manifest((name,))
-    if _is_outside_project(session, name) and len(set(list_candidates(session, name))) == 1:
-        return session.ref(name)
-    found = find_entry(session, name) or find_shared_entry(session, name)
-    return found or _name_new_entry(session, name, is_exact=not _uses_project(session, name))
+    if not _is_in_project_service(session, name):
+        candidates = set(list_candidates(session, name))
+        if len(candidates) == 1:
+            return session.ref(name)
+
+    existing = find_entry(session, name) or find_shared_entry(session, name)
+    if existing is not None:
+        return existing
+    return _name_new_entry(session, name, is_exact=not _uses_project(session, name))
 
 
 def resolve_for_changing(session: Session, name: str) -> Ref:
-    """Like `resolve_for_reading`, but never an inherited profile's entry, and a shared one only if `is_fixed_name`."""
-    if _is_outside_project(session, name):
+    """Return the entry to change for a name, whether or not it exists.
+
+    Unlike `resolve_for_reading`, this never returns an inherited profile's entry, and it falls back to the shared
+    service only for a fixed name.
+    """
+    if not _is_in_project_service(session, name):
         return session.ref_to_write(name)
-    if (found := find_entry(session, name, reading=False)) is not None:
-        return _select_profile(session, name, found)
-    shared = find_shared_entry(session, name) if is_fixed_name(session, name) else None
-    return shared or _name_new_entry(session, name, is_exact=not _uses_project(session, name))
+
+    existing = find_entry(session, name, reading=False)
+    if existing is not None:
+        return _map_to_selected_profile(session, name, existing)
+    if is_fixed_name(session, name):
+        shared = find_shared_entry(session, name)
+        if shared is not None:
+            return shared
+    return _name_new_entry(session, name, is_exact=not _uses_project(session, name))
 
 
 def resolve_for_storing(session: Session, name: str, *, is_plain: bool = False) -> Ref:
-    """The entry to which a new value goes. Warns of each entry with the same name that keeps its value.
+    """Return the entry to which a new value goes, and warn of each entry with the same name that keeps its value.
 
     Args:
-        is_plain: whether the name is a reference that the command has made of a name without a service.
+        is_plain: whether the user typed a name without a service, which the command has turned into a reference. Such
+            a reference does not count as exact.
     """
     ref = session.ref_to_write(name)
-    if not _is_outside_project(session, name):
-        found = None
-        with nullcontext() if _uses_project(session, name) else suppress(AccessDeniedError):  # it may be write-only
-            found = find_first_existing(session, list_candidates(session, name, reading=False))
-        is_exact = not (is_plain or _uses_project(session, name))
-        typed = ref.name
-        if found is None:
+    if _is_in_project_service(session, name):
+        typed_name = ref.name
+        uses_project = _uses_project(session, name)
+        is_exact = not (is_plain or uses_project)
+        try:
+            existing = find_first_existing(session, list_candidates(session, name, reading=False))
+        except AccessDeniedError:
+            if uses_project:
+                raise
+            existing = None  # a service that the user has specified may be write-only
+
+        if existing is None:
             ref = _name_new_entry(session, name, is_exact=is_exact)
         else:
-            ref = _select_profile(session, name, found)
-        if ref.name != typed and (is_exact or not looks_like_variable(typed)):
-            _explain_stored_name(session, typed, ref, is_exact=is_exact)
-    if (other := _find_shared_duplicate(session, name, ref)) is not None:
+            ref = _map_to_selected_profile(session, name, existing)
+        expects_typed_name = is_exact or not looks_like_variable(typed_name)
+        if expects_typed_name and ref.name != typed_name:
+            _explain_stored_name(session, typed_name, ref, is_exact=is_exact)
+
+    shared = _find_shared_duplicate(session, name, ref)
+    if shared is not None:
         session.output.warning(
-            f"this changes only {ref}; the shared secret {other} keeps its value (add `--service {other.service}` to "
-            f"change it instead)"
+            f"this changes only {ref}; the shared secret {shared} keeps its value "
+            f"(add `--service {shared.service}` to change it instead)"
         )
     _warn_of_duplicate_spelling(session, ref)
     return ref
 
 
 def resolve_fixed_name(session: Session, name: str) -> Ref:
-    """`resolve_for_storing` for `store-token` and `generate-jwt`, whose new entries go to the shared service."""
-    new, candidates = Ref(session.shared_service or session.service, name), list(list_candidates(session, name))
-    found = None if set(candidates) == {new} else find_first_existing(session, candidates)
-    return new if found is None else _select_profile(session, name, found)
+    """Return the entry that `store-token` or `generate-jwt` writes. A new one goes to the shared service."""
+    new_entry = Ref(session.shared_service or session.service, name)
+    candidates = list(list_candidates(session, name))
+    if set(candidates) == {new_entry}:
+        return new_entry
+    existing = find_first_existing(session, candidates)
+    if existing is None:
+        return new_entry
+    return _map_to_selected_profile(session, name, existing)
 
 
 def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | None:
-    """The first of `list_candidates` that exists."""
-    found = find_first_existing(session, list_candidates(session, name, reading=reading))
-    if (
-        found is not None
-        and session.store in LOCAL_STORES
-        and (other := _find_shared_duplicate(session, name, found)) is not None
-    ):
-        session.output.warning(
-            f"using {found}; to use the shared secret {other} instead, add `--service {other.service}`"
-        )
+    """Return the first of `list_candidates` that exists. Warn if it hides a shared entry or has a legacy name."""
+    entry = find_first_existing(session, list_candidates(session, name, reading=reading))
+    if entry is None:
+        return None
+
+    if session.store in LOCAL_STORES:
+        shared = _find_shared_duplicate(session, name, entry)
+        if shared is not None:
+            session.output.warning(
+                f"using {entry}; to use the shared secret {shared} instead, add `--service {shared.service}`"
+            )
+
     requested = session.ref(name)
-    if found is not None and variable_to_entry_name(found.name) != variable_to_entry_name(requested.name):
+    usual_name = variable_to_entry_name(requested.name)
+    if variable_to_entry_name(entry.name) != usual_name:
         from ...project.legacy_names import get_alternate_ref
 
-        if found == get_alternate_ref(Ref(found.service, variable_to_entry_name(requested.name))):
+        if entry == get_alternate_ref(Ref(entry.service, usual_name)):
             session.output.warning(
-                f"{requested} not found; using {found}, which is the same variable under another name"
+                f"{requested} not found; using {entry}, which is the same variable under another name"
             )
-    return found
+    return entry
 
 
 def find_shared_entry(session: Session, name: str) -> Ref | None:
-    """In a project, the entry of that name in the service that all projects share."""
+    """Return the shared entry that a name falls back to in a project. Tell the user, unless it is a fixed name."""
     ref = find_first_existing(session, list_shared_candidates(session, name))
     if ref is not None and not is_fixed_name(session, name):
         session.output.note(f"Not found in {session.service}; using {ref}, which all projects share.")
@@ -120,171 +159,230 @@ def find_shared_entry(session: Session, name: str) -> Ref | None:
 
 
 def list_candidates(session: Session, name: str, *, reading: bool = True) -> Iterator[Ref]:
-    """Yield the entries of the store in use that a name may mean, the strongest first, without the shared ones.
+    """Yield the entries of the selected store that a name may mean, in order of precedence, without the shared ones.
 
     Args:
-        reading: whether to include the names that an earlier `migrate` may have given a variable.
+        reading: whether to include every name that an earlier `migrate` may have given a variable.
     """
     ref = session.ref(name)
-    is_named, is_project = not _uses_project(session, name), not _is_outside_project(session, name)
-    services = [ref.service] if is_named else session.services
+    uses_project = _uses_project(session, name)
+    is_in_project_service = _is_in_project_service(session, name)
+    services = session.services if uses_project else [ref.service]
     project = find_project(session, ref.service)
-    declaration = project and find_declaration(project.manifest, ref.name)
-    if declaration is not None and not is_named and (refs := _list_declared_entries(session, declaration)):
-        if ref.name not in (declaration.variable, declaration.entry):
-            yield from (Ref(service, name) for service in services)
-        yield from refs
-    else:
-        names = [ref.name]
-        if project is not None and declaration is not None:
-            names += [each.name for each in project.manifest.list_refs(declaration, "store", ref.service)]
-        elif is_project:
-            names += _list_spellings(ref.name)
-        elif reading and name == ref.name and not session.has_named_service:
-            names.append(_find_migrated_name(name))
-        yield from (Ref(service, each) for service in services for each in dict.fromkeys(names))
-    if reading or (is_project and declaration is None and not is_typed_as_variable(ref.name)):
-        from ...project.legacy_names import get_alternate_ref
+    declaration = None if project is None else find_declaration(project.manifest, ref.name)
 
-        usual = variable_to_entry_name(ref.name) if is_project and is_typed_as_variable(ref.name) else ref.name
-        for other in filter(None, (get_alternate_ref(Ref(service, usual)) for service in services)):
-            if declaration is None or not list_declarations(session, other):  # DB_PASSWORD is not DATABASE_PASSWORD
-                yield other
+    declared_entries = []
+    if declaration is not None and uses_project:
+        declared_entries = _list_declared_entries(session, declaration)
+
+    if declaration is not None and declared_entries:
+        is_other_spelling = ref.name not in (declaration.variable, declaration.entry)
+        if is_other_spelling:
+            for service in services:
+                yield Ref(service, name)
+        yield from declared_entries
+    else:
+        entry_names = [ref.name]
+        if project is not None and declaration is not None:
+            entry_names += [entry.name for entry in project.manifest.list_refs(declaration, "store", ref.service)]
+        elif is_in_project_service:
+            entry_names += _list_spellings(ref.name)
+        elif reading and name == ref.name and not session.has_named_service:
+            entry_names.append(_find_migrated_name(name))
+        for service in services:
+            for entry_name in dict.fromkeys(entry_names):
+                yield Ref(service, entry_name)
+
+    is_project_variable = is_in_project_service and is_typed_as_variable(ref.name)
+    is_undeclared_entry = is_in_project_service and declaration is None and not is_project_variable
+    if reading or is_undeclared_entry:
+        current_name = variable_to_entry_name(ref.name) if is_project_variable else ref.name
+        yield from _list_legacy_candidates(session, services, current_name, is_declared=declaration is not None)
+
+
+def _list_legacy_candidates(
+    session: Session, services: Iterable[str], name: str, *, is_declared: bool
+) -> Iterator[Ref]:
+    """Yield the entries in which another version of `migrate` may have stored the same variable."""
+    from ...project.legacy_names import get_alternate_ref
+
+    for service in services:
+        alternate = get_alternate_ref(Ref(service, name))
+        if alternate is None:
+            continue
+        # If both are declared, DB_PASSWORD and DATABASE_PASSWORD are separate variables.
+        if is_declared and list_declarations(session, alternate):
+            continue
+        yield alternate
 
 
 def list_shared_candidates(session: Session, name: str) -> list[Ref]:
-    """The entries of the shared service that a name falls back to in a project."""
+    """Return the entries of the shared service that a name falls back to in a project."""
     if not _uses_project(session, name) or session.shared_service is None:
         return []
-    names = [name] if find_named_declaration(session, name) else [name, _find_migrated_name(name)]
-    return [Ref.of(session.shared_service, each) for each in dict.fromkeys(names)]
+    entry_names = [name]
+    if find_named_declaration(session, name) is None:
+        entry_names.append(_find_migrated_name(name))
+    return [Ref.of(session.shared_service, entry_name) for entry_name in dict.fromkeys(entry_names)]
 
 
 def find_named_declaration(session: Session, name: str) -> Declaration | None:
-    """The declaration that a name means, in any spelling, unless the user has named a service."""
-    manifest = current.manifest(session) if _uses_project(session, name) else None
-    return None if manifest is None else find_declaration(manifest, name)
+    """Return the declaration that a typed name means, in any spelling. An exact name has none."""
+    if not _uses_project(session, name):
+        return None
+    manifest = current.manifest(session)
+    if manifest is None:
+        return None
+    return find_declaration(manifest, name)
 
 
 def match_name(session: Session, pattern: str, ref: Ref) -> bool:
-    """Whether a name or a pattern with wildcards matches an entry, by its stored name or by its variable."""
+    """Return whether a name or a pattern with wildcards matches an entry, by its stored name or by its variable."""
     from fnmatch import fnmatchcase
 
     from ...model.standard_names import variable_for_name
 
     names = [ref.name, variable_to_entry_name(ref.name), variable_for_name(ref.service, ref.name)]
     if is_project_service(session, ref.service):
-        names += [each.variable for each in list_declarations(session, ref)]
-        if any(fnmatchcase(variable_to_entry_name(name), variable_to_entry_name(pattern)) for name in names):
+        names += [declaration.variable for declaration in list_declarations(session, ref)]
+        usual_pattern = variable_to_entry_name(pattern)
+        if any(fnmatchcase(variable_to_entry_name(name), usual_pattern) for name in names):
             return True
     return any(fnmatchcase(name, pattern) for name in names)
 
 
 def select_writable_service(session: Session, service: str) -> str:
-    """The service to change in place of one that is read: the selected profile's, if this one is inherited."""
+    """Map an inherited profile's service to the selected profile's. Any other service is returned unchanged."""
     manifest = find_manifest(session)
-    return service if manifest is None else manifest.select_service(service)
+    if manifest is None:
+        return service
+    return manifest.select_service(service)
 
 
-def _select_profile(session: Session, name: str, found: Ref) -> Ref:
-    """The entry to change in place of the one that was found for a name; see `select_writable_service`."""
-    selected = Ref(select_writable_service(session, found.service), found.name)
-    return selected if selected != found and selected in list_candidates(session, name) else found
+def _map_to_selected_profile(session: Session, name: str, existing: Ref) -> Ref:
+    """Map an inherited profile's entry to the selected profile's, if that is also a candidate of the typed name."""
+    selected = Ref(select_writable_service(session, existing.service), existing.name)
+    if selected != existing and selected in list_candidates(session, name):
+        return selected
+    return existing
 
 
 def is_typed_as_variable(name: str) -> bool:
-    """Whether a name is a valid variable that is not spelled like a stored name: ``API_KEY`` or ``api_key``."""
+    """Return whether a name is a valid variable that is not in the usual spelling: ``API_KEY`` or ``api_key``."""
     return name.isascii() and name.isidentifier() and name != variable_to_entry_name(name)
 
 
 def _uses_project(session: Session, name: str) -> bool:
+    """Return whether the current project chooses a name's service, because the user has specified none."""
     return not name.startswith("fw://") and session.in_project
 
 
-def _is_outside_project(session: Session, name: str) -> bool:
-    return not is_project_service(session, session.ref(name).service)
+def _is_in_project_service(session: Session, name: str) -> bool:
+    """Return whether a name's service is one of the project's, whether the project or the user has chosen it."""
+    return is_project_service(session, session.ref(name).service)
 
 
 def is_fixed_name(session: Session, name: str) -> bool:
-    """Whether `store-token`, `store-db` or `generate-jwt` keeps this name in the shared service."""
+    """Return whether `store-token`, `store-db` or `generate-jwt` keeps this name in the shared service."""
     from ...model.standard_names import NAME_OF_VARIABLE
 
     return name in NAME_OF_VARIABLE.values() and find_named_declaration(session, name) is None
 
 
 def find_declaration(manifest: Manifest, name: str) -> Declaration | None:
-    """The declaration of a variable or entry, in any spelling."""
+    """Return the declaration whose variable has this name, or else whose entry has it, or else any spelling of it."""
     if name in manifest.declarations:
         return manifest.declarations[name]
-    declarations = manifest.declarations.values()
-    by_entry = (each for each in declarations if each.foreign_entry is None and each.entry == name)
-    by_spelling = (
-        each for each in declarations if variable_to_entry_name(each.variable) == variable_to_entry_name(name)
-    )
-    return next(by_entry, None) or next(by_spelling, None)
+    for declaration in manifest.declarations.values():
+        if declaration.foreign_entry is None and declaration.entry == name:
+            return declaration
+    usual_name = variable_to_entry_name(name)
+    for declaration in manifest.declarations.values():
+        if variable_to_entry_name(declaration.variable) == usual_name:
+            return declaration
+    return None
 
 
 def _list_declared_entries(session: Session, declaration: Declaration) -> list[Ref]:
-    """The entries of the store in use in which `run` looks for a variable."""
-    manifest, refs = current.project(session).manifest, []
+    """Return the entries of the selected store in which `fw run` looks for a variable."""
+    manifest = current.project(session).manifest
+    refs = []
     for source in manifest.list_writable_sources(declaration):
         source_keys = manifest.sources[source]
         if source_keys["kind"] == "store":
             refs += manifest.list_refs(declaration, source, source_keys.get("service"))
         elif source_keys["kind"] == session.store:
             stores = current.resolver(session).list_stores(declaration)
-            refs += next(each for each in stores if each.name == source).list_refs(declaration)
+            source_store = next(store for store in stores if store.name == source)
+            refs += source_store.list_refs(declaration)
     return list(dict.fromkeys(refs))
 
 
 def _list_spellings(name: str) -> list[str]:
-    """``STRIPE_KEY``, ``stripe-key`` and ``stripe_key`` for any of them."""
+    """Return a name, followed by its other spellings. A name that cannot be a variable has no others."""
     variable = name.replace("-", "_")
-    if not (variable.isascii() and variable.isidentifier()) or name.startswith("-"):
+    is_valid_variable = variable.isascii() and variable.isidentifier()
+    if name.startswith("-") or not is_valid_variable:
         return [name]
-    return list(dict.fromkeys((name, variable_to_entry_name(name), variable.upper(), variable.lower())))
+    spellings = (name, variable_to_entry_name(name), variable.upper(), variable.lower())
+    return list(dict.fromkeys(spellings))
 
 
 def _find_migrated_name(name: str) -> str:
-    """The entry in which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
+    """Return the name under which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
     from ...model.standard_names import NAME_OF_VARIABLE
 
-    usual = variable_to_entry_name(name) if looks_like_variable(name) else name
-    return next(
-        (entry for variable, entry in NAME_OF_VARIABLE.items() if variable_to_entry_name(variable) == usual), usual
-    )
+    usual_name = variable_to_entry_name(name) if looks_like_variable(name) else name
+    for variable, fixed_name in NAME_OF_VARIABLE.items():
+        if variable_to_entry_name(variable) == usual_name:
+            return fixed_name
+    return usual_name
 
 
 def _name_new_entry(session: Session, name: str, *, is_exact: bool) -> Ref:
-    """The entry for a name that has none yet: the name as typed, unless it stands for a variable.
+    """Return the entry to create for a name. It has the name as typed, unless that stands for a project's variable.
 
     Args:
-        is_exact: whether the user has named the service. Then only a declaration that would miss the entry changes it.
+        is_exact: whether the user has specified the service. Then the name changes only if it is declared, and
+            `fw run` would not find it as typed.
     """
     ref = session.ref(name)
-    if _is_outside_project(session, name):
+    if not _is_in_project_service(session, name):
         return ref
     from ...project.legacy_names import prefers_variable_names
 
     project = find_project(session, ref.service)
-    service = ref.service
-    names = [ref.name]
-    if project is not None and (declaration := find_declaration(project.manifest, ref.name)) is not None:
-        refs = _list_declared_entries(session, declaration) if _uses_project(session, name) else []
-        refs = refs or project.manifest.list_refs(declaration, "store", service)
-        if is_exact and ref in refs:
+    declaration = None if project is None else find_declaration(project.manifest, ref.name)
+    if project is not None and declaration is not None:
+        declared_entries = []
+        if _uses_project(session, name):
+            declared_entries = _list_declared_entries(session, declaration)
+        if not declared_entries:
+            declared_entries = project.manifest.list_refs(declaration, "store", ref.service)
+        if is_exact and ref in declared_entries:
             return ref
-        home = project.manifest.find_home_service(declaration.variable)
-        service = home if any(each.service == home for each in refs) else refs[0].service
-        names = [each.name for each in refs if each.service == service]
+
+        # In a monorepo, prefer the service of the project that declares the variable.
+        home_service = project.manifest.find_home_service(declaration.variable)
+        if any(entry.service == home_service for entry in declared_entries):
+            service = home_service
+        else:
+            service = declared_entries[0].service
+        spellings = [entry.name for entry in declared_entries if entry.service == service]
     elif looks_like_variable(ref.name) and not is_exact:
-        names = [variable_to_entry_name(ref.name), ref.name]
-    is_variable_first = len(names) > 1 and session.run(prefers_variable_names(session.operations, service))
-    return Ref(service, names[-1] if is_variable_first else names[0])
+        service = ref.service
+        spellings = [variable_to_entry_name(ref.name), ref.name]
+    else:
+        return ref
+
+    # The usual spelling is first. The variable's is last, and is for stores whose names become variables as they are.
+    if len(spellings) > 1 and session.run(prefers_variable_names(session.operations, service)):
+        return Ref(service, spellings[-1])
+    return Ref(service, spellings[0])
 
 
 def find_first_existing(session: Session, candidates: Iterable[Ref]) -> Ref | None:
-    """The first that exists. A store or a policy need not allow the spellings besides the usual one."""
+    """Return the first candidate that exists. A store or a policy may reject any spelling but the usual one."""
     for ref in candidates:
         try:
             if session.run(session.operations.exists(ref)):
@@ -299,67 +397,87 @@ def find_first_existing(session: Session, candidates: Iterable[Ref]) -> Ref | No
 
 
 def find_manifest(session: Session) -> Manifest | None:
-    """The manifest whose services this command uses; None outside a project, with `--service`, or if it is invalid."""
+    """Return the manifest that the command uses. There is none outside a project, with `--service`, or if invalid."""
     with suppress(FactoryWagerError):
-        return current.manifest(session) if session.in_project else None
+        if session.in_project:
+            return current.manifest(session)
     return None
 
 
 def find_project(session: Session, service: str) -> Project | None:
-    """This directory's project, in the profile and the member that have a service; None if none has it."""
-    if (manifest := find_manifest(session)) is not None and service in manifest.services:
+    """Return this directory's project, loaded for the profile and monorepo member that have a service, if any has."""
+    manifest = find_manifest(session)
+    if manifest is not None and service in manifest.services:
         return current.project(session)
-    return session.get_cached(_map_services).get(service)
+    return session.get_cached(_map_services_to_projects).get(service)
 
 
 def is_project_service(session: Session, service: str) -> bool:
-    """Whether a service belongs to `find_project`, or is the one that `migrate` gave this folder."""
+    """Return whether a service belongs to this directory's project, or is the one that `migrate` gave this folder."""
     return find_project(session, service) is not None or service == session.get_cached(_find_folder_service)
 
 
 def list_apps_declaring(session: Session, variable: str) -> list[Project]:
-    """The apps below this folder of a monorepo that have their own value of a variable."""
-    if (manifest := find_manifest(session)) is None or not manifest.members:
+    """Return the apps below this folder of a monorepo that have their own value of a variable."""
+    manifest = find_manifest(session)
+    if manifest is None or not manifest.members:
         return []
-    prefix = os.path.join(current.project(session).directory, "")
-    return [
-        project
-        for service, project in session.get_cached(_map_services).items()
-        if project.directory.startswith(prefix) and variable in project.manifest.declarations
-        if service == project.manifest.service == project.manifest.services_of(variable)[-1] != manifest.service
-    ]
+    directory_prefix = os.path.join(current.project(session).directory, "")
+    apps = []
+    for service, app in session.get_cached(_map_services_to_projects).items():
+        is_below = app.directory.startswith(directory_prefix)
+        if is_below and variable in app.manifest.declarations and service == app.manifest.service:
+            declaring_service = app.manifest.services_of(variable)[-1]
+            if service == declaring_service and service != manifest.service:
+                apps.append(app)
+    return apps
 
 
 def list_project_services(session: Session) -> set[str]:
-    """The services that `is_project_service` accepts here, or in any folder that was imported or set up."""
+    """Return the services that `is_project_service` accepts here, or in any folder that was imported or set up."""
     from ...project.folder_services import list_folder_services
 
-    services = set(session.get_cached(_map_services))
+    services = set(session.get_cached(_map_services_to_projects))
     for folder, service in list_folder_services():
-        services |= {service, *_map_services(session, folder)}
+        services.add(service)
+        services.update(_map_services_to_projects(session, folder))
     return services
 
 
-def _map_services(session: Session, folder: str | None = None) -> dict[str, Project]:
-    found: dict[str, Project] = {}
+def _map_services_to_projects(session: Session, folder: str | None = None) -> dict[str, Project]:
+    """Load a folder's project in each profile and each monorepo member, and return the first that has each service.
+
+    Args:
+        folder: where to start; the current directory by default.
+    """
     if not may_have_project(folder or get_current_directory()):
-        return found
+        return {}
     from ...model import __version__
     from ...project.project import load_project
 
-    selected = tuple(session.settings.profiles)
-    pending: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected), (folder, ())]
-    for directory, profiles in pending:
+    projects: dict[str, Project] = {}
+    selected_profiles = tuple(session.settings.profiles)
+    # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
+    queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles), (folder, ())]
+    for directory, profiles in queue:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
             project = load_project(directory, profiles, os.environ, __version__)
-            found = dict.fromkeys(project.manifest.services, project) | found
-            profiled = ((directory, (profile,)) for profile in project.profiles if profile != "default")
-            members = ((member, each) for member in project.manifest.members for each in (selected, ()))
-            pending += [each for each in dict.fromkeys((*profiled, *members)) if each not in pending]
-    return found
+            projects = dict.fromkeys(project.manifest.services, project) | projects
+
+            discovered: list[tuple[str | None, tuple[str, ...]]] = []
+            for profile in project.profiles:
+                if profile != "default":
+                    discovered.append((directory, (profile,)))
+            for member in project.manifest.members:
+                discovered += [(member, selected_profiles), (member, ())]
+            for item in discovered:
+                if item not in queue:
+                    queue.append(item)
+    return projects
 
 
 def _find_folder_service(_: Session) -> str | None:
+    """Return the service that `migrate` gave the current folder. The argument is for `Session.get_cached`."""
     from ...project.folder_services import find_folder_service
 
     with suppress(FactoryWagerError):
@@ -371,121 +489,159 @@ def _find_folder_service(_: Session) -> str | None:
 
 
 def list_declarations(session: Session, ref: Ref) -> list[Declaration]:
-    """The declarations whose values are looked for in this entry, in the manifest of `find_project`."""
-    if (project := find_project(session, ref.service)) is None:
+    """Return the declarations whose values are looked for in an entry, from the project that has its service."""
+    project = find_project(session, ref.service)
+    if project is None:
         return []
     manifest = project.manifest
-    return [
-        each
-        for each in manifest.list_declarations(ref.name)
-        if each.foreign_entry is None and ref.service in manifest.services_of(each.variable)
-    ]
+    declarations = []
+    for declaration in manifest.list_declarations(ref.name):
+        if declaration.foreign_entry is None and ref.service in manifest.services_of(declaration.variable):
+            declarations.append(declaration)
+    return declarations
 
 
 def find_variable(session: Session, ref: Ref) -> str | None:
-    """The variable that one of the project's entries holds: the one that the user typed, or a declared one."""
+    """Return the variable that a project's entry holds: the one that the user typed, or else a declared one."""
     if not is_project_service(session, ref.service):
         return None
-    variables = [each.variable for each in list_declarations(session, ref)]
-    for typed in (getattr(session.options, field, None) for field in ("name", "target")):
-        if isinstance(typed, str) and (
-            typed in variables or (not variables and is_typed_as_variable(typed) and ref.name in _list_spellings(typed))
-        ):
-            return typed
-    return next(iter(variables), None)
+    declared_variables = [declaration.variable for declaration in list_declarations(session, ref)]
+    for option in ("name", "target"):
+        typed_name = getattr(session.options, option, None)
+        if not isinstance(typed_name, str):
+            continue
+        if declared_variables:
+            is_match = typed_name in declared_variables
+        else:
+            is_match = is_typed_as_variable(typed_name) and ref.name in _list_spellings(typed_name)
+        if is_match:
+            return typed_name
+    return declared_variables[0] if declared_variables else None
 
 
 def find_declared_variable(session: Session, ref: Ref) -> str | None:
-    """The declared variable that leads to exactly this entry here."""
-    is_here = find_manifest(session) is not None and ref.service == session.service
-    return next((each.variable for each in list_declarations(session, ref) if is_here and each.entry == ref.name), None)
+    """Return the declared variable whose entry is exactly this one, in the service that the command writes to."""
+    is_current_service = find_manifest(session) is not None and ref.service == session.service
+    for declaration in list_declarations(session, ref):
+        if is_current_service and declaration.entry == ref.name:
+            return declaration.variable
+    return None
 
 
 # --- two entries for one name -----------------------------------------------------------------
 
 
-def _explain_stored_name(session: Session, typed: str, ref: Ref, *, is_exact: bool) -> None:
-    """Say that a value goes to another name than the typed one. Renaming the entry could break a program."""
+def _explain_stored_name(session: Session, typed_name: str, ref: Ref, *, is_exact: bool) -> None:
+    """Tell the user that a value goes to another name than the typed one. Renaming the entry could break a program."""
     from .hints import get_hint_builder
 
     declarations = list_declarations(session, ref)
     if not declarations:
-        rename = get_hint_builder(session).format_exact_command(get_display_name("rename"), ref, typed)
+        rename = get_hint_builder(session).format_exact_command(get_display_name("rename"), ref, typed_name)
         session.output.warning(
-            f"{typed} is stored as {ref.name}, and the library, Bun and references find it only by that name; to "
-            f"rename it, run `{rename}`"
+            f"{typed_name} is stored as {ref.name}, and the library, Bun and references find it only by that name; "
+            f"to rename it, run `{rename}`"
         )
-    elif is_exact or not any(typed in (each.variable, each.entry) for each in declarations):
-        session.output.note(f"The library, Bun and references find {typed} by its stored name, {ref.name}.")
+        return
+    is_declared_name = any(typed_name in (declaration.variable, declaration.entry) for declaration in declarations)
+    if is_exact or not is_declared_name:
+        session.output.note(f"The library, Bun and references find {typed_name} by its stored name, {ref.name}.")
 
 
 def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
     """Warn if an entry that is about to be written also exists under another spelling of its name."""
     from ...stores.spelling import ignores_case
 
-    others = _list_spellings(ref.name)[1:]
-    is_word = ref.name.islower() and ref.name.isalnum()  # not worth a lookup, and a row in the audit log, on each `set`
-    if not others or not (is_project_service(session, ref.service) or (not is_word and _is_local_store(session))):
+    other_spellings = _list_spellings(ref.name)[1:]
+    if not other_spellings:
         return
-    for duplicate in (Ref(ref.service, name) for name in others if not ignores_case(session.store, ref.service)):
-        if _exists_quietly(session, duplicate) and not _are_distinct(session, ref, duplicate):
+    if not is_project_service(session, ref.service):
+        # A name such as `token` is not worth a lookup, and a row in the audit log, on each `set`.
+        is_single_word = ref.name.islower() and ref.name.isalnum()
+        if is_single_word or not _is_local_store(session):
+            return
+    if ignores_case(session.store, ref.service):
+        return
+
+    for spelling in other_spellings:
+        duplicate = Ref(ref.service, spelling)
+        if _exists_quietly(session, duplicate) and not _are_declared_separately(session, ref, duplicate):
             from .hints import get_hint_builder
 
-            command = get_hint_builder(session).format_exact_command("delete", duplicate)
+            delete = get_hint_builder(session).format_exact_command("delete", duplicate)
             session.output.warning(
-                f"{ref.service} also has {duplicate.name}, a separate secret that keeps its value; if you need only "
-                f"{ref.name}, run `{command}`"
+                f"{ref.service} also has {duplicate.name}, a separate secret that keeps its value; "
+                f"if you need only {ref.name}, run `{delete}`"
             )
 
 
 def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
-    """The names that the project's services have in two spellings; none outside a project.
+    """Find the names that the project's services have in two spellings. Outside a project, there are none.
 
     Returns:
-        For each, the entry that counts, the other one, and the command that deletes the other one.
+        For each name, the entry that is used, the duplicate, and the command that deletes the duplicate.
     """
     from .hints import get_hint_builder
 
+    def rank_entry(ref: Ref) -> tuple[bool, bool]:
+        """Sort declared entries first, and then those in the usual spelling."""
+        is_undeclared = not list_declarations(session, ref)
+        is_unusual = ref.name != variable_to_entry_name(ref.name)
+        return is_undeclared, is_unusual
+
+    services = list(session.get_cached(_map_services_to_projects))
+    folder_service = session.get_cached(_find_folder_service)
+    if folder_service and folder_service not in services:
+        services.append(folder_service)
+
     duplicates = []
-    for service in dict.fromkeys(
-        filter(None, (*session.get_cached(_map_services), session.get_cached(_find_folder_service)))
-    ):
-        refs = [Ref(service, info.name) for info in session.run(session.operations.list(service))]
-        refs.sort(key=lambda ref: (not list_declarations(session, ref), ref.name != variable_to_entry_name(ref.name)))
-        first: dict[str, Ref] = {}
-        for ref in refs:
-            used = first.setdefault(variable_to_entry_name(ref.name), ref)
-            if used != ref and not _are_distinct(session, used, ref):
-                duplicates.append((used, ref, get_hint_builder(session).format_exact_command("delete", ref)))
+    for service in services:
+        infos = session.run(session.operations.list(service))
+        refs = [Ref(service, info.name) for info in infos]
+        used_by_usual_name: dict[str, Ref] = {}
+        for ref in sorted(refs, key=rank_entry):
+            used = used_by_usual_name.setdefault(variable_to_entry_name(ref.name), ref)
+            if used != ref and not _are_declared_separately(session, used, ref):
+                delete = get_hint_builder(session).format_exact_command("delete", ref)
+                duplicates.append((used, ref, delete))
     return duplicates
 
 
 def open_for_hints(session: Session) -> Operations:
-    """The store in use, for lookups that only improve a message: they never prompt."""
+    """Return the selected store, for lookups that only improve a message. They never prompt."""
     operations = session.operations.internally("hint")
     operations.interactive = False
     return operations
 
 
-def _are_distinct(session: Session, *refs: Ref) -> bool:
-    """Whether each entry has its own variable, as when both ``http_proxy`` and ``HTTP_PROXY`` are declared."""
-    return all(any(each.entry == ref.name for each in list_declarations(session, ref)) for ref in refs)
+def _are_declared_separately(session: Session, *refs: Ref) -> bool:
+    """Return whether each entry has its own variable, as when both ``http_proxy`` and ``HTTP_PROXY`` are declared."""
+    for ref in refs:
+        declared_names = [declaration.entry for declaration in list_declarations(session, ref)]
+        if ref.name not in declared_names:
+            return False
+    return True
 
 
 def _is_local_store(session: Session) -> bool:
+    """Return whether the store that handles this command's operations is one of `LOCAL_STORES`."""
     operations = session.operations
-    return session.run(operations.serving(operations.terms())).name in LOCAL_STORES
+    store = session.run(operations.serving(operations.terms()))
+    return store.name in LOCAL_STORES
 
 
 def _find_shared_duplicate(session: Session, name: str, ref: Ref) -> Ref | None:
-    """The shared entry with the same name, which may be another project's."""
+    """Return the shared entry that has the same name as a project's entry. Another project may be using it."""
     if not _uses_project(session, name) or session.shared_service is None:
         return None
-    other = Ref(session.shared_service, ref.name)
-    return other if other != ref and _exists_quietly(session, other) else None
+    shared = Ref(session.shared_service, ref.name)
+    if shared != ref and _exists_quietly(session, shared):
+        return shared
+    return None
 
 
 def _exists_quietly(session: Session, ref: Ref) -> bool:
+    """Return whether an entry exists, without a prompt. After an error, the answer is no."""
     with suppress(FactoryWagerError):
         return session.run(open_for_hints(session).exists(ref))
     return False
