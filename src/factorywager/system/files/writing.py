@@ -1,4 +1,9 @@
-"""Write files atomically, and never replace anything that is not a regular file."""
+"""Write files atomically, and never replace anything that is not a regular file.
+
+The data goes to a temporary file in the same directory, which is then renamed. Other programs see the old file or the
+whole new one. On Linux the temporary file is *unnamed* (``O_TMPFILE``) until it is complete, so a process that is
+killed while it writes leaves nothing behind. Each function's ``errors`` translates an `OSError` for the user.
+"""
 
 from __future__ import annotations
 
@@ -16,19 +21,18 @@ from .descriptor import APPEND_FLAGS, CREATE_FLAGS, DEFAULT_FILE_ERRORS, FileErr
 from .exchange import rename_no_replace, replace, sync_directory
 from .private import create_private, require_write_access, try_remove, write_all
 
-# Linux only; elsewhere this is a directory that is opened for writing, which fails (EISDIR).
-_TMPFILE_FLAGS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
-_NAMED_FILE_FLAGS: Final = CREATE_FLAGS & ~os.O_WRONLY | os.O_RDWR
+# Without O_TMPFILE, which only Linux has, these flags open the directory itself for writing, and that fails.
+_UNNAMED_FILE_FLAGS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
+_NAMED_FILE_FLAGS: Final = (CREATE_FLAGS & ~os.O_WRONLY) | os.O_RDWR
+_COPY_CHUNK_BYTES: Final = 1 << 20
 
 
 def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
-    """Write a file, or a new version of one, in one step; programs that read it meanwhile get the old one.
-
-    A symbolic link stays one, and the file that it leads to is written.
+    """Create or replace a file in one step. If the path is a symbolic link, the link stays and its target is written.
 
     Raises:
-        ArgumentValueError: there is a directory, a device or a pipe, which a file must not replace.
-        AccessDeniedError, StorageFullError, PlatformError: it cannot be written; the old one is as it was.
+        ArgumentValueError: the path is a directory, a device or a pipe.
+        AccessDeniedError, StorageFullError, PlatformError: the file cannot be written. An existing one is unchanged.
     """
     with open_atomic(path, mode, errors, overwrite=True) as descriptor:
         write_all(descriptor, data)
@@ -38,37 +42,46 @@ def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = DEF
 def open_atomic(
     path: str, mode: int, errors: FileErrors = DEFAULT_FILE_ERRORS, *, overwrite: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
-    """Yield the descriptor of a new file, which gets its name only if the block succeeds.
-
-    Where the system can, it has no name until then: a process that is killed leaves nothing behind.
+    """Yield the descriptor of a temporary file, which is renamed to ``path`` only if the block succeeds.
 
     Args:
-        overwrite: whether it may replace a file, as `write_atomically` does.
-        is_encrypted: whether it may have another mode, as on a shared disk whose files all belong to one user.
+        overwrite: whether an existing file may be replaced.
+        is_encrypted: whether the data is ciphertext. Then the file may keep another mode if ``mode`` cannot be set, as
+            on a shared disk whose files all belong to one user.
 
     Raises:
-        ConflictError: there is such a file, and it may not be replaced.
-        ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_atomically`.
+        ConflictError: the file exists, and ``overwrite`` is false.
+        ArgumentValueError: the path is a directory, a device or a pipe.
+        AccessDeniedError, StorageFullError, PlatformError: the file cannot be written. An existing one is unchanged.
 
     .. versionadded:: 1.4
     """
     path = _resolve_file_path(path)
-    temporary = f"{path}.{os.urandom(8).hex()}"
+    temporary_path = f"{path}.{os.urandom(8).hex()}"
     try:
-        descriptor, is_named = _create_temporary(temporary, mode)
+        descriptor, is_unnamed = _create_temporary(temporary_path, mode)
         try:
             yield descriptor
             flush_file(descriptor)
-            if not is_named:
-                _link_or_copy(descriptor, temporary, mode)
+            if is_unnamed:
+                _link_or_copy(descriptor, temporary_path, mode)
         finally:
             os.close(descriptor)
-        with suppress(*[PermissionError] * is_encrypted):
-            os.chmod(temporary, mode)  # whatever the umask
-        (replace if overwrite else rename_no_replace)(temporary, path)
+
+        try:
+            os.chmod(temporary_path, mode)  # the umask may have removed some bits
+        except PermissionError:
+            if not is_encrypted:
+                raise
+
+        if overwrite:
+            replace(temporary_path, path)
+        else:
+            rename_no_replace(temporary_path, path)
         sync_directory(os.path.dirname(path))
-    except BaseException as error:  # Ctrl-C too: it may hold values in the clear
-        try_remove(temporary)
+    except BaseException as error:
+        # After Ctrl-C too, because the temporary file may hold secrets in plaintext.
+        try_remove(temporary_path)
         if isinstance(error, FileExistsError):
             raise ConflictError(f"file already exists: {path}") from None
         if isinstance(error, OSError) and error.errno is not None:
@@ -76,88 +89,117 @@ def open_atomic(
         raise
 
 
+def _resolve_file_path(path: str) -> str:
+    """Return the real path of a file that is to be written. The file need not exist.
+
+    Raises:
+        ArgumentValueError: the path is a directory, a device or a pipe.
+    """
+    try:
+        # Use the path as given: /dev/stdout may resolve to a name such as pipe:[7], which does not exist.
+        mode = os.stat(path).st_mode
+    except OSError:
+        return identify_path(path)
+    if stat.S_ISDIR(mode):
+        raise ArgumentValueError(f"{path} is a directory")
+    if not stat.S_ISREG(mode):
+        raise ArgumentValueError(f"{path} is not a regular file")
+    return identify_path(path)
+
+
+def _create_temporary(path: str, mode: int) -> tuple[int, bool]:
+    """Create an unnamed file in the directory of ``path``, or else a file at ``path``.
+
+    Returns:
+        The file's descriptor, and whether the file is unnamed.
+
+    Raises:
+        OSError: neither file can be created.
+    """
+    try:
+        descriptor = os.open(os.path.dirname(path), _UNNAMED_FILE_FLAGS, mode)
+        is_unnamed = True
+    except OSError:
+        descriptor = os.open(path, _NAMED_FILE_FLAGS, mode)
+        is_unnamed = False
+    return descriptor, is_unnamed
+
+
+def _link_or_copy(descriptor: int, path: str, mode: int) -> None:
+    """Link an unnamed file to ``path``. If the system cannot do that, copy the file's contents there.
+
+    Raises:
+        OSError: the copy cannot be written.
+    """
+    with suppress(OSError):
+        # This is the method that open(2) gives for O_TMPFILE. `src_dir_fd` only makes Python call linkat.
+        os.link(f"/proc/self/fd/{descriptor}", path, src_dir_fd=descriptor, follow_symlinks=True)
+        return
+
+    copy_descriptor = os.open(path, _NAMED_FILE_FLAGS, mode)
+    try:
+        offset = 0
+        while True:
+            chunk = read_at(descriptor, _COPY_CHUNK_BYTES, offset)
+            if not chunk:
+                break
+            write_all(copy_descriptor, chunk)
+            offset += len(chunk)
+        flush_file(copy_descriptor)
+    finally:
+        os.close(copy_descriptor)
+
+
 def flush_and_drop_cache(descriptor: int) -> None:
     """Flush a file and, where possible, drop it from the page cache, so the next read is from disk.
 
     Raises:
-        OSError: it does not take it.
+        OSError: the file cannot be flushed.
 
     .. versionadded:: 1.4
     """
     flush_file(descriptor)
     if sys.platform == "linux":
-        with suppress(OSError):  # not every file system takes advice
+        with suppress(OSError):  # not every file system supports this
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def _create_temporary(temporary: str, mode: int) -> tuple[int, bool]:
-    """A new file, and whether it has its name already.
-
-    Raises:
-        OSError: it cannot be made.
-    """
-    try:
-        return os.open(os.path.dirname(temporary), _TMPFILE_FLAGS, mode), False
-    except OSError:
-        return os.open(temporary, _NAMED_FILE_FLAGS, mode), True
-
-
-def _link_or_copy(descriptor: int, temporary: str, mode: int) -> None:
-    """Give a file a name, or a copy of it where the system cannot name it afterwards.
-
-    Raises:
-        OSError: neither can be done.
-    """
-    with suppress(OSError):
-        os.link(f"/proc/self/fd/{descriptor}", temporary, src_dir_fd=descriptor, follow_symlinks=True)  # open(2)
-        return
-    copy, offset = os.open(temporary, _NAMED_FILE_FLAGS, mode), 0
-    try:
-        while piece := read_at(descriptor, 1 << 20, offset):
-            write_all(copy, piece)
-            offset += len(piece)
-        flush_file(copy)
-    finally:
-        os.close(copy)
-
-
 def check_can_write(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS, *, makes_directories: bool = False) -> None:
-    """For a dry run: raise the errors that `write_atomically` would, without writing.
+    """Raise the errors that `write_atomically` would, without writing. This is for dry runs.
 
     Args:
-        makes_directories: whether those above the file are made first.
+        makes_directories: whether the real run creates missing parent directories. Then the nearest one that exists
+            is checked.
 
     Raises:
-        ArgumentValueError, AccessDeniedError, NotFoundError, PlatformError: as `write_atomically`.
+        ArgumentValueError: the path is a directory, a device or a pipe.
+        AccessDeniedError, NotFoundError, PlatformError: the file's directory is missing or cannot be written to.
 
     .. versionadded:: 1.4
     """
-    parent = os.path.dirname(_resolve_file_path(path))
-    while makes_directories and not os.path.lexists(parent) and parent != os.path.dirname(parent):
-        parent = os.path.dirname(parent)
+    directory = os.path.dirname(_resolve_file_path(path))
+    if makes_directories:
+        while not os.path.lexists(directory):
+            parent = os.path.dirname(directory)
+            if parent == directory:  # a drive that does not exist
+                break
+            directory = parent
+
     try:
-        if not stat.S_ISDIR(os.stat(parent).st_mode):
+        mode = os.stat(directory).st_mode
+        if not stat.S_ISDIR(mode):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
-        require_write_access(parent)
+        require_write_access(directory)
     except OSError as error:
         raise errors.translate(error, path, "write to") from None
 
 
-def _resolve_file_path(path: str) -> str:
-    try:
-        mode = os.stat(path).st_mode  # of /dev/stdout, whose real path is no file's
-    except OSError:
-        return identify_path(path)
-    if not stat.S_ISREG(mode):
-        raise ArgumentValueError(f"{path} is {'a directory' if stat.S_ISDIR(mode) else 'not a regular file'}")
-    return identify_path(path)
-
-
 def append(path: str, data: bytes, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
-    """Write at the end of a file that is there.
+    """Append to an existing file. This is not atomic.
 
     Raises:
-        NotFoundError, AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
+        NotFoundError: the file does not exist.
+        AccessDeniedError, StorageFullError, PlatformError: the file cannot be written.
     """
     try:
         descriptor = os.open(path, APPEND_FLAGS)
@@ -170,21 +212,22 @@ def append(path: str, data: bytes, errors: FileErrors = DEFAULT_FILE_ERRORS) -> 
 
 
 def create_atomically(path: str, data: bytes | memoryview, errors: FileErrors = DEFAULT_FILE_ERRORS) -> bool:
-    """Create a private file atomically, so that other programs never see it half-written.
+    """Create a file that only its owner can read, in one step. Its temporary file always has a name.
 
     Returns:
-        ``False``, with nothing changed, if there is such a file.
+        Whether the file was created. If the path exists already, nothing is changed.
     """
-    draft = f"{path}.{os.urandom(8).hex()}"
+    temporary_path = f"{path}.{os.urandom(8).hex()}"
     try:
-        create_private(draft, data, errors)
-        rename_no_replace(draft, path)
+        create_private(temporary_path, data, errors)
+        rename_no_replace(temporary_path, path)
         sync_directory(os.path.dirname(path))
     except FileExistsError:
-        try_remove(draft)
+        try_remove(temporary_path)
         return False
-    except BaseException as error:  # Ctrl-C too
-        try_remove(draft)
+    except BaseException as error:
+        # After Ctrl-C too, because the temporary file may hold secrets in plaintext.
+        try_remove(temporary_path)
         if isinstance(error, OSError):
             raise errors.translate(error, path, "use") from None
         raise
