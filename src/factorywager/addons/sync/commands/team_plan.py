@@ -1,9 +1,15 @@
-"""Plan `fw team push` and `fw team pull`: choose the project's secrets, and explain why any is skipped."""
+"""Plan `fw team push` and `fw team pull`: choose the project's secrets, and explain why any is skipped.
+
+A secret has a *pair* of entries: the user's *own* entry in their store, and the *team* entry in the team file. The sync
+code calls these two sides ``here`` and ``there``. A *remote* joins one of the user's services to one of the team's, and
+its `Syncer` compares both with their last synced state. The result for one entry is a *change*. A *verdict* says what
+the push or pull does about that change, such as ``add`` or ``conflict``; `Verdict` lists them.
+"""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -35,9 +41,9 @@ class PlannedSecret(NamedTuple):
     """One secret of a push or pull.
 
     Attributes:
-        syncer: for its service.
-        change: as the merge found it.
-        reason: why it is skipped, and what to do about it; ``None`` if it is not.
+        syncer: the syncer of the secret's service.
+        change: the states of both entries, and what a two-way sync would do.
+        reason: why the secret is skipped, and what to do about it; ``None`` if it is not skipped.
     """
 
     pair: EntryPair
@@ -51,178 +57,264 @@ class TeamPlanner:
     """Compares the user's store with the team file, in every service that `fw run` reads here.
 
     Args:
-        resources: closes the stores and the records.
+        resources: gets the team store and the syncers, which stay open until the caller closes it.
 
     Attributes:
-        syncers: one for each service, strongest first.
+        syncers: one syncer for each remote, in the order of the services' precedence.
         undeclared: after `plan_secrets`, the entries that were excluded because no variable uses them.
     """
 
     def __init__(self, session: Session, transfer: Transfer, resources: ExitStack) -> None:
-        self._session, self._transfer = session, transfer
         project = current.project(session)
-        self._manifest = manifest = project.manifest
+        manifest = project.manifest
         session.require_not_foreign(manifest.services[0])
-        team = resources.enter_context(closing(session.open_store(STORE)))
-        self._copies = copies = TeamCopies(manifest, session.operations, team, session.settings.named_store)
-        names, now = list_project_names(manifest), int(time.time())
-        self.syncers = [
-            resources.enter_context(closing(Syncer(session.operations, team, remote, now, names, copies, project)))
-            for remote in _list_remotes(manifest, copies)
-        ]
+        team_store = resources.enter_context(closing(session.open_store(STORE)))
+
+        self._session = session
+        self._transfer = transfer
+        self._manifest = manifest
+        self._copies = TeamCopies(manifest, session.operations, team_store, session.settings.named_store)
         self.undeclared: list[str] = []
+        self.syncers: list[Syncer] = []
+
+        project_names = list_project_names(manifest)
+        now = int(time.time())
+        for remote in _list_remotes(manifest, self._copies):
+            syncer = Syncer(
+                operations=session.operations,
+                other=team_store,
+                remote=remote,
+                now=now,
+                project=project_names,
+                copies=self._copies,
+                checkout=project,
+            )
+            resources.enter_context(closing(syncer))
+            self.syncers.append(syncer)
 
     def plan_secrets(self, names: Sequence[str]) -> list[PlannedSecret]:
-        """Plan the named secrets, or all declared ones.
+        """Plan the secrets that the user has listed, or all declared ones if ``names`` is empty.
 
         Raises:
-            NotFoundError: neither store has a named secret.
-            ArgumentValueError: the manifest does not share a named secret.
+            NotFoundError: neither store has a listed secret.
+            ArgumentValueError: the manifest does not share a listed secret.
         """
-        found: dict[str, PlannedSecret] = {}
+        secrets_by_name: dict[str, PlannedSecret] = {}
         for syncer in self.syncers:
-            stronger = {*found}  # a profile's value hides the one that it inherits
-            for each in self._compare_service(syncer):
-                if each.pair.name not in stronger:
-                    found.setdefault(each.pair.name, each)
+            for secret in self._compare_service(syncer):
+                # The first one wins, because a profile's value hides the one that it inherits.
+                secrets_by_name.setdefault(secret.pair.name, secret)
+
         if names:
-            chosen = [found[name] for name in dict.fromkeys(self._match_name(name, found) for name in names)]
+            matched_names = [self._match_name(name, secrets_by_name) for name in names]
+            selected = [secrets_by_name[name] for name in dict.fromkeys(matched_names)]
         else:
-            chosen = [each for each in found.values() if each.verdict != "missing" and self._is_included(each)]
-        return [each._replace(reason=each.reason or self._explain_skip(each)) for each in chosen]
+            selected, undeclared_names = self._select_declared(secrets_by_name.values())
+            self.undeclared += undeclared_names
+
+        planned = []
+        for secret in selected:
+            reason = secret.reason or self._explain_skip(secret)
+            planned.append(secret._replace(reason=reason))
+        return planned
 
     def find_readers(self, secrets: Sequence[PlannedSecret]) -> list[Readers]:
-        """Return the team's files that hold these secrets; without any, the one for the selected profile."""
-        services = {each.pair.team.service for each in secrets} or {self.syncers[0].pairing.there}
-        found = (self._session.run(find_readers(self._copies.team, service)) for service in sorted(services))
-        return list({each.path: each for each in found}.values())
+        """Return who can read each team file that holds these secrets. Without secrets, use the selected profile's."""
+        if secrets:
+            team_services = {secret.pair.team.service for secret in secrets}
+        else:
+            team_services = {self.syncers[0].pairing.there}
+        readers_by_path = {}
+        for service in sorted(team_services):
+            readers = self._session.run(find_readers(self._copies.team, service))
+            readers_by_path[readers.path] = readers
+        return list(readers_by_path.values())
 
     def _compare_service(self, syncer: Syncer) -> Iterator[PlannedSecret]:
-        session, copies, remote = self._session, self._copies, syncer.pairing
-        plan = session.run(syncer.plan() if session.dry_run else syncer.plan_for_saving())
-        changes = {
-            pair: change
-            for change in plan.changes
-            if (change.here, change.there) != (ABSENT, ABSENT)
-            and (pair := copies.find_pair(Ref(remote.here, change.name), in_team=False)) is not None
-            and pair.team.service == remote.there
-        }
+        """Yield each secret of one remote with its verdict."""
+        session = self._session
+        remote = syncer.pairing
+        if session.dry_run:
+            plan = session.run(syncer.plan())
+        else:
+            plan = session.run(syncer.plan_for_saving())
+
+        changes: dict[EntryPair, EntryChange] = {}
+        for change in plan.changes:
+            if change.here == ABSENT and change.there == ABSENT:
+                continue
+            pair = self._copies.find_pair(Ref(remote.here, change.name), in_team=False)
+            if pair is not None and pair.team.service == remote.there:
+                changes[pair] = change
+
+        # An override is a value that the user has set to replace the one that the team still has.
         never_synced = [pair for pair, change in changes.items() if change.name not in plan.synced]
-        overrides = session.run(copies.find_overrides(never_synced))
-        verdicts = {
-            pair: self._transfer.judge_change(change, is_override=pair in overrides) for pair, change in changes.items()
-        }
-        changed_sides = session.run(copies.find_changes([pair for pair in changes if verdicts[pair] == "protected"]))
+        overrides = session.run(self._copies.find_overrides(never_synced))
+        verdicts: dict[EntryPair, Verdict] = {}
+        for pair, change in changes.items():
+            verdicts[pair] = self._transfer.judge_change(change, is_override=pair in overrides)
+
+        protected_pairs = [pair for pair in changes if verdicts[pair] == "protected"]
+        changed_sides = session.run(self._copies.find_changes(protected_pairs))
+
         for pair, change in changes.items():
             verdict = verdicts[pair]
             if verdict == "protected":
                 verdict = self._judge_protected(change, changed_sides[pair])
             elif not pair.has_matching_names or change.name in plan.twins or pair.name in plan.twins.values():
-                verdict = "ambiguous"
+                verdict = "ambiguous"  # `twins` has the variables that one side stores under two spellings
             elif verdict == "missing" and self._transfer.prune and self._is_deleted_copy(pair):
                 verdict = "delete"
+
+            # There is advice if the user has synced this secret in a newer checkout than the current one.
             advice = plan.older_checkout.get(change.name)
             if advice is not None and self._transfer.is_held_when_older(verdict):
-                yield PlannedSecret(pair, syncer, change, "conflict", advice)
+                yield PlannedSecret(pair, syncer, change, verdict="conflict", reason=advice)
             else:
                 yield PlannedSecret(pair, syncer, change, verdict)
 
-    def _judge_protected(self, change: EntryChange, changed: ChangedSide) -> Verdict:
-        """Compare a protected entry by its dates, because its value is locked."""
+    def _judge_protected(self, change: EntryChange, changed_side: ChangedSide) -> Verdict:
+        """Return the verdict for a protected entry. Its value is locked, so only the dates tell which side changed."""
         if change.there == ABSENT:
             return "protected" if self._transfer.is_push else "missing"
-        return "unchanged" if changed == "neither" else "protected"
+        return "unchanged" if changed_side == "neither" else "protected"
 
     def _is_deleted_copy(self, pair: EntryPair) -> bool:
-        """Whether the source once had the target's current value, although no push or pull has copied it."""
-        changed = self._session.run(self._copies.find_changes([pair]))[pair]
-        return changed == ("own" if self._transfer.is_push else "team")
+        """Return whether the sending side once had the receiving side's value, although no push or pull copied it."""
+        changed_sides = self._session.run(self._copies.find_changes([pair]))
+        sending_side = "own" if self._transfer.is_push else "team"
+        return changed_sides[pair] == sending_side
 
-    def _is_included(self, secret: PlannedSecret) -> bool:
-        """Whether a command without names covers a secret. A deletion is reported after its declaration is gone."""
-        name = secret.pair.name
-        if name in self._manifest.declarations or secret.verdict == "deleted":
-            return True
-        if self._transfer.choose_action(secret.verdict) and not name.endswith(get_shadowed_entry_name("")):
-            self.undeclared.append(name)
-        return False
+    def _select_declared(self, secrets: Iterable[PlannedSecret]) -> tuple[list[PlannedSecret], list[str]]:
+        """Choose the secrets for a command that lists none.
 
-    def _match_name(self, name: str, found: dict[str, PlannedSecret]) -> str:
-        declared = self._manifest.declarations.get(name)
-        if name in found:
-            return name
-        if declared is None:
-            for label, each in found.items():
-                if variable_to_entry_name(name) in (variable_to_entry_name(label), each.change.name):
-                    return label
-        elif not self._copies.list_pairs(declared):
+        Returns:
+            The chosen secrets, and the names of those that are excluded only because they are not declared.
+        """
+        # `fw import` stores a value of .env under this suffix if .env.local overrides it.
+        shadowed_suffix = get_shadowed_entry_name("")
+        selected = []
+        undeclared_names = []
+        for secret in secrets:
+            name = secret.pair.name
+            if secret.verdict == "missing":
+                continue
+            # A deletion is reported even after its declaration is gone.
+            if name in self._manifest.declarations or secret.verdict == "deleted":
+                selected.append(secret)
+            elif self._transfer.choose_action(secret.verdict) and not name.endswith(shadowed_suffix):
+                undeclared_names.append(name)
+        return selected, undeclared_names
+
+    def _match_name(self, typed_name: str, secrets_by_name: Mapping[str, PlannedSecret]) -> str:
+        """Return the key of the secret that a typed name means. A name that is not declared may have any spelling."""
+        if typed_name in secrets_by_name:
+            return typed_name
+
+        declaration = self._manifest.declarations.get(typed_name)
+        if declaration is None:
+            entry_name = variable_to_entry_name(typed_name)
+            for name, secret in secrets_by_name.items():
+                if entry_name in (variable_to_entry_name(name), secret.change.name):
+                    return name
+        elif not self._copies.list_pairs(declaration):
+            explain = format_command(self._session, "project explain", typed_name)
             raise ArgumentValueError(
-                f"{name} is not shared, because it is not read from both your store and the team file",
-                hint=f"run `{format_command(self._session, 'project explain', name)}` to see where it comes from",
+                f"{typed_name} is not shared, because it is not read from both your store and the team file",
+                hint=f"run `{explain}` to see where it comes from",
             )
         raise NotFoundError(
-            f"{name} is neither in your store nor in {TEAM_FILE_NAME}",
+            f"{typed_name} is neither in your store nor in {TEAM_FILE_NAME}",
             hint="run `fw list` to see the project's secrets",
         )
 
     def _explain_skip(self, secret: PlannedSecret) -> str | None:
-        pair, is_push = secret.pair, self._transfer.is_push
-        if secret.verdict in ("add", "update", "overwrite", "delete", "unchanged"):
-            return None
-        push = partial(format_command, self._session, "team push", pair.name)
-        pull = partial(format_command, self._session, "team pull", pair.name)
-        has_own, has_team = secret.change.here != ABSENT, secret.change.there != ABSENT
-        keep_yours = f"`{push('--force') if has_own else push('--prune', '--force')}`"
-        keep_theirs = f"`{pull(*(() if has_team else ('--prune',)), *(('--force',) if has_own else ()))}`"
-        if secret.verdict == "protected":
-            command = self._copies.format_copy_command(pair, to_team=is_push, is_protected=True, force=has_team)
-            return f"your copy is protected; to {'share' if is_push else 'replace'} it, run {command}"
-        if secret.verdict == "ambiguous":
+        """Return why a secret is skipped and what to do about it, or ``None`` if it is not skipped."""
+        pair = secret.pair
+        verdict = secret.verdict
+        is_push = self._transfer.is_push
+        if verdict == "protected":
+            team_has_value = secret.change.there != ABSENT
+            copy = self._copies.format_copy_command(pair, to_team=is_push, is_protected=True, force=team_has_value)
+            purpose = "share" if is_push else "replace"
+            reason = f"your copy is protected; to {purpose} it, run {copy}"
+        elif verdict == "ambiguous":
             explain = format_command(self._session, "project explain", pair.name)
-            return f"it is stored under more than one name; see `{explain}`"
-        if secret.verdict in ("deleted", "behind") and not (has_own and has_team):
-            if has_team:
-                delete = f"to delete it for the team, run `{push('--prune')}`"
-                return f"you deleted it; {delete}; to restore it, run `{pull()}`"
-            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`; to share it, run {keep_yours}"
-        return {
-            "missing": f"it is not in {'your store' if is_push else TEAM_FILE_NAME}",
-            "behind": f"the team has a newer value; run `{pull()}`"
-            if is_push
-            else f"you changed it; to share it, run `{push()}`; to discard it, run {keep_theirs}",
-            "conflict": f"{_describe_conflict(has_own=has_own, has_team=has_team)}; to keep yours, run {keep_yours}; "
-            f"to keep the team's, run {keep_theirs}",
-            "unreadable": "your value is empty or unreadable; set it again"
-            if secret.change.here.unreadable
-            else "the team's value has a merge conflict or is unreadable; run `fw team list`",
-        }.get(secret.verdict)
+            reason = f"it is stored under more than one name; see `{explain}`"
+        elif verdict == "missing":
+            sending_side = "your store" if is_push else TEAM_FILE_NAME
+            reason = f"it is not in {sending_side}"
+        elif verdict == "unreadable" and secret.change.here.unreadable:
+            reason = "your value is empty or unreadable; set it again"
+        elif verdict == "unreadable":
+            reason = "the team's value has a merge conflict or is unreadable; run `fw team list`"
+        elif verdict in ("conflict", "deleted", "behind"):
+            reason = self._explain_difference(secret)
+        else:
+            reason = None
+        return reason
 
+    def _explain_difference(self, secret: PlannedSecret) -> str:
+        """Return which side has changed or deleted a secret, with the commands that resolve the difference."""
+        push = partial(format_command, self._session, "team push", secret.pair.name)
+        pull = partial(format_command, self._session, "team pull", secret.pair.name)
+        user_has_value = secret.change.here != ABSENT
+        team_has_value = secret.change.there != ABSENT
 
-def _describe_conflict(*, has_own: bool, has_team: bool) -> str:
-    if has_own and has_team:
-        return "your value conflicts with the team's"
-    return "you changed it and the team deleted it" if has_own else "you deleted it and the team changed it"
+        # At least one side has a value, because `_compare_service` drops the other secrets.
+        if user_has_value and team_has_value:
+            conflict = "your value conflicts with the team's"
+            keep_yours = push("--force")
+            keep_theirs = pull("--force")
+        elif user_has_value:
+            conflict = "you changed it and the team deleted it"
+            keep_yours = push("--force")
+            keep_theirs = pull("--prune", "--force")
+        else:
+            conflict = "you deleted it and the team changed it"
+            keep_yours = push("--prune", "--force")
+            keep_theirs = pull()
+
+        if secret.verdict == "conflict":
+            return f"{conflict}; to keep yours, run `{keep_yours}`; to keep the team's, run `{keep_theirs}`"
+        if not user_has_value:
+            return f"you deleted it; to delete it for the team, run `{push('--prune')}`; to restore it, run `{pull()}`"
+        if not team_has_value:
+            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`; to share it, run `{keep_yours}`"
+        if self._transfer.is_push:
+            return f"the team has a newer value; run `{pull()}`"
+        return f"you changed it; to share it, run `{push()}`; to discard it, run `{keep_theirs}`"
 
 
 def _list_remotes(manifest: Manifest, copies: TeamCopies) -> list[SyncRemote]:
-    """Pair each of the user's services with the team's.
+    """Return a remote for each of the user's services and its team service, in the order of their precedence."""
+    service_pairs = []
+    for declaration in manifest.declarations.values():
+        for pair in copies.list_pairs(declaration):
+            services = (pair.own.service, pair.team.service)
+            if services not in service_pairs:
+                service_pairs.append(services)
+    if not service_pairs:
+        service_pairs.append((manifest.services[0], manifest.services[0]))
 
-    A ``[sync]`` table for the same pair lends its name, so that `fw store sync` shares the last synced state. It never
-    decides where a secret goes.
-    """
-    pairs = [pair for each in manifest.declarations.values() for pair in copies.list_pairs(each)]
-    services = dict.fromkeys((pair.own.service, pair.team.service) for pair in pairs) or [(manifest.services[0],) * 2]
     ranks = {service: rank for rank, service in enumerate(manifest.services)}
-    remotes = []
-    for here, there in sorted(services, key=lambda each: [ranks.get(service, 0) for service in each]):
-        declared = (
-            each
-            for each in read_remotes(manifest, here).values()
-            if (each.store, each.there, each.prefix) == (STORE, there, "")
-        )
-        remotes.append(
-            next(
-                declared, SyncRemote(TEAM_FILE_NAME, f"{manifest.project}/{TEAM_FILE_NAME}/{there}", STORE, here, there)
-            )
-        )
-    return remotes
+    service_pairs.sort(key=lambda services: [ranks.get(service, 0) for service in services])
+    return [_choose_remote(manifest, own_service, team_service) for own_service, team_service in service_pairs]
+
+
+def _choose_remote(manifest: Manifest, own_service: str, team_service: str) -> SyncRemote:
+    """Return the remote that joins two services.
+
+    If a ``[sync]`` table joins the same two, its remote is used, so that `fw store sync` shares the last synced state.
+    Such a table never decides where a secret goes.
+    """
+    for remote in read_remotes(manifest, own_service).values():
+        if remote.store == STORE and remote.there == team_service and remote.prefix == "":
+            return remote
+    return SyncRemote(
+        name=TEAM_FILE_NAME,
+        identity=f"{manifest.project}/{TEAM_FILE_NAME}/{team_service}",
+        store=STORE,
+        here=own_service,
+        there=team_service,
+    )
