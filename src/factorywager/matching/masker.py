@@ -164,18 +164,6 @@ class _Span(NamedTuple):
         return -self.negated_end
 
 
-def _keep_most_revealing(forms: list[MaskedForm], form: MaskedForm) -> None:
-    """For each prefix of one to three bytes, keep the most revealing whole-word form and other form.
-
-    Each piece of a stream ends with such a beginning, and a thousand forms may have it.
-    """
-    if forms and not (form.is_word or forms[0].is_word or forms[0].public_length):
-        return  # the usual case: nothing shows more than the first
-    other = next((known for known in forms if known.is_word == form.is_word), None)
-    if other is None or other.public_length > form.public_length:
-        forms[:] = [*(known for known in forms if known is not other), form]
-
-
 def _is_whole_word(data: bytes, before: bytes, begin: int, end: int, *, ended: bool) -> bool:
     after = data[end : end + 1]
     return _begins_word(data, before, begin) and (after[0] not in _WORD if after else ended)
@@ -226,8 +214,11 @@ class Masker:
                 self._by_prefix.setdefault(head, []).append(form)
                 if reach > _TAIL_BYTES:
                     far[head] = None
+                # A thousand forms may share a shorter prefix. It is too short to be masked, so one form is enough to
+                # hold it back; a word only if there is no other, because a word cannot begin everywhere.
                 for size in range(1, PREFIX_BYTES):
-                    _keep_most_revealing(self._by_prefix.setdefault(head[:size], []), form)
+                    if not form.is_word or head[:size] not in self._by_prefix:
+                        self._by_prefix[head[:size]] = [form]
         self._anchors = list(by_piece.values())
         self._find = finder(list(by_piece))
         self._find_long_prefixes = finder([SearchPattern(head) for head in far])
@@ -360,7 +351,7 @@ class Masker:
             best: tuple[int, int, str] | None = None
             for form in self._by_prefix.get(data[at : at + PREFIX_BYTES], ()):
                 size = len(data) - at
-                secret_bytes = form.match_partial(data, at) if size >= PREFIX_BYTES else size - form.public_length
+                secret_bytes = form.match_partial(data, at) if size >= PREFIX_BYTES else size
                 if secret_bytes is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
                 if best is None or secret_bytes > best[1]:
