@@ -141,10 +141,11 @@ def _forms(name: str, value: bytes) -> Iterator[MaskedForm]:
         elif len(text) >= _MIN_SUBSTRING_LENGTH:
             yield _text(name, text)
             for line in text.splitlines():
-                if len(line.strip()) >= _MIN_SUBSTRING_LENGTH and line != text and not _PEM_MARK.fullmatch(line):
+                if len(line.strip()) >= _MIN_SUBSTRING_LENGTH and not _PEM_MARK.fullmatch(line):
                     yield _text(name, line.strip())
         else:
             yield MaskedForm(text, name, is_word=True)
+            yield MaskedForm(text.replace(b"\n", b"\r\n"), name, is_word=True)
             for written in _list_escaped(text):
                 if len(written) >= _MIN_SUBSTRING_LENGTH:
                     yield MaskedForm(written, name)

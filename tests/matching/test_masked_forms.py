@@ -1,0 +1,123 @@
+"""Which spellings of a value are masked, as docs/reference/encodings.md lists them."""
+
+from __future__ import annotations
+
+from base64 import b64encode, encodebytes, urlsafe_b64encode
+from urllib.parse import quote
+
+import pytest
+
+from factorywager.matching.masked_forms import list_masked_forms
+from factorywager.matching.masker import Masker, PurePythonFinder
+
+_MASK = b"[masked:KEY]"
+_VALUE = b"Zo~?k>made/up+4711"
+_LONG = bytes(range(0x80, 0x100)) * 2
+_PEM = b"-----BEGIN PRIVATE KEY-----\nfirst0line\n  eight678  \nseven67\n-----END PRIVATE KEY-----\n"
+
+
+def _masker(value: bytes) -> Masker:
+    return Masker(list_masked_forms({"KEY": value}), PurePythonFinder)
+
+
+@pytest.mark.parametrize(
+    ("value", "text", "masked"),
+    [
+        (b" k3y\n", b"k3y 6b3379", b"k3y 6b3379"),
+        (b"k3y4", b"k3y4 xk3y4 6b337934", _MASK + b" xk3y4 " + _MASK),
+        (b"k3y4567", b"k3y4567 xk3y4567", _MASK + b" xk3y4567"),
+        (b"k3y45678", b"xk3y45678x", b"x" + _MASK + b"x"),
+        (b"k3y\r\n456", b"k3y\r\n456 k3y\n456", _MASK + b" " + _MASK),
+        (b"k3y\n456", b"k3y\r\n456 k3y\n456", _MASK + b" " + _MASK),
+        (b"k3y\n456", b"xk3y\r\n456", b"xk3y\r\n456"),
+        # The same minimum applies to an encoding that may be inside a word.
+        (b"k3y45", b"xazN5NDUx", b"xazN5NDUx"),
+        (b"k3y456", b"xazN5NDU2x", b"x" + _MASK + b"x"),
+        (b"k3y4/", b"xk3y4%2Fx", b"xk3y4%2Fx"),
+        (b"k3y45/", b"xk3y45%2Fx", b"x" + _MASK + b"x"),
+    ],
+)
+def test_a_short_value_is_masked_only_as_a_word(value: bytes, text: bytes, masked: bytes) -> None:
+    assert _masker(value).mask_text(text) == masked
+
+
+@pytest.mark.parametrize(
+    ("line", "is_masked"),
+    [(b"first0line", True), (b"eight678", True), (b"seven67", False), (b"-----END PRIVATE KEY-----", False)],
+)
+def test_each_line_is_masked_unless_it_is_short_or_a_pem_marker(line: bytes, is_masked: bool) -> None:
+    assert _masker(_PEM).mask_text(b"<%b>" % line) == b"<%b>" % (_MASK if is_masked else line)
+
+
+def test_a_line_of_a_key_is_masked_even_if_it_is_escaped() -> None:
+    key = encodebytes(b"\x30\x82" + _LONG[:100])
+    line = key.splitlines()[1]
+    assert _masker(key).mask_text(b"%b %b" % (line, quote(line).encode())) == b"%b %b" % (_MASK, _MASK)
+
+
+def test_a_token_is_masked_wherever_a_terminal_wraps_it() -> None:
+    value = b"up-made4711-token"
+    masker = _masker(value)
+    for at in range(1, len(value)):
+        assert masker.mask_text(value[:at] + b"\n" + value[at:]) == _MASK, at
+
+
+def test_a_value_with_two_names_is_masked_with_the_first() -> None:
+    forms = list_masked_forms({"B": b"made-up-1", "A": b"made-up-1"})
+    assert Masker(forms, PurePythonFinder).mask_text(b"made-up-1") == b"[masked:B]"
+
+
+_SPELLINGS = {
+    "hex": (_VALUE, _VALUE.hex().encode()),
+    "uppercase hex": (_VALUE, _VALUE.hex().upper().encode()),
+    "hex with colons": (_VALUE, _VALUE.hex(":").encode()),
+    "decimal": (_VALUE, b", ".join(b"%d" % byte for byte in _VALUE)),
+    "three-digit decimals": (b"deupvalues", b",".join(b"%d" % byte for byte in b"deupvalues")),
+    "octal": (_VALUE, b"\\".join(b"%03o" % byte for byte in _VALUE)),
+    "base64": (_VALUE, b64encode(_VALUE)),
+    "base64url": (_VALUE, urlsafe_b64encode(_VALUE)),
+    "base64 lines": (_LONG[:120], encodebytes(_LONG[:120]).strip().replace(b"\n", b"\r\n    ")),
+    "percent": (b"a/b?made-up", b"a%2Fb%3Fmade-up"),
+    "partly percent": (b"/?a/made-up", b"/%3Fa/made-up"),
+    "JSON": (b"<&>'<made>", rb"\u003c\u0026\u003e\u0027\u003cmade\u003e"),
+    "latin-1": ("schön-made-up".encode(), "schön-made-up".encode("latin-1")),
+    "a color in a short token": (b"made4711", b"made\x1b[1m4711"),
+}
+
+
+@pytest.mark.parametrize(("value", "written"), _SPELLINGS.values(), ids=_SPELLINGS)
+def test_no_byte_of_an_encoding_is_written_before_its_mask(value: bytes, written: bytes) -> None:
+    """With only the forms that match, so that no other form holds the bytes back for them."""
+    forms = [
+        form
+        for form in list_masked_forms({"KEY": value})
+        if Masker([form], PurePythonFinder).mask_text(written).startswith(_MASK)
+    ]
+    masker = Masker(forms, PurePythonFinder)
+    for at in range(len(written) - 1):
+        assert masker.feed(written[at : at + 1]) == [], at
+    assert b"".join([*masker.feed(written[-1:]), *masker.feed(b"!")]).replace(b"\x1b[1m", b"") == _MASK + b"!"
+
+
+@pytest.mark.parametrize(
+    "public",
+    [b"", b"redis://", b"redis://app:", b"ghp_", b"eyJhbGciOiJIUzI1NiJ9.", b"-----BEGIN PRIVATE KEY-----\n"],
+)
+def test_a_pause_shows_the_public_part_and_at_most_three_more_bytes(public: bytes) -> None:
+    masker = _masker(public + b"q7Zw-4711@x")
+    assert b"".join([*masker.feed(public + b"q7Z"), *masker.pause()]) == public + b"q7Z"
+    assert [*masker.feed(b"w"), *masker.pause()] == []
+    assert b"".join(masker.end()) == _MASK
+
+
+def test_four_hex_digits_of_a_value_are_not_shown_at_a_pause() -> None:
+    masker = _masker(_VALUE)
+    assert [*masker.feed(_VALUE[:2].hex().encode()), *masker.pause()] == []
+
+
+@pytest.mark.parametrize("codec", ["utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("stored", ["\n", "\r\n"])
+@pytest.mark.parametrize("printed", ["\n", "\r\n"])
+def test_utf_16_is_masked_with_either_newline(codec: str, stored: str, printed: str) -> None:
+    masked = _masker(f"made{stored}up-1\n".encode()).mask_text(f"made{printed}up-1".encode(codec))
+    assert masked == _MASK
