@@ -50,7 +50,7 @@ _NUMBERS: Final = [re.compile(rb"[ \t\r\n,;&#\\]{0,40}0{0,4}([0-9]{1,3})(?![0-9]
 _NUMBERS_BACK: Final = [re.compile(rb"[ \t\r\n,;&#\\]{0,40}([0-9]{1,3})0{0,4}(?![0-9])")]
 _OCTALS: Final = [re.compile(rb"\\{0,8}([0-7]{3}|[0-7]{1,2}(?![0-7]))")]
 _OCTALS_BACK: Final = [re.compile(rb"\\{0,8}([0-7]{1,3})")]
-_CUT_OFF_DIGITS: Final = re.compile(rb"[ \t\r\n:;,.\"'+{}()\[\]%&#=\\xXu-]*[0-9A-Fa-f]{0,3}")
+_CUT_OFF_DIGITS: Final = re.compile(rb"(?:0[xX]|[ \t\r\n:;,.\"'+{}()\[\]%&#=\\xXu-])*[0-9A-Fa-f]{0,3}")
 _MAX_PAIR_BYTES: Final = 48  # bytes: a separator, and a broken line
 
 _EXPRESSIONS: Final = {16: (_PAIRS, _PAIRS_BACK), 10: (_NUMBERS, _NUMBERS_BACK), 8: (_OCTALS, _OCTALS_BACK)}
@@ -157,7 +157,7 @@ class TextMatcher:
                             todo.append(end)
                 if byte not in ESCAPE_READERS:
                     continue
-                if size - position < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[position:]), value[index]):
+                if size - position < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[position:]), index):
                     self.partial_length = index
                 if byte == 0x0D and value[index] == 0x0A:
                     reached.setdefault(position + 1, notations)
@@ -228,8 +228,9 @@ class TextMatcher:
         """Like `iter_decodings`, but without line wraps for short values, which could match by chance."""
         return (each for each in iter_decodings(data, at) if self._may_wrap or each[2] != WRAPPED)
 
-    def _is_cut_off(self, tail: bytes, byte: int) -> bool:
-        return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, byte)
+    def _is_cut_off(self, tail: bytes, index: int) -> bool:
+        rest = bytes(self._value[index : index + 4])  # a character has up to four bytes
+        return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, rest)
 
     def _iter_decodings_before(self, data: Data, at: int, is_plain: bool) -> Iterator[tuple[int, bytes, str]]:
         """Everything that ends at a position and may stand for something else.
@@ -250,20 +251,20 @@ class TextMatcher:
                     yield begin, b"", PLAIN
 
 
-def _is_cut_off(tail: bytes, byte: int) -> bool:
-    """Whether data ends within something that may stand for a byte of a value."""
+def _is_cut_off(tail: bytes, rest: bytes) -> bool:
+    """Whether data ends within something that may stand for the first byte or character of the rest of a value."""
     if _TRUNCATED_ESCAPE.fullmatch(tail):
         return True
     short = _RUN.sub(b"\\\\", tail)
-    return any(len(short) < len(encoding) and encoding.startswith(short) for encoding in _list_encodings(byte))
+    character = rest.decode(errors="surrogateescape")[0].encode(errors="surrogateescape")
+    encodings = (encoding for unit in {rest[:1], character} for encoding in _list_encodings(unit))
+    return any(len(short) < len(encoding) and encoding.startswith(short) for encoding in encodings)
 
 
 @cache
-def _list_encodings(byte: int) -> frozenset[bytes]:
-    """Each way to write a byte of ASCII, with one backslash for several; the first byte of any other character."""
-    if byte > 0x7F:
-        return frozenset((b"\\u0000", b"%00", b"&#0000;", b"\\x00", b"\\000"))
-    return frozenset(_RUN.sub(b"\\\\", encoding) for encoding in list_escapes(bytes((byte,))))
+def _list_encodings(unit: bytes) -> frozenset[bytes]:
+    """Each way to write a byte or a character, with one backslash for several."""
+    return frozenset(_RUN.sub(b"\\\\", encoding) for encoding in list_escapes(unit))
 
 
 def _choose_notation(kinds: frozenset[str]) -> str:
