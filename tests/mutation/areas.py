@@ -10,7 +10,7 @@ SOURCE = ROOT / "src/factorywager"
 
 
 class Area(NamedTuple):
-    """One decision about secrets. Its tests run in the order of their folders."""
+    """One decision about secrets. The tests of its first folder run first."""
 
     files: str
     folders: str
@@ -43,7 +43,7 @@ AREAS = {
     "team": Area(
         files="""stores/team/access stores/team/profile_access stores/team/admin stores/team/membership
             stores/team/unlocked_file""",
-        folders="stores/team cli/team",
+        folders="stores/team cli/team addons/sync",
     ),
     "protection": Area(
         files="middleware/protection/encryption middleware/protection/envelope middleware/protection/keys",
@@ -55,7 +55,7 @@ AREAS = {
     ),
     "broker": Area(
         files="project/manifest/requests addons/broker/exchange addons/broker/hosts",
-        folders="addons/broker",
+        folders="addons/broker project/manifest",
     ),
     "masker": Area(
         files="matching/masker matching/masked_forms",
