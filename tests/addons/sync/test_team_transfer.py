@@ -200,7 +200,7 @@ def test_an_inherited_copy_does_not_hide_the_value_of_a_profile(alice: Member, b
     assert done.out.decode().split() == ["staging-value", f"db-{OLD}"]
     assert bob("get API_TOKEN --profile staging").out == b"staging-value\n"
     assert bob("project explain API_TOKEN --profile staging").out.startswith(b"API_TOKEN comes from team")
-    pushed = json.loads(bob("push command --profile staging --dry-run --json -- true {name}", status=22).out)
+    pushed = json.loads(bob("push command --profile staging --dry-run --json -- true {name}").out)
     actions = {each["name"]: each["action"] for each in pushed["targets"][0]["secrets"]}
     assert actions == {"API_TOKEN": "add", "DB_PASSWORD": "skip"}
 
