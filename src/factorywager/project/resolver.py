@@ -16,7 +16,7 @@ the first two are true.
    - With ``files_first``, any line on which the user has typed a value, such as ``API_KEY=abc``. A line that the user
      has commented out also counts, and leaves the variable without a value.
    - Without it, only a line in a profile's file, such as ``.env.production``, if that profile has no stored value of
-     its own. This line also wins over step 1.
+     its own.
 
 3. The first source in the chain that has a value. The team's value replaces an outdated copy in the user's store. A
    source that cannot be read ends the search with its error, unless its chain item has ``on_failure = "next"``.
@@ -266,11 +266,10 @@ class Resolver:
 
         Where a line wins, the outcome is "missing" until `DotenvSources.complete` reads the line's value.
         """
-        # For the lines of step 2, this call already prefers the caller's variable.
+        # With ``files_first``, this call already prefers the caller's variable to a line.
         overrides = yield from self.dotenv.resolve_from_files(self, declarations, files_first)
         if callers_first:
-            undecided = [declaration for declaration in declarations if declaration.variable not in overrides]
-            overrides |= self.dotenv.resolve_from_caller(undecided)
+            overrides |= self.dotenv.resolve_from_caller(declarations)
         return overrides
 
     def _search_sources(
