@@ -14,11 +14,12 @@ from collections import UserDict
 from collections.abc import Collection, Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ..flow import Deadline
 from ..model import Secret
 from ..model.msys import build_msys_exclusions
 from ..model.settings import HOOK_STATE, Settings
 from ..model.wsl import build_wslenv
-from ..system.files.reading import read_regular_file
+from ..system.files.reading import FileKind, read_user_file
 from .delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
@@ -45,7 +46,7 @@ OUTER_RUN: Final = "an outer `fw run`"
 
 _HOOK_ORIGIN: Final[VariableOrigin] = (KIND_DECLARED, "", "", 1)  # it never loads a value that cannot be read again
 _PER_RUN_KINDS: Final = frozenset({"prompt", "lease"})
-_MAX_FILE_BYTES: Final = 1 << 24  # bytes of a value that is passed as a file
+_VALUE_FILE: Final = FileKind("a value that is passed as a file", max_size=1 << 24)
 
 
 class _WindowsVariables(UserDict[str, str]):
@@ -201,9 +202,10 @@ def build_record_variables(
 def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
     """Return the value that `fw run` has passed for a declaration, in its variable or in a file."""
     text = environment.get(_get_delivered_variable(declaration))
-    if text is None or (declaration.file is not None and not os.path.exists(text)):
+    if text is None or (declaration.file is not None and not os.path.isfile(text)):
         return None
-    value = os.fsencode(text) if declaration.file is None else read_regular_file(text, _MAX_FILE_BYTES)
+    # The path of a file in memory, /proc/PID/fd/N, is a symbolic link.
+    value = os.fsencode(text) if declaration.file is None else read_user_file(text, _VALUE_FILE, Deadline(None)).raw
     return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
 
 
