@@ -369,6 +369,11 @@ def test_one_function_decides_who_gets_what(level: str, more: Mapping[str, objec
     assert list(select_deliverable(shop.resolver.manifest, shop.outcomes(), level, **more)) == names  # type: ignore[arg-type]
 
 
+def test_a_variable_without_a_value_is_not_delivered() -> None:
+    shop = Shop(_LEVELS, {"s": "1", "f": "1"})
+    assert list(select_deliverable(shop.resolver.manifest, shop.outcomes("S", "R"), "run")) == ["S"]
+
+
 def test_what_a_command_does_not_get_it_does_not_inherit_either() -> None:
     ruled = manifest(_LEVELS)
     assert list_withheld(ruled, list_deliverable(ruled, "run")) == ["G", "N"]
@@ -380,3 +385,10 @@ def test_an_unknown_scope_or_name_is_never_an_empty_one(more: Mapping[str, objec
     with pytest.raises(ArgumentValueError) as caught:
         list_deliverable(manifest(_LEVELS), "run", **more)  # type: ignore[arg-type]
     assert "did you mean" in str(caught.value.hint) or "there are" in str(caught.value.hint)
+
+
+@pytest.mark.parametrize(("text", "hint"), [(_LEVELS, "choose from: web"), ("", "does not declare any")])
+def test_without_a_similar_scope_the_hint_has_the_choices(text: str, hint: str) -> None:
+    with pytest.raises(ArgumentValueError) as caught:
+        list_deliverable(manifest(text), "run", scope="production")
+    assert hint in str(caught.value.hint)

@@ -1,0 +1,219 @@
+"""Which variables count as the caller's own under an outer `fw run`, in a CI job, or with the shell hook."""
+
+from __future__ import annotations
+
+import os
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE
+from factorywager.project import inheritance
+from factorywager.project.delivery_record import KIND_EXPLICIT, KIND_SETTING, describe_step, encode_delivery_record
+from factorywager.project.hook_state import HookState, encrypt_former_values, hash_value, load_hook_key
+from factorywager.project.inheritance import InheritedEnvironment, build_record_variables
+from factorywager.project.resolver import Resolver
+
+from .repository import PROFILES, Repository, enter_run, reveal
+
+# What becomes of a variable: it stays, is read again with the old value as a fallback, or is only read again.
+OWN, REUSABLE, REPLACED = "own", "reusable", "replaced"
+
+
+@pytest.fixture
+def projects(repo: Repository) -> Repository:
+    """Two unrelated projects with the same variable."""
+    for name in ("shop", "blog"):
+        repo.add(PROFILES + "[secrets.KEY]", None, name, name)
+    return repo
+
+
+def _classify(inherited: InheritedEnvironment, name: str = "KEY") -> str:
+    assert (name in inherited.replaceable) != (name in inherited.caller_variables)
+    if name in inherited.reusable:
+        return REUSABLE
+    return REPLACED if name in inherited.replaceable else OWN
+
+
+@pytest.mark.parametrize(
+    ("outer", "folder", "inner", "expected"),
+    [
+        ({}, "shop", {}, REUSABLE),
+        ({}, "blog", {}, REPLACED),
+        ({}, "shop", {"profile": "production"}, REPLACED),
+        ({"profile": "production"}, "shop", {}, OWN),
+        ({"profile": "production"}, "blog", {}, REPLACED),
+        ({"profile": "production"}, "shop", {"profile": "production"}, REUSABLE),
+        ({"profile": "production"}, "shop", {"profile": "test"}, REPLACED),
+        ({"profile": "production"}, "shop", {"profile": "default"}, REPLACED),
+        ({"store": "vault"}, "shop", {}, OWN),
+        ({"store": "vault"}, "shop", {"store": "memory"}, REPLACED),
+    ],
+)
+def test_a_choice_applies_in_its_project_until_another_is_made(projects, outer, folder, inner, expected) -> None:
+    enter_run(projects.open("shop", **outer), {"KEY": "outer", "OTHER": "outer"})
+    inherited = projects.open(folder, **inner).inheritance
+    assert [_classify(inherited, name) for name in ("KEY", "OTHER")] == [expected, expected]
+
+
+def test_the_outer_profile_lasts_through_a_run_that_selects_none(projects: Repository) -> None:
+    enter_run(projects.open("shop", "production"), {"KEY": "outer"})
+    enter_run(projects.open("shop"), {"KEY": "outer"})
+    assert _classify(projects.open("shop").inheritance) == OWN
+
+
+def test_a_value_that_stays_does_not_shield_a_later_one(projects: Repository) -> None:
+    enter_run(projects.open("shop", "production"), {"KEY": "shop's"})
+    enter_run(projects.open("blog"), {"OTHER": "blog's"})
+    inherited = projects.open("shop").inheritance
+    assert [_classify(inherited, name) for name in ("KEY", "OTHER")] == [OWN, REPLACED]
+
+
+@pytest.mark.parametrize(
+    ("folder", "inner", "expected"),
+    [
+        ("shop", {"profile": "production", "store": "vault"}, REUSABLE),
+        ("shop", {"profile": "production"}, OWN),
+        ("shop", {"profile": "test", "store": "vault"}, REPLACED),
+        ("shop", {}, REPLACED),
+        ("blog", {"profile": "production"}, REPLACED),
+    ],
+)
+def test_each_step_of_a_job_selects_its_own_profile(projects: Repository, folder, inner, expected) -> None:
+    earlier = projects.open("shop", "production", "vault")
+    enter_run(earlier, {"KEY": "exported"}, step=describe_step(earlier.manifest, earlier.settings))
+    assert _classify(projects.open(folder, **inner).inheritance) == expected
+    assert _classify(InheritedEnvironment(os.environ)) == REPLACED
+
+
+@pytest.mark.parametrize(("folder", "expected"), [("shop", OWN), ("blog", REPLACED)])
+def test_the_values_of_an_env_file_stay_within_their_project(projects: Repository, folder, expected) -> None:
+    record = encode_delivery_record({b"KEY": b"given"}, {b"KEY": (KIND_EXPLICIT, "shop", "", 0)})
+    os.environ.update({"KEY": "given", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
+    assert _classify(projects.open(folder, "test").inheritance) == expected
+
+
+def test_a_value_from_outside_of_any_project_is_only_a_fallback(projects: Repository) -> None:
+    enter_run(None, {"KEY": "given"})
+    assert _classify(projects.open("shop", "test").inheritance) == REUSABLE
+
+
+def test_an_app_shares_only_the_variables_that_it_inherits(repo: Repository) -> None:
+    repo.add("[secrets.KEY]\n[secrets.OTHER]")
+    repo.add("[secrets.OTHER]\nown = true", None, "web", "shop.web")
+    enter_run(repo.open(), {"KEY": "root's", "OTHER": "root's", "PORT": "3000"})
+    inherited = repo.open("web").inheritance
+    assert [_classify(inherited, name) for name in ("KEY", "OTHER", "PORT")] == [REUSABLE, REPLACED, REPLACED]
+
+
+def test_one_projects_value_never_ends_up_in_another(projects: Repository) -> None:
+    enter_run(projects.open("shop"), {"KEY": "shop's"})
+    assert reveal(projects.open("blog").resolve_for_program(["KEY"])) == {"KEY": "<missing_required>"}
+    os.environ["KEY"] = "changed by the user"
+    assert reveal(projects.open("blog").resolve_for_program(["KEY"])) == {"KEY": "changed by the user"}
+
+
+def test_only_variables_that_the_project_mentions_are_removed(repo: Repository) -> None:
+    repo.add("", None, "blog", "blog")
+    repo.add(
+        'members = ["web"]\n[secrets]\nKEY = {}\nCERT = { as = { file = "c", variable = "C_PATH" } }', None, "shop"
+    )
+    repo.add("[secrets.OTHER]", {".env": "web_port=1"}, "shop/web", "shop.web")
+    mentioned = ["C_PATH", "KEY", "OTHER", "web_port"]
+    enter_run(repo.open("blog"), dict.fromkeys([*mentioned, "UNRELATED"], "blog's"))
+    os.environ["CERT"] = "the user's"
+    resolver = repo.open("shop")
+    assert sorted(resolver.inheritance.list_replaced(resolver)) == mentioned
+
+
+# --- the record -----------------------------------------------------------------------------
+
+
+def test_the_record_omits_what_the_caller_has_set_or_extended(projects: Repository, monkeypatch) -> None:
+    monkeypatch.setenv("NODE_OPTIONS", "--a")
+    os.environ.update(KEY="the user's", OTHER="the user's")
+    values = {"KEY": "the user's", "OTHER": "stored", "NODE_OPTIONS": "--a --b", "PORT": "3000"}
+    enter_run(projects.open("shop"), values, settings=["PORT"], modes=["test"], timestamp=5)
+    origins = projects.open("blog").inheritance.origins
+    assert origins.keys() == {"OTHER", "PORT"}
+    assert origins["PORT"] == (KIND_SETTING, "shop", "test", 5)
+    assert origins["OTHER"][0] != KIND_SETTING
+
+
+def test_a_variable_that_was_unset_leaves_the_record(projects: Repository) -> None:
+    enter_run(projects.open("shop"), {"KEY": "shop's"})
+    blog = projects.open("blog")
+    del os.environ["KEY"]
+    enter_run(blog, {"OTHER": "blog's"})
+    assert projects.open("shop").inheritance.replaceable == {"OTHER"}
+
+
+def test_wsl_is_told_to_pass_the_values_on(projects: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("WSL_DISTRO_NAME", "Ubuntu")
+    monkeypatch.setenv("WSLENV", "EDITOR")
+    assert build_record_variables({"KEY": "stored"}, projects.open("shop"))["WSLENV"] == "EDITOR:KEY/w"
+
+
+# --- the shell hook -------------------------------------------------------------------------
+
+
+def _load_with_hook(resolver: Resolver, values: dict[str, str], former: dict[str, str]) -> None:
+    key = load_hook_key()
+    hashes = {name: hash_value(value, key) for name, value in values.items()}
+    state = HookState(resolver.project.root, "", hashes, encrypt_former_values(former, key))
+    os.environ.update({**values, HOOK_STATE: state.serialize()})
+
+
+@pytest.mark.parametrize(
+    ("former", "folder", "expected"),
+    [
+        ({}, "shop", None),
+        ({}, "blog", None),
+        ({"my_key": "the user's"}, "shop", None),
+        ({"my_key": "the user's"}, "blog", "the user's"),
+        ({"my_key": "the user's"}, None, "the user's"),
+        ({"my_key": "loaded"}, "shop", "loaded"),
+    ],
+)
+def test_a_value_that_the_hook_replaced_returns_in_other_projects(projects, former, folder, expected) -> None:
+    _load_with_hook(projects.open("shop"), {"my_key": "loaded"}, former)
+    own = InheritedEnvironment(os.environ).caller_variables if folder is None else projects.open(folder).environment
+    assert own.get("my_key") == expected
+
+
+def test_what_the_user_changed_after_the_hook_is_their_own(projects: Repository, monkeypatch) -> None:
+    monkeypatch.setenv("NODE_OPTIONS", "--a")
+    _load_with_hook(projects.open("shop"), {"KEY": "loaded", "OTHER": "loaded", "NODE_OPTIONS": "--a --b"}, {})
+    os.environ["OTHER"] = "changed"
+    inherited = projects.open("shop").inheritance
+    assert [_classify(inherited, name) for name in ("KEY", "OTHER", "NODE_OPTIONS")] == [REPLACED, OWN, OWN]
+
+
+def test_the_hooks_values_stay_replaceable_below_a_run(projects: Repository) -> None:
+    _load_with_hook(projects.open("shop"), {"KEY": "loaded"}, {})
+    enter_run(projects.open("blog"), {"OTHER": "blog's"})
+    del os.environ[HOOK_STATE]
+    assert _classify(projects.open("shop").inheritance) == REPLACED
+
+
+def test_without_the_key_every_variable_is_the_callers(projects: Repository, monkeypatch, tmp_path) -> None:
+    _load_with_hook(projects.open("shop"), {"KEY": "loaded"}, {"KEY": "former"})
+    enter_run(projects.open("shop"), {"OTHER": "outer"})
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    assert InheritedEnvironment(os.environ).caller_variables == dict(os.environ)
+
+
+def test_windows_compares_names_in_any_case(repo: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+    repo.add("[secrets.my_key]")
+    _load_with_hook(repo.open(), {"MY_KEY": "loaded"}, {})
+    os.environ["OTHER"] = "the user's"
+    for name in [name for name in os.environ if name != name.upper()]:
+        monkeypatch.delenv(name)
+    monkeypatch.setattr(inheritance, "os", SimpleNamespace(**vars(os) | {"name": "nt"}))
+    resolver = repo.open()
+    assert "other" in resolver.environment
+    assert resolver.environment["other"] == "the user's"
+    assert "my_key" not in resolver.environment
+    assert resolver.inheritance.list_replaced(resolver) == ["MY_KEY"]
+    assert inheritance.read_inherited(resolver.manifest.declarations["my_key"], os.environ) is not None
