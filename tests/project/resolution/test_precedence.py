@@ -96,6 +96,12 @@ def test_a_dangerous_variable_needs_permission_by_default(repo: Repository) -> N
     assert reveal(repo.open(allowed=lambda: True).resolve_all()) == {"LD_PRELOAD": "example.so"}
 
 
+def test_a_dangerous_variable_is_not_generated_without_permission(repo: Repository) -> None:
+    repo.add('[secrets.BASH_ENV]\ngenerate = { kind = "hex" }')
+    assert reveal(repo.open().resolve_all(mint=True)) == {"BASH_ENV": "<failed>"}
+    assert run(repo.operations.list("shop")) == []
+
+
 def test_a_missing_value_does_not_end_the_checks_of_the_others(repo: Repository) -> None:
     repo.add('[secrets.KEY]\n[secrets.LD_PRELOAD]\ndefault = "example.so"')
     assert reveal(repo.open().resolve_all()) == {"KEY": "<missing_required>", "LD_PRELOAD": "<failed>"}
