@@ -28,5 +28,5 @@
 docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.
 
 Most tests begin with an import, so they are in tests/migration/importing/, and in tests/migration/loaders/ if they run
-the real loaders. tests/project/dotenv/ checks which secrets a program must not get.
+the real loaders. tests/project/dotenv/ has quick tests of the delivery, on files that are imported already.
 """

@@ -618,7 +618,7 @@ class DotenvDelivery:
             )
         self._loaders_to_preload.update(loaders_to_preload)
         self.variables[reference_variable] = encoded_value
-        if value and encoded_value != value:
+        if encoded_value != value:
             self._secrets_to_mask.append((name, encoded_value))
 
     # --- step 2, for the members of a monorepo ------------------------------------------------
