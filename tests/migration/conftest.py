@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.stores.vault.store import VaultStore
 from harness.servers.gnome_keyring import GnomeKeyring
-from migration.workshop import Workshop
+from migration.workshop import MockKeyring, Workshop
 
 
 @pytest.fixture
@@ -22,6 +22,16 @@ def directory(tmp_path: Path) -> Path:
 @pytest.fixture
 def on_vault(directory: Path) -> Workshop:
     return Workshop(lambda: VaultStore(os.environ["FACTORYWAGER_HOME"]), directory / ".env")
+
+
+@pytest.fixture
+def mock_keyring() -> MockKeyring:
+    return MockKeyring()
+
+
+@pytest.fixture
+def on_mock(mock_keyring: MockKeyring, directory: Path) -> Workshop:
+    return Workshop(lambda: mock_keyring, directory / ".env")
 
 
 @pytest.fixture(params=["vault", "secret service"])

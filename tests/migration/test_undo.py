@@ -28,15 +28,7 @@ from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.system.files import exchange
 from harness.forks import fork, status_of
-from migration.workshop import Workshop, die_at
-
-
-def beside(workshop: Workshop, folder: str, text: str) -> Workshop:
-    """The same store, and a file in another folder."""
-    file = workshop.file.parent / folder / ".env"
-    file.parent.mkdir(exist_ok=True)
-    file.write_text(text)
-    return workshop._replace(file=file)
+from migration.workshop import Workshop, beside, die_at
 
 
 def undo(workshop: Workshop, *, force: bool = False) -> list[tuple[str, str]]:

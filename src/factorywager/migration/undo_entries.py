@@ -167,12 +167,13 @@ def decide_verdicts(
 
     verdicts: list[EntryVerdict] = []
     for name, record in entries.items():
-        current_value = stored_values.get(name)
+        is_unreadable = name in stored_values.unreadable
+        current_value = None if is_unreadable else stored_values.get(name)
         if dry_run_state is not None:
             current_value = dry_run_state.entries.get(Ref(service, name), current_value)
         is_changed = current_value is not None and not fingerprints.matches_value(record.hash, current_value)
 
-        if name in stored_values.unreadable or (name in only_copies and current_value is not None):
+        if is_unreadable or (name in only_copies and current_value is not None):
             verdicts.append(EntryVerdict(name, "kept", reason="needed"))
             continue
         if record.state == "unchanged" or name in only_copies:
@@ -181,10 +182,9 @@ def decide_verdicts(
 
         referring = [claim for claim in claims.get(name, ()) if claim.is_referring]
         relying = [claim for claim in referring if _have_same_value(fingerprints, claim.record, record, current_value)]
-        if relying:
-            # A migration that wrote the entry itself has a previous value of its own.
-            successors = [claim for claim in relying if claim.record.state == "unchanged"]
-        else:
+        # A relying migration that wrote the entry itself has a previous value of its own.
+        successors = [claim for claim in relying if claim.record.state == "unchanged"]
+        if not successors:
             successors = overwriting_claims.get(name, [])
 
         has_previous_value = name in previous_values
@@ -273,6 +273,8 @@ def undo_entries(
         context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
     for expires, values in deferred_values.items():
         yield from context.operations.set_many(service, values, Options(expires))
+    for value in previous_values.values():
+        value.wipe()
 
     names_to_remove = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
     batch_size = max(len(names_to_remove), 1) if is_one_file else _BATCH_SIZE
@@ -404,7 +406,9 @@ def _transfer_to_successors(
         names = {claim.record.name for claim in file_claims}
         for name in names & previous_values.keys():
             key = file_records.get_previous_value_key(name)
-            yield from writer.save_value(successor_journal, key, previous_values[name])
+            # Saving wipes the value, which another successor or the entry itself may still need.
+            copy = Secret(previous_values[name].bytes)
+            yield from writer.save_value(successor_journal, key, copy)
 
         file = successor_journal.items[file_number]
         new_records = []
