@@ -16,6 +16,9 @@ from factorywager.stores.store import Terms
 from factorywager.stores.team.admin import Removal, TeamStatus
 from factorywager.stores.team.store import TeamStore
 
+MAIN_FILE = "factorywager.team"
+PROFILE_FILE = "factorywager.production.team"
+
 
 class Member:
     """A person with a clone of the repository.

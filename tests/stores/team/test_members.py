@@ -146,11 +146,12 @@ def test_what_a_lost_key_opens_is_listed_after_its_owner_has_a_new_one(alice: Me
         _get(old)
 
 
-def test_nothing_is_listed_once_a_member_is_back_with_the_same_key(alice: Member, member: Make) -> None:
+@pytest.mark.parametrize("name", ["bob", "robert"])
+def test_nothing_is_listed_once_a_member_is_back_with_the_same_key(alice: Member, member: Make, name: str) -> None:
     key = member().key
     alice.add("bob", key)
     alice.remove("bob")
-    alice.add("bob", key)
+    alice.add(name, key)
     assert alice.team().exposed == []
 
 

@@ -23,15 +23,13 @@ from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
 from factorywager.stores.team.profiles import OutsiderError, list_team_files
 from factorywager.stores.team.store import TeamStore
 
-from .conftest import Member
+from .conftest import MAIN_FILE, PROFILE_FILE, Member
 
 pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
 
 DEVELOPMENT = Ref("com.example.shop", "token")
 LIVE = Ref("com.example.shop/production", "token")
 NEW = Ref("com.example.shop/production", "new")
-MAIN_FILE = "factorywager.team"
-PROFILE_FILE = "factorywager.production.team"
 Clone = Callable[[str], Member]
 
 

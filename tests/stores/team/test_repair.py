@@ -1,0 +1,201 @@
+"""`fw team repair` restores what the last commit has, keeps what is newer, and reports what is lost."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from factorywager.errors import AccessDeniedError, CorruptError, UnavailableError
+from factorywager.flow import blocking
+from factorywager.model import Ref
+from factorywager.stores.team.profiles import OutsiderError
+from harness.team import SOMEBODY
+
+from .conftest import MAIN_FILE, PROFILE_FILE, Member
+
+OLD = Ref("com.example.shop", "old")
+CHANGED = Ref("com.example.shop", "changed")
+NEW = Ref("com.example.shop", "new")
+LIVE = Ref("com.example.shop/production", "token")
+VALUES = {OLD: "made-up-old", CHANGED: "made-up-after", NEW: "made-up-new"}
+
+
+def cut(row: bytes) -> bytes:
+    return row[:-30] + b"\n"
+
+
+def forge(row: bytes) -> bytes:
+    """The line can be parsed, but not decrypted."""
+    return row.replace(b'"by":"alice"', b'"by":"carol"')
+
+
+def erase(row: bytes) -> bytes:
+    """Not even the line's name is left."""
+    return b"?\n"
+
+
+def damage(raw: bytes, text: str, change: Callable[[bytes], bytes]) -> bytes:
+    """Change the lines that have this text in quotes."""
+    rows = raw.splitlines(keepends=True)
+    damaged = b"".join(change(row) if f'"{text}"'.encode() in row else row for row in rows)
+    assert damaged != raw
+    return damaged
+
+
+def repair(person: Member, committed: bytes | None, *profile: str, dry_run: bool = False) -> list[str]:
+    admin = person.store.dry_run_admin if dry_run else person.store.admin
+    return sorted(blocking.run(admin.repair(committed, person.terms(), *profile)))
+
+
+@pytest.fixture
+def alice(clone: Callable[[str], Member]) -> Member:
+    alice = clone("alice")
+    alice.init("alice")
+    return alice
+
+
+@pytest.fixture
+def committed(alice: Member) -> bytes:
+    """The last commit. Since then, Alice has changed one secret and added another."""
+    alice.add("bob", SOMEBODY)
+    alice.set(OLD, VALUES[OLD])
+    alice.set(CHANGED, "made-up-before")
+    committed = alice.commit()[MAIN_FILE]
+    alice.set(CHANGED, VALUES[CHANGED])
+    alice.set(NEW, VALUES[NEW])
+    return committed
+
+
+@pytest.mark.parametrize(
+    ("text", "change"),
+    [("old", cut), ("old", forge), ("old", erase), ("bob", cut), ("keys", cut), ("factorywager-team", erase)],
+)
+def test_a_committed_line_comes_back_and_later_changes_stay(alice, committed, text, change) -> None:
+    intact = alice.commit()
+    alice.check_out({MAIN_FILE: damage(intact[MAIN_FILE], text, change)})
+    assert repair(alice, committed) == []
+    assert alice.commit() == intact
+
+
+@pytest.mark.parametrize(
+    ("change", "lost"), [(cut, "com.example.shop/new"), (forge, "com.example.shop/new"), (erase, "line 6")]
+)
+def test_a_secret_that_was_never_committed_is_reported_as_lost(alice, committed, change, lost) -> None:
+    raw = damage(alice.commit()[MAIN_FILE], "new", change)
+    raw = damage(raw, "old", cut)  # that this one is restored must not hide the loss
+    raw = damage(raw, "keys", cut)
+    alice.check_out({MAIN_FILE: raw})
+    assert repair(alice, committed) == [lost]
+    assert {ref: alice.get(ref) for ref in VALUES} == {**VALUES, NEW: None}
+    alice.set(NEW, "made-up-again")
+
+
+@pytest.mark.parametrize("has_commit", [False, True])
+def test_a_line_without_an_intact_version_is_dropped(alice, committed, has_commit: bool) -> None:
+    alice.check_out({MAIN_FILE: damage(alice.commit()[MAIN_FILE], "old", forge)})
+    assert repair(alice, damage(committed, "old", forge) if has_commit else None) == ["com.example.shop/old"]
+    assert (alice.get(OLD), alice.team().damaged) == (None, [])
+
+
+@pytest.mark.parametrize("left", [{}, {MAIN_FILE: b""}], ids=["deleted", "empty"])
+def test_a_whole_file_is_restored(alice, left: dict[str, bytes]) -> None:
+    intact = alice.commit()
+    alice.check_out(left)
+    assert bool(repair(alice, intact[MAIN_FILE], dry_run=True)) == bool(left)
+    assert alice.commit() == left
+    assert repair(alice, intact[MAIN_FILE]) == []
+    assert alice.commit() == intact
+
+
+def test_a_dry_run_lists_the_damage_and_leaves_it(alice, committed) -> None:
+    damaged = {MAIN_FILE: damage(damage(alice.commit()[MAIN_FILE], "old", forge), "new", cut)}
+    alice.check_out(damaged)
+    expected = ["com.example.shop/old is damaged", f"line 6 of {MAIN_FILE} is damaged"]
+    assert repair(alice, committed, dry_run=True) == expected
+    assert alice.commit() == damaged
+
+
+def test_damage_is_not_mistaken_for_a_removal(alice) -> None:
+    alice.set(OLD, VALUES[OLD])
+    base = alice.commit()[MAIN_FILE]
+    alice.add("bob", SOMEBODY)
+    merged = base + alice.commit()[MAIN_FILE]
+    for raw in (damage(base, "old", lambda row: row.replace(b'"key":"', b'"key":"0')), damage(merged, "old", forge)):
+        alice.check_out({MAIN_FILE: raw})
+        with pytest.raises(CorruptError):
+            alice.get(OLD)
+
+
+def test_a_damaged_value_in_the_main_file_does_not_block_a_profile(alice) -> None:
+    alice.set(LIVE, "made-up-live")
+    branch = {MAIN_FILE: damage(alice.commit()[MAIN_FILE], "token", forge)}
+    alice.restrict("production")
+    alice.check_out(alice.commit(), branch)
+    assert alice.get(LIVE) == "made-up-live"
+    assert alice.team().damaged == ["com.example.shop/production/token is damaged"]
+
+
+def test_a_file_whose_keys_are_lost_is_left_as_it_is(alice) -> None:
+    intact = alice.commit()
+    damaged = {MAIN_FILE: damage(intact[MAIN_FILE], "keys", cut)}
+    alice.check_out(damaged)
+    with pytest.raises(CorruptError, match="no readable keys") as caught:
+        repair(alice, damaged[MAIN_FILE])
+    assert f"`git log -p {MAIN_FILE}`" in caught.value.hint
+    assert alice.commit() == damaged
+    assert repair(alice, intact[MAIN_FILE]) == []
+
+
+@pytest.mark.parametrize("dry_run", [False, True])
+def test_a_file_that_was_never_committed_cannot_be_restored(alice, dry_run: bool) -> None:
+    alice.restrict("production")
+    alice.check_out({MAIN_FILE: alice.commit()[MAIN_FILE]})
+    with pytest.raises(UnavailableError, match=f"{PROFILE_FILE} not found"):
+        repair(alice, None, "production", dry_run=dry_run)
+    alice.check_out()
+    with pytest.raises(UnavailableError, match="or the last git commit"):
+        repair(alice, None, dry_run=dry_run)
+
+
+def test_only_a_member_of_a_profile_repairs_its_file(alice, clone) -> None:
+    carol = clone("carol")
+    alice.add("carol", carol.key)
+    alice.set(LIVE, "made-up-live")
+    alice.restrict("production")
+    intact = alice.commit()
+    damaged = {**intact, PROFILE_FILE: damage(intact[PROFILE_FILE], "token", forge)}
+    for person in (alice, carol):
+        person.check_out(damaged)
+    with pytest.raises(OutsiderError):
+        repair(carol, intact[PROFILE_FILE], "production")
+    assert carol.commit() == damaged
+    with pytest.raises(CorruptError) as caught:
+        alice.get(LIVE)
+    assert f"`git log -p {PROFILE_FILE}`" in caught.value.hint
+    for files in (damaged, {MAIN_FILE: intact[MAIN_FILE]}):
+        alice.check_out(files)
+        assert repair(alice, intact[PROFILE_FILE], "production") == []
+        assert alice.commit() == intact
+
+
+def test_a_file_that_may_not_be_read_makes_nobody_an_outsider(alice) -> None:
+    alice.restrict("production")
+    file = alice.place / PROFILE_FILE
+    file.symlink_to(file.rename(alice.place / "elsewhere"))
+    for attempt in (lambda: alice.get(LIVE), lambda: repair(alice, file.read_bytes(), "production")):
+        with pytest.raises(AccessDeniedError, match="link"):
+            attempt()
+
+
+def test_of_two_merged_teams_the_first_is_kept(alice, clone) -> None:
+    alice.set(OLD, VALUES[OLD])
+    first = alice.commit()
+    bob = clone("bob")
+    bob.init("bob")
+    bob.set(NEW, VALUES[NEW])
+    alice.check_out(first, bob.commit())
+    with pytest.raises(CorruptError, match="two unrelated teams"):
+        alice.get(OLD)
+    assert repair(alice, None) == ["com.example.shop/new of the second team"]
+    assert alice.commit() == first
