@@ -218,3 +218,10 @@ def test_in_an_app_only_a_typed_value_replaces_the_shared_one(
     shop.add({".env": line}, folder="web")
     monkeypatch.chdir("web")
     assert shop.deliver(only=["KEY"]).variables == {"KEY": expected}
+
+
+def test_in_an_app_the_reference_of_the_root_keeps_its_value(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.add(REFERENCE, PYTHON, members=["web"])
+    shop.add({".env": "KEY=typed"}, folder="web")
+    monkeypatch.chdir("web")
+    assert shop.deliver(only=["KEY"]).variables == {"KEY": "typed", ".env:KEY": "dev"}

@@ -35,6 +35,7 @@ Files = dict[str, str]
         (_LOCAL_REFERENCE, PYTHON, "pytest", True),
         (REFERENCE, NEXT, "jest", True),
         ({".env": "KEY=dev # shadowed reference"}, PYTHON, "python", False),
+        ({".env": "KEY=team # shadowed comment"}, PYTHON, "python", True),
         (COMMENT | _LARAVEL, "phpdotenv", "php artisan test", False),
         (COMMENT | _LARAVEL, "phpdotenv", "php artisan migrate", True),
         (COMMENT | _LARAVEL, "symfony", "php artisan test", True),
