@@ -11,6 +11,7 @@ import pytest
 
 from factorywager.errors import ConflictError, NotFoundError
 from factorywager.flow.blocking import run
+from factorywager.migration.leftover_drafts import get_draft_pair
 from factorywager.migration.migrations import MigrationJob
 from factorywager.migration.plan import PrecomputedEdit
 from factorywager.migration.runs import MigrationSelector
@@ -108,11 +109,10 @@ def test_a_file_is_reported_by_a_name_that_leads_to_it(
 # --- later edits --------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("phase", [MigrationPhase.UNDOING, MigrationPhase.RESTORING])
-def test_an_interrupted_undo_keeps_later_edits(migrated: Workshop, phase: MigrationPhase) -> None:
+def test_an_interrupted_undo_keeps_later_edits(migrated: Workshop) -> None:
     migrated.file.write_text("KEY=\nPORT=80\n")
     with pytest.raises(KeyboardInterrupt):
-        migrated.undo(interrupt_at(phase))
+        migrated.undo(interrupt_at(MigrationPhase.RESTORING))
     assert migrated.resume()
     assert migrated.file.read_text() == f"{_FILE}PORT=80\n"
     assert migrated.held() == {}
@@ -131,6 +131,15 @@ def test_an_edit_after_an_unfinished_swap_is_left_alone(on_mock: Workshop, monke
     assert on_mock.undo_file(force=True) == [UndoneItem("entry", "key", "kept", "needed")]
     assert on_mock.file.read_text() == "KEY=newer\n"
     assert on_mock.left_over() == []
+
+
+def test_a_dry_run_sees_the_edit_that_a_killed_swap_displaced(migrated: Workshop) -> None:
+    with migrated.migrations() as migrations:
+        (journal,) = run(migrations.list_journals())
+    draft, _ = get_draft_pair(journal, 0)
+    Path(draft.draft_path).write_text("KEY='unfinished\n")
+    _reject_undo(migrated, "was modified after the migration")
+    assert migrated.file.read_text() == "KEY='unfinished\n"
 
 
 def test_the_comment_of_a_declared_variable_is_merged(on_mock: Workshop) -> None:

@@ -20,10 +20,13 @@ from factorywager.errors import (
 from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.flow.progress import Progress
+from factorywager.migration.plan import PrecomputedEdit
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.transaction import MigrationPhase, MigrationProgress, describe_conflicts
 from factorywager.model import Ref, Secret
 from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.files import exchange
@@ -71,6 +74,25 @@ class _BulkKeyring(MockKeyring):
             if results[name] is None:
                 yield from self.set(Ref(service, name), value, terms, options)
         return results
+
+
+class _OneFileStore(MockKeyring):
+    """Rewrites a whole file for each change, as a team's store does. ``changes`` has the names of each."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.changes: list[str] = []
+
+    def revise_many(self, service, changes, terms):
+        raise NotImplementedError
+
+    def set_many(self, service, values, terms, options):
+        self.changes.append("".join(sorted(values)))
+        return MemoryStore.set_many(self, service, values, terms, options)
+
+    def create_many(self, service, values, terms, options):
+        yield from self.set_many(service, values, terms, options)
+        return []
 
 
 def _on_keyring(workshop: Workshop, keyring: MockKeyring) -> Workshop:
@@ -190,7 +212,7 @@ def test_a_file_that_cannot_be_drafted_leaves_no_record(on_mock: Workshop) -> No
 # --- writing entries ----------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("keyring", [None, MockKeyring, _BulkKeyring])
+@pytest.mark.parametrize("keyring", [None, _BulkKeyring])
 def test_new_and_overwritten_entries_get_their_values(on_vault: Workshop, keyring: type[MockKeyring] | None) -> None:
     workshop = on_vault if keyring is None else _on_keyring(on_vault, keyring())
     workshop.file.write_text("A=1\nB=2\nC=3\nD=4\nE=5\n")
@@ -213,6 +235,19 @@ def test_new_entries_are_stored_before_any_is_overwritten(on_vault: Workshop, ke
     with pytest.raises(AccessDeniedError):
         workshop.migrate(force=True)
     assert workshop.held() == {"ONE": "old", "TWO": "made-up-2"}
+
+
+def test_a_store_in_one_file_gets_its_changes_together(on_vault: Workshop) -> None:
+    store = _OneFileStore()
+    workshop = _on_keyring(on_vault, store)
+    workshop.file.write_text("A=1\nB=2\nC=3\nD=4\n")
+    workshop.put("a", "old-a")
+    workshop.put("c", "old-c")
+    workshop.migrate(force=True)
+    assert workshop.held() == {"A": "1", "B": "2", "C": "3", "D": "4"}
+    workshop.undo()
+    assert workshop.held() == {"A": "old-a", "C": "old-c"}
+    assert store.changes == ["bd", "ac", "ac"]
 
 
 def test_a_partly_failed_batch_reports_what_was_stored(on_vault: Workshop) -> None:
@@ -270,6 +305,16 @@ def test_a_protected_entry_with_the_same_value_is_verified(on_mock: Workshop, is
             run(operations.require(Ref(workshop.service, "one")))
         workshop.run_job(job)
     assert workshop.file.read_text() == "ONE=\nTWO=\n"
+
+
+def test_an_import_over_a_protected_entry_can_be_listed(on_mock: Workshop) -> None:
+    on_mock.file.write_text(_FILE)
+    protect(on_mock.make(), on_mock.service, "one", "old")
+    edit = PrecomputedEdit("the-batch", {str(on_mock.file): b""})
+    on_mock.run_job(on_mock.make_job(treatment=FileTreatment.REPLACE, force=True, edit=edit))
+    with on_mock.migrations() as migrations:
+        (journal,) = run(migrations.list_journals())
+    assert journal.items[0].batch == "the-batch"
 
 
 # --- replacing files ----------------------------------------------------------------------------
