@@ -34,6 +34,14 @@ COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .en
 OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
 BUILD_OVERWRITES = {"dev": "node --env-file=.env app.js", "build": OVERWRITING["dev"]}
 STARTS_BUILD = {**BUILD_OVERWRITES, "dev": "npm run build"}
+SHELL_READERS = {
+    "Makefile": "include .env\nexport\n\ndev:\n\t.venv/bin/python main.py\n",
+    "scripts/a.sh": "set -a; . ./.env; set +a\n",
+    "scripts/b.sh": "source .env\n",
+    "scripts/other.sh": "python main.py\n",
+    ".envrc": "dotenv\n",
+}
+STILL_NEEDED = "you still need `fw run --` for Makefile, scripts/a.sh, scripts/b.sh"
 MOVE = Question("[Y/n/choose]: ", "")
 YES = Question("[y/N]: ", "y")
 
@@ -226,7 +234,7 @@ def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
     assert "a copy of fw that no longer exists" in user.do("doctor")
     follow_hint(user, warning)
     assert list_warnings(user) == []
-    assert "start hooks" not in user.do("doctor")
+    assert "no longer exists" not in user.do("doctor")
 
 
 def test_check_names_a_checkout_without_a_record(user):
@@ -295,7 +303,7 @@ def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
 def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
     assert "start hooks" not in json.loads(user.do("doctor --json"))["sections"]
     set_up_python(user)
-    assert ".venv runs the hook" in user.do("doctor --all")
+    assert ".venv runs the hook" in user.do("doctor")
     next(user.directory.rglob("factorywager_start.pth")).write_text("")
     (finding,) = json.loads(user.do("doctor --json"))["sections"]["start hooks"]
     assert "does not run factorywager_start.pth" in finding["detail"]
@@ -311,3 +319,97 @@ def test_the_hook_ends_the_warning_about_a_python_editor(user):
     (warning,) = list_warnings(user)
     follow_hint(user, warning)
     assert list_warnings(user) == []
+
+
+def test_every_step_names_the_scripts_that_load_the_file(user):
+    write(user, ENV, PYTHON, SHELL_READERS)
+    create_environment(user)
+    imported = user.do("import")
+    assert find_start(imported) == "fw run -- make dev"
+    assert STILL_NEEDED in imported
+    assert STILL_NEEDED in user.fw("setup").err
+    assert not any(STILL_NEEDED in warning for warning in list_warnings(user))
+    for runtime in ("python", "node"):
+        done = user.fw(f"integrate {runtime}")
+        assert (done.status, STILL_NEEDED in done.err) == (0, True)
+    assert list_warnings(user)[-1].endswith(STILL_NEEDED)
+    write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
+    assert STILL_NEEDED in user.fw("import").err
+    assert STILL_NEEDED not in user.fw("integrate python --undo").err
+
+
+def test_those_scripts_are_named_once_before_the_question(user, shell):
+    write(user, ENV, PYTHON, SHELL_READERS)
+    create_environment(user)
+    text = " ".join(shell.type("fw import", [MOVE, YES]).text.split())
+    assert text.count(STILL_NEEDED) == 1
+    assert text.index(STILL_NEEDED) < text.index("[y/N]")
+
+
+@pytest.mark.parametrize("command", ["import", "migrate"])
+def test_an_undo_that_removes_the_record_removes_the_hook(user, command):
+    set_up_python(user, SHELL_READERS)
+    user.do("set NEW_TOKEN", SECRET[::-1])
+    user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
+    done = user.fw(f"{command} --undo")
+    assert done.status == 0, done.err
+    assert (user.directory / "factorywager.toml").exists()
+    assert user.start(".venv/bin/python", "main.py").err == ""
+    assert "Turned off the Python hook in .venv." in done.err
+
+
+def test_check_and_doctor_name_a_hook_of_another_home(user, tmp_path):
+    set_up_python(user)
+    shutil.copytree(user.home / ".local", tmp_path / "new/.local", ignore=shutil.ignore_patterns("start-hooks"))
+    user.env["HOME"] = str(tmp_path / "new")
+    assert not gets_secret(user)
+    (warning,) = list_warnings(user)
+    assert "was turned on for another home directory" in user.do("doctor")
+    follow_hint(user, warning)
+    assert (list_warnings(user), gets_secret(user)) == ([], True)
+
+
+def run_as_agent(user, script):
+    """`agent run` needs a project, so the agent comes from another one."""
+    checkout = user.directory
+    user.directory = user.home / "blog"
+    write(user, ENV)
+    user.do("import")
+    user.do(["agent", "run", "--", "sh", "-ec", f"cd {checkout}; {script}"])
+    user.directory = checkout
+
+
+@pytest.mark.parametrize("step", ["setup", "integrate python"])
+def test_an_agents_import_does_not_make_a_checkout_the_users_own(user, step):
+    write(user, ENV, PYTHON)
+    create_environment(user)
+    user.do("integrate node")
+    run_as_agent(user, "fw import --yes")
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    user.do(step)
+    assert SECRET in user.do("run --changes -- python main.py")
+
+
+def test_an_agents_migration_keeps_its_service_but_is_not_trusted(user):
+    write(user, ENV)
+    user.do("integrate node")
+    write(user, {"../old/.env": f"API_TOKEN={SECRET[::-1]}\n"})
+    user.shell("cd ../old && fw migrate .env")  # takes the name in the shared service
+    run_as_agent(user, "fw migrate .env")
+    assert user.do("get API_TOKEN") == f"{SECRET}\n"
+    service = json.loads(user.do("list --json"))[0]["service"]
+    write(
+        user, {"factorywager.toml": f'[project]\nname = "shop"\nservice = "{service}"\n[secrets]\nAPI_TOKEN = {{}}\n'}
+    )
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+
+
+@pytest.mark.parametrize("has_preload", [True, False])
+def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload):
+    first = "require('dotenv').config({override: true})" if has_preload else "require('@dotenvx/dotenvx').config()"
+    write(user, ENV, {".env.test": "API_TOKEN=test\n", "package.json": "{}", "first.js": first})
+    user.do("import")
+    write(user, NODE)
+    assert (SECRET in user.do("run -- node --env-file=.env app.js")) or not has_preload
+    assert ("preload.cjs" in user.do("run -- env")) == has_preload
+    assert any("does not get API_TOKEN" in warning for warning in list_warnings(user)) != has_preload

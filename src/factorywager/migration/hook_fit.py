@@ -6,14 +6,20 @@ import os
 import re
 from contextlib import closing
 from fnmatch import fnmatchcase
+from functools import cache
 from typing import TYPE_CHECKING, Final
 
 from ..model.paths import format_path
 from ..model.plurals import join_first
 from ..project.delivery import list_deliverable
+from ..project.dotenv.layout import DotenvLayout
 from ..project.dotenv.loaders import LOADERS, NODE, PYTHON, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ..project.start_hooks.installers import INSTALLER_PATTERN
+from ..system.repositories import find_worktree_root
+from .checkout import load_project
+from .importing.readers import RepositorySurvey
+from .importing.start_warnings import list_moved_secrets
 from .starting.folder import ProjectFolder
 
 if TYPE_CHECKING:
@@ -92,6 +98,22 @@ def describe_unloadable(reasons: Mapping[str, str], run_command: str) -> str:
         f"the start hooks load nothing in this project, because {join_first(clauses, _MAX_NAMES)}; "
         f"start your programs with `{run_command}`"
     )
+
+
+def describe_shell_readers(project: Project) -> str | None:
+    """The warning about Makefiles and scripts that load an imported file themselves, which no hook serves."""
+    members = filter(None, map(load_project, project.list_member_folders()))
+    tables = [*project.manifest.dotenvs, *(table for member in members for table in member.manifest.dotenvs[-1:])]
+    top = find_worktree_root(project.root) or project.root
+    survey = cache(RepositorySurvey)  # one walk serves all apps
+    readers: set[str] = set()
+    for layout in (DotenvLayout(table, top) for table in tables):
+        for file in list_moved_secrets(layout):
+            readers.update(survey(layout.search_root).find_shell_readers(file.path))
+    if not readers:
+        return None
+    names = join_first(sorted(map(format_path, readers)), _MAX_NAMES)
+    return f"make and shells have no start hook, so you still need `fw run --` for {names}"
 
 
 def describe_overwritten_options(folders: Iterable[str]) -> Iterator[str]:

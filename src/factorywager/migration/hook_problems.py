@@ -14,9 +14,20 @@ from ..project.location import MANIFEST_NAME
 from ..project.requirement import find_in_main_work_tree
 from ..project.start_hooks.checkouts import is_own_project
 from ..project.start_hooks.node_hook import has_node_package, is_node_hook_broken
-from ..project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
+from ..project.start_hooks.python_hooks import (
+    find_environment,
+    find_unrecorded_environment,
+    is_environment,
+    list_python_hooks,
+)
 from ..project.start_hooks.switches import is_node_hook_on
-from .hook_fit import describe_overwritten_options, describe_unloadable, find_unloadable, list_app_folders
+from .hook_fit import (
+    describe_overwritten_options,
+    describe_shell_readers,
+    describe_unloadable,
+    find_unloadable,
+    list_app_folders,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,6 +48,7 @@ def find_hook_warnings(resolver: Resolver, *, offline: bool) -> Flow[list[str]]:
             if is_node_hook_broken():
                 warnings.append("the Node hook calls a copy of fw that no longer exists; run `fw integrate node`")
             warnings += describe_overwritten_options(list_app_folders(project))
+        warnings += filter(None, [describe_shell_readers(project)])
         if not offline and (reasons := (yield from find_unloadable(resolver))):
             warnings.append(describe_unloadable(reasons, format_project_command(resolver, "run")))
     except FactoryWagerError as error:
@@ -70,7 +82,13 @@ def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
             yield f"{shown} no longer has the Python hook, so its programs get no secrets", hint
         elif not hook.has_program:
             yield f"the Python hook in {shown} calls a copy of fw that no longer exists", hint
-    if not existing and _uses_python_hook(project) and (environment := find_environment(project.directory)):
+    if environment := find_unrecorded_environment(project.directory):
+        yield (
+            f"the Python hook in {format_path(environment)} was turned on for another home directory or path, "
+            "so its programs may get no secrets",
+            f"run `{format_python_command(project, environment)}`",
+        )
+    elif not existing and _uses_python_hook(project) and (environment := find_environment(project.directory)):
         yield (
             f"{format_path(environment)} does not have the Python hook, so its programs get no secrets",
             f"run `{format_python_command(project, environment)}`",
@@ -89,7 +107,7 @@ def _uses_node_hook(project: Project) -> bool:
 
 def _uses_python_hook(project: Project) -> bool:
     """A new worktree is expected to work like the main one."""
-    if list_python_hooks(project.root):
+    if list_python_hooks(project.root) or find_unrecorded_environment(project.directory):
         return True
     main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
     return main is not None and bool(list_python_hooks(os.path.dirname(identify_path(main))))

@@ -5,7 +5,7 @@ expired.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/se
 format version, the service, and the CRC-32 of both), written twice in case one copy is damaged.
 
 ``set-up/`` has records of the same kind for the other folders in which the user has run `setup` or `import`. Only the
-start hooks read them.
+start hooks read them. They do not count a record that was written under `fw agent run`, which has one more line.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ FORMAT: Final = StoredFormat("the record of a directory's service", 1)
 MIGRATED: Final = "folders"
 SET_UP: Final = "set-up"
 
+_AGENT_MARK: Final = b"agent\n"
 _MAX_BYTES: Final = 4096  # bytes of one record
 _RECORD_FILE: Final = "service"  # cannot clash with a mirrored folder, whose name ends with a plus sign
 
@@ -62,12 +63,13 @@ def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence
     return ()
 
 
-def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED) -> str | None:
+def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED, own: bool = False) -> str | None:
     """The service of a folder; ``None`` if there is no record.
 
     Args:
         folder: absolute, free of symbolic links.
         above: whether the nearest folder above it in its repository counts too.
+        own: whether to ignore the records that an agent has made.
     """
     if not (root := _find_records_root(kind)) or not os.path.isdir(root):
         return None
@@ -80,7 +82,7 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
         folders += list_search_path(unresolved)  # on Windows, a folder that was moved and left a junction behind
     for each in folders:
         raw = read_trusted_file(_locate_record(root, each), _MAX_BYTES)
-        if raw is not None:
+        if raw is not None and not (own and raw.endswith(_AGENT_MARK)):
             with suppress(ArgumentTypeError, ArgumentValueError):
                 return validate_name(_decode_record(raw))
     return None
@@ -88,15 +90,17 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
 
 def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
+    from ..model.settings import is_behind_broker
     from ..system.files.reading import read_trusted_file
     from .manifest_file import ManifestChange
 
-    if (root := _find_records_root(kind)) is None or find_folder_service(folder, above=False, kind=kind) == service:
+    root = _find_records_root(kind)
+    is_agent = is_behind_broker()
+    if root is None or find_folder_service(folder, above=False, kind=kind, own=not is_agent) == service:
         return None
     path = _locate_record(root, folder)
-    return ManifestChange(
-        path, read_trusted_file(path, _MAX_BYTES), 2 * _encode_record(str(FORMAT.number), service), private=True
-    )
+    record = 2 * _encode_record(str(FORMAT.number), service) + (_AGENT_MARK if is_agent else b"")
+    return ManifestChange(path, read_trusted_file(path, _MAX_BYTES), record, private=True)
 
 
 def list_damaged_records() -> list[str]:
@@ -131,11 +135,12 @@ def _decode_record(raw: bytes) -> str:
     return ""
 
 
-def list_folder_services(within: str = "", kind: str = MIGRATED) -> Iterator[tuple[str, str]]:
+def list_folder_services(within: str = "", kind: str = MIGRATED, *, own: bool = False) -> Iterator[tuple[str, str]]:
     """Every folder that has a record, and its service.
 
     Args:
         within: limits the search to this folder and those below it.
+        own: as for `find_folder_service`.
 
     .. versionadded:: 1.4
     """
@@ -146,7 +151,7 @@ def list_folder_services(within: str = "", kind: str = MIGRATED) -> Iterator[tup
         if _RECORD_FILE in files:
             first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
             folder = os.sep.join((_restore_anchor(first), *others))
-            if (service := find_folder_service(folder, above=False, kind=kind)) is not None:
+            if (service := find_folder_service(folder, above=False, kind=kind, own=own)) is not None:
                 yield folder, service
 
 

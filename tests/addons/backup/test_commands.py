@@ -90,6 +90,7 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("set", "token", stdin=b"one").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
+    assert "Would also restore the records of 1" in new("vault", "restore", "file", "--key", "key", "--dry-run").err
     done = new("vault", "restore", "file", "--key", "key")
     assert "Also restored the records of 1 earlier run" in done.err
     assert new("rotate", "token", "--undo").status == 0

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...migration.checkout import load_project
 from ...migration.hook_problems import format_python_command, list_project_problems, uses_hooks
-from ...model.home import start_hooks_directory
 from ...model.paths import format_path, get_current_directory
 from ...model.settings import is_behind_broker
 from ...project.start_hooks.python_hooks import list_python_hooks
@@ -28,7 +26,7 @@ def check_start_hooks() -> list[Diagnosis]:
     if is_node_hook_on() and not found:
         found.append(Diagnosis("ok", "node", "the hook is on"))
     try:
-        found += _check_project() if os.path.isdir(start_hooks_directory()) else ()
+        found += _check_project()
     except FactoryWagerError as error:
         found.append(Diagnosis("problem", "project", error.message, error.hint))
     return found

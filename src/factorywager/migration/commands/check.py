@@ -36,6 +36,7 @@ from ...model.plurals import format_count
 from ...model.ref import escape_text
 from ...project.hints import format_project_command
 from ...project.requirement import describe_problem, describe_search
+from ...project.start_hooks.python_hooks import find_unrecorded_environment
 from .annotations import Annotation, annotate_manifest_problems, is_github_actions
 
 if TYPE_CHECKING:
@@ -133,7 +134,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
 
 def _check_start_hooks(session: Session, *, offline: bool) -> list[str]:
-    if not os.path.isdir(start_hooks_directory()):
+    directory = current.project(session).directory
+    if not (os.path.isdir(start_hooks_directory()) or find_unrecorded_environment(directory)):
         return []
     from ..hook_problems import find_hook_warnings
 

@@ -27,6 +27,7 @@ from ...project.start_hooks.python_hooks import find_environment, is_environment
 from ...project.start_hooks.switches import is_node_hook_on
 from ..hook_fit import (
     describe_overwritten_options,
+    describe_shell_readers,
     drops_node_hook,
     find_start_runtime,
     find_unloadable,
@@ -45,7 +46,11 @@ _INTEGRATE: Final = "integrate"
 
 
 class HookOffer:
-    """The hooks that fit the current directory's project. Until `examine_project` finds any, it offers nothing."""
+    """The hooks that fit the current directory's project. Until `examine_project` finds any, it offers nothing.
+
+    Attributes:
+        caveat: a clause about the Makefiles and scripts that these hooks do not serve.
+    """
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -53,6 +58,7 @@ class HookOffer:
         self._fits_node = False
         self._environments: list[str] = []
         self._is_every_loader_covered = False
+        self.caveat: str | None = None
 
     def examine_project(self, folder: str) -> None:
         """Find the hooks that would give this folder's programs their secrets."""
@@ -72,6 +78,7 @@ class HookOffer:
                 if session.run(find_unloadable(resolver)):
                     return
             list_python_hooks(project.root)  # raises if a record is damaged
+            self.caveat = describe_shell_readers(project)
             self._project = project
             self._fits_node = fits_node
             self._environments = list(dict.fromkeys(usable))
@@ -87,6 +94,7 @@ class HookOffer:
     def ask_user(self) -> None:
         """Ask about each hook that fits and is off, and turn on those that the user wants."""
         confirm = self._session.prompts.confirm
+        self.warn_of_caveat()
         with suppress(FactoryWagerError, KeyboardInterrupt):  # no answer means no
             for environment in self._list_unhooked():
                 place = escape_text(format_path(environment))
@@ -95,6 +103,11 @@ class HookOffer:
             question = "Let Node get the secrets without `fw run`, in all your checkouts?"
             if self._needs_node_hook() and confirm(question):
                 integrate_runtime(self._session, NODE)
+
+    def warn_of_caveat(self) -> None:
+        """Name the Makefiles and scripts that still need `fw run`."""
+        if self.caveat is not None:
+            self._session.output.warning(self.caveat)
 
     def warn_of_scripts(self) -> None:
         """Name the scripts that the Node hook cannot reach, if it is on."""
@@ -150,7 +163,10 @@ def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str |
     if is_first and offer.has_question:
         offer.ask_user()
     command = offer.format_command()
-    return () if command is None else f"To start your programs without `fw run`, run `{command}`."
+    if command is None:
+        return ()
+    note = f"To start your programs without `fw run`, run `{command}`."
+    return note if offer.caveat is None else f"{note} But {offer.caveat}."
 
 
 def integrate_runtime(session: Session, runtime: str, *places: str) -> None:

@@ -185,6 +185,8 @@ class ImportReport:
             self._session.output.write_line(_join_lines(summary))
             summary = []
             self._offer.ask_user()
+        elif self._offer.format_command() is None:  # else the next steps have it
+            self._offer.warn_of_caveat()
         self._offer.warn_of_scripts()
         return summary
 
@@ -304,6 +306,8 @@ class ImportReport:
             yield from self._list_start_lines("Start your app:")
             if integrate := self._offer.format_command():
                 yield f"To skip the prefix:  {integrate}"
+                if self._offer.caveat is not None:
+                    yield f"                     But {self._offer.caveat}."
             if deployed := self._find_production_files():
                 yield "Deploy:              fw push (see the Deploy guide)"
                 yield f"                     Do not upload {join_names(deployed)} to a host."

@@ -187,7 +187,9 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
             case MigrateAction.RESUME:
                 return _resume(session, options, migrations)
             case MigrateAction.UNDO:
-                return _undo(session, options, migrations)
+                from .undo_hooks import remove_unneeded_hooks
+
+                return remove_unneeded_hooks(session, options.files, lambda: _undo(session, options, migrations))
             case MigrateAction.FORGET:
                 return _forget(session, options, migrations)
             case MigrateAction.LIST:

@@ -1,4 +1,4 @@
-"""Turn off a project's Python start hook when `import --undo` has restored its last imported file."""
+"""Turn off a project's Python start hook when an undo restores its last imported file, or removes its record."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ...errors import FactoryWagerError
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path, get_current_directory, identify_path
+from ...project.start_hooks.checkouts import is_own_project
 from ...project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
 from ..checkout import find_checkout, load_project
 from ..undo_files import read_files
@@ -27,14 +28,16 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
         return undo()
     root = project.root
     was_imported = _has_imported_file(root)
+    was_set_up = _is_set_up(root)
     result = undo()
-    if result.failure is not None or result.status:
+    has_lost_record = was_set_up and not _is_set_up(root)  # the hook would report that at every start
+    if (result.failure is not None or result.status) and not has_lost_record:
         return result
     try:
         if session.dry_run and was_imported:
             places = [format_path(hook.environment) for hook in list_python_hooks(root)]
-            notes = [f"Would turn off the Python hook in {each}, if no imported file is left." for each in places]
-        elif load_project(root) is None or (was_imported and not _has_imported_file(root)):
+            notes = [f"Would turn off the Python hook in {each}, if this ends the import." for each in places]
+        elif has_lost_record or load_project(root) is None or (was_imported and not _has_imported_file(root)):
             places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
             notes = [f"Turned off the Python hook in {each}." for each in places]
         else:
@@ -44,6 +47,14 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
         return result
     result.notes = [*result.notes, *notes]
     return result
+
+
+def _is_set_up(root: str) -> bool:
+    project = load_project(root)
+    try:
+        return project is not None and is_own_project(project)
+    except FactoryWagerError:  # it must not stand in the way of undoing
+        return False
 
 
 def _has_imported_file(root: str) -> bool:

@@ -16,7 +16,7 @@ from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import SHELL_WINS, list_needing_preload
 from ...project.dotenv.guards import GUARD_EFFECT, describe_misread_guards, find_names_to_guard, list_guarded
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
-from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
+from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN, DotenvLoader
 from ...project.location import is_within
 from .detection.bare_exports import selects_nothing
 from .reading import DOCKER_LOADER
@@ -207,10 +207,17 @@ def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -
     loader = LOADERS[reader.loader]
     unexpanded = [
         name
-        for name in (() if is_recorded else references)
+        for name in (() if is_recorded or _shares_preload(layout, loader) else references)
         if list_needing_preload([loader], has_plain=not layout.find_rivals(name, file))
     ]
     return [*(comments if loader.ignores_environment else ()), *unexpanded]
+
+
+def _shares_preload(layout: DotenvLayout, loader: DotenvLoader) -> bool:
+    """Whether a recorded loader brings the preload whenever this one needs it. One script serves all of Node's."""
+    recorded = [each for each in layout.loaders if each.preloadable and each.runtime == loader.runtime]
+    needs_it_always = bool(list_needing_preload([loader], has_plain=True))
+    return loader.preloadable and bool(list_needing_preload(recorded, has_plain=needs_it_always))
 
 
 def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:

@@ -24,6 +24,7 @@ from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
 _FILE_FIRST_LOADERS: Final = ("dotenv-override", "dotenv-parse", "python-dotenv-override", "dotenv-values", "viper")
+_SHELL_SETTINGS: Final = re.compile(r"\.envrc|.*mise.*\.toml")
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -128,6 +129,11 @@ class RepositorySurvey:
         """A call in the app's code that prefers this file to the environment."""
         readers = (each for each in self.find_readers(path) if each.evidence.rpartition(".")[2] in LANGUAGES)
         return next((each for each in readers if each.loader in _FILE_FIRST_LOADERS), None)
+
+    def find_shell_readers(self, path: str) -> list[str]:
+        """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
+        paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
+        return [each for each in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(each))]
 
     def find_compose_defaults(self, path: str) -> list[ComposeDefault]:
         """The defaults that Compose uses for variables that this file does not set."""

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:
     """Return the change that puts a project's folder on record; ``None`` if it is, or if an agent asks."""
-    if is_behind_broker() or find_folder_service(folder, above=False) == service:
+    if is_behind_broker() or find_folder_service(folder, above=False, own=True) == service:
         return None
     return plan_service_record(folder, service, SET_UP)
 
@@ -93,7 +93,7 @@ def _list_records(directory: str) -> Iterator[tuple[str, str]]:
     if top is None:
         return
     for kind in (MIGRATED, SET_UP):
-        for folder, service in list_folder_services(top, kind):
+        for folder, service in list_folder_services(top, kind, own=True):
             if os.path.isdir(folder) and find_worktree_root(folder) == repository:
                 yield folder, service
 

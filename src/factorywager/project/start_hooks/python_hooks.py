@@ -63,6 +63,17 @@ def find_environment(directory: str) -> str | None:
     return next((identify_path(path) for path in candidates if path and is_environment(path)), None)
 
 
+def find_unrecorded_environment(directory: str) -> str | None:
+    """Return a project's environment if it has the hook but this user has no record of that, as in a new home."""
+    from glob import escape, glob
+
+    environment = find_environment(directory)
+    if environment is None or os.path.lexists(locate_record(environment)):
+        return None
+    library = "Lib" if os.name == "nt" else os.path.join("lib", "*")
+    return environment if glob(os.path.join(escape(environment), library, "site-packages", f"{MODULE}.pth")) else None
+
+
 def is_environment(path: str) -> bool:
     """Whether it is a virtual or conda environment. Conda's base is as good as a system Python."""
     is_conda = os.path.isdir(os.path.join(path, "conda-meta")) and not os.path.isdir(os.path.join(path, "condabin"))

@@ -110,7 +110,8 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
     if runs := sum(restorer.runs.values()):
-        notes.append(f"Also restored the records of {format_count(runs, 'earlier run')} (for resume and undo).")
+        verb = "Would also restore" if options.dry_run else "Also restored"
+        notes.append(f"{verb} the records of {format_count(runs, 'earlier run')} (for resume and undo).")
     notes += _describe_protection(session, restorer)
     total = format_count(len(entries), "secret")
     return Result(

@@ -41,6 +41,7 @@ _TITLES = {
     "records": "internal records",
     "helpers": "credential helpers",
 }
+_START_HOOKS = "start hooks"
 _CHECKS = {"ready": "daemon", "surroundings": "environment", "choice": "selected", "copy": "cache"}
 
 
@@ -59,12 +60,15 @@ def run(session: Session, options: Options) -> Result[Examination]:
             )
     for detail, hint in session.run(find_hook_warnings()):
         report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
-    if findings := check_start_hooks():
-        report.sections["start hooks"] = findings
+    if hook_findings := check_start_hooks():
+        report.sections[_START_HOOKS] = hook_findings
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status
     sections = report.sections if options.all else doctor.select_concerns(report)
+    has_findings = any(sections.values())
+    if hook_findings:  # a hook fails silently, so show that it was tested
+        sections[_START_HOOKS] = hook_findings
     lines = [line for title, findings in sections.items() if findings for line in _format_section(title, findings)]
     return Result(
         lambda: {
@@ -85,7 +89,7 @@ def run(session: Session, options: Options) -> Result[Examination]:
         },
         summary=f"The {describe_store(session.store).removeprefix('the ')} {_describe_state(report)}.",
         text="\n".join(lines) if lines else None,
-        note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
+        note=() if has_findings else "No problems found. Run `fw doctor --all` to see every check.",
         status=status,
     )
 

@@ -105,6 +105,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
 def _change_start_hook(session: Session, options: Options, runtime: str) -> Result[Integrated | list[Integrable]]:
     hook = load_hook(runtime)
     change = (hook.remove_hook if options.undo else hook.install_hook)(session, options.places)
+    if not options.undo:
+        _warn_of_shell_readers(session)
     return Result(
         lambda: {
             "tool": runtime,
@@ -119,6 +121,14 @@ def _change_start_hook(session: Session, options: Options, runtime: str) -> Resu
         text="\n".join(escape_text(line) for file in change.files for line in file) or None,
         note=list(change.notes),
     )
+
+
+def _warn_of_shell_readers(session: Session) -> None:
+    from ....migration.hook_fit import describe_shell_readers
+
+    with suppress(FactoryWagerError):  # Node's hook needs no project
+        if warning := describe_shell_readers(current.project(session)):
+            session.output.warning(warning)
 
 
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:

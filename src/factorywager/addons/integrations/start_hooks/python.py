@@ -205,7 +205,7 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
         return False
     if is_behind_broker():
         raise AccessDeniedError("this checkout is not set up", hint="ask the user to review it and run `fw setup`")
-    if find_folder_service(project.directory, above=False) is None:
+    if find_folder_service(project.directory, above=False, own=True) is None:
         change = plan_service_record(project.directory, project.manifest.service)
         if dry_run:
             return True
