@@ -85,7 +85,7 @@ def check_nothing_is_loaded(user, reason, command):
 @pytest.mark.smoke
 def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
     import_project(user, SHOP)
-    assert user.fw(ASK) == (1, b"", "")
+    check_nothing_is_loaded(user, "no start hook is set up in this home directory", "run")
     before = parse_environment(user.do("run -- env -0"))
     assert MARK not in before
     turn_on_hooks(user)
@@ -112,7 +112,22 @@ def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
     assert ask(user, API_KEY=read_reference(user, "API_KEY", ".env.test"))["API_KEY"] == OTHER_KEY
     assert ask(user, API_KEY="", PORT="3001")["API_KEY"] == OTHER_KEY
     assert ask(user, API_KEY="", PORT="3000")["API_KEY"] == KEY
-    assert ask(user, API_KEY="")["API_KEY"] == KEY
+    assert "API_KEY" not in ask(user, API_KEY="")
+
+
+def test_a_reference_inside_a_longer_value_is_completed_or_reported(shop):
+    longer = read_reference(shop, "API_KEY") + "_2"
+    given = ask(shop, OTHER=longer)
+    assert given["OTHER"] == f"{KEY}_2"
+    assert "OTHER" in given[MARK].split(",")  # without a tag, so that the next launcher gets it sealed
+    shop.do("set API_KEY", "back\\slash")
+    assert "OTHER has a reference instead of a secret" in shop.fw(ASK, OTHER=longer).err
+
+
+def test_an_empty_variable_of_unknown_origin_is_replaced_with_a_warning(shop):
+    done = shop.fw(ASK, API_KEY="", PORT="1")
+    assert f"\0API_KEY={KEY}\0".encode() in b"\0" + done.out
+    assert "ignoring the empty API_KEY" in done.err
 
 
 def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):

@@ -31,7 +31,11 @@ def test_the_caller_wins_and_the_reference_keeps_the_stored_value(both: str, com
 
 def test_what_a_shell_made_of_the_reference_does_not_count(both: str, command: CommandLine) -> None:
     for stale in ("", f"${{{both}}}"):
-        assert run_env(command, env={"DATABASE_URL": stale}) == {"API_KEY": SECRET, both: _URL, "PORT": "3000"}
+        assert run_env(command, env={"DATABASE_URL": stale, "PORT": "3000"}) == {
+            "API_KEY": SECRET,
+            both: _URL,
+            "PORT": "3000",
+        }
 
 
 def test_only_sets_the_variable_and_except_empties_the_reference(both: str, command: CommandLine) -> None:

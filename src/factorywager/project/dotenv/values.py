@@ -6,9 +6,10 @@ to the project's loader.
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 from ...model.reference import SCHEME
 from ..location import is_within
@@ -18,6 +19,9 @@ from .loaders import is_expanded_again
 
 if TYPE_CHECKING:
     from .lines import DotenvLine
+
+# The secrets that a program has emptied or removed for a launcher, with commas between them. The start hooks set it.
+CLEARED: Final = "TURBO_FW_CLEARED"
 
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
 _SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
@@ -79,6 +83,8 @@ def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str,
     line = layout.find_base_line(name)
     if line is None or line.form == "comment":
         return value
+    if not value and find_who_emptied(layout, name, environment) == "caller":
+        return value
     if line.form == "reference":
         return None if value.removesuffix(GUARD) in ("", f"${{{line.text}}}") else value
     if "$" in line.text:
@@ -86,6 +92,50 @@ def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str,
         if value in (unquote_template(line.text), without_secrets):
             return None
     return None if "FW_" in value and "${" in value else value
+
+
+def find_who_emptied(
+    layout: DotenvLayout, name: str, environment: Mapping[str, str]
+) -> Literal["caller", "reader", "unknown"]:
+    """Whether the caller has emptied a variable on purpose, or something has read its line without the secrets.
+
+    A reader sets the file's other variables too. If only some are set, it may have read an older version of the file.
+    """
+    if name in list_cleared(environment):
+        return "caller"
+    files = [file for file in layout.imported if name in file.lines and _is_expanded(file.lines[name])]
+    if any(is_in_environment(file, environment) for file in files):
+        return "reader"
+    traces = [_list_traces(file, environment) for file in files]
+    is_job = bool(environment.get("CI")) or not layout.is_set_up  # a CI service sets a secret that it lacks to nothing
+    if is_job or any(not trace or any(trace) for trace in traces):
+        return "unknown"
+    return "caller"
+
+
+def is_in_environment(file: DotenvFile, environment: Mapping[str, str]) -> bool:
+    """Whether something has evidently read a file, because all of its variables are set."""
+    traces = _list_traces(file, environment)
+    return bool(traces) and all(traces)
+
+
+def list_cleared(environment: Mapping[str, str]) -> list[str]:
+    return environment.get(CLEARED, "").split(",")
+
+
+def _is_expanded(line: DotenvLine) -> bool:
+    return line.form == "reference" or (line.form == "value" and "$" in line.text)
+
+
+def _list_traces(file: DotenvFile, environment: Mapping[str, str]) -> list[bool]:
+    """For each line that can show whether the file was read, whether the caller has its variable."""
+    traces = []
+    for name, line in file.lines.items():
+        is_in_doubt = _is_expanded(line) and environment.get(name) == ""
+        is_from_outer_run = name in os.environ and name not in environment
+        if not (line.form == "comment" or is_in_doubt or is_from_outer_run):
+            traces.append(name in environment)
+    return traces
 
 
 class DotenvExpander:

@@ -23,6 +23,8 @@ INSTALLER_PREFIXES: "tuple[str, ...]" = ()
 INSTALL_EVENTS: "tuple[str, ...]" = ()
 
 OFF = "off"
+CLEARED = "TURBO_FW_CLEARED"  # see project/dotenv/values.py
+NODE_OPTION_PATTERN = r'--require "[^"]*start-hooks[\\/]+start\.cjs"'
 TIMEOUT = 30  # seconds; fw gives up on a store before that
 # Whatever runs below these is part of an install. The other installers also run the project's own programs.
 BUILDERS = ("pip", "setup.py", "_in_process.py")
@@ -228,6 +230,7 @@ class ChildGuard:
         self.entries = {entry.partition(":")[0]: entry for entry in (*mark.split(","), MARK)}
         # A variable that is not set yet may be built from a secret when the program loads .env.
         self.loaded = {variable: os.environ.get(variable) for variable in self.entries}
+        self.node_options = os.environ.get("NODE_OPTIONS", "")
 
     def drop_loaded(self) -> None:
         """Hide the loaded variables from this program, which is an installer."""
@@ -290,15 +293,25 @@ class ChildGuard:
         variables = {os.fsdecode(variable): os.fsdecode(value) for variable, value in given.items()}
         withheld = [variable for variable in self.loaded if not self.is_own_value(variable, variables.get(variable))]
         if any(map(is_installer, names)):
-            options["env"] = self.hide_secrets(variables, withheld)
+            options["env"] = self.keep_node_hook(self.hide_secrets(variables, withheld))
         elif variables.get(MARK) == self.loaded[MARK] and len(withheld) < len(self.loaded):
             options["env"] = {**variables, MARK: ",".join(self.entries[variable] for variable in withheld)}
+
+    def keep_node_hook(self, variables: "dict[str, str]") -> "dict[str, str]":
+        """The program below a launcher has to ask again, even if the launcher is given other options."""
+        import re
+
+        hook = re.search(NODE_OPTION_PATTERN, self.node_options)
+        options = variables.get("NODE_OPTIONS", "")
+        if hook is None or hook[0] in options or variables.get(MARK) == OFF:
+            return variables
+        return {**variables, "NODE_OPTIONS": f"{hook[0]} {options}".rstrip()}
 
     def is_own_value(self, variable: str, value: "str | None") -> bool:
         """Whether the program, or its dotenv loader, has set a value that has no secret in it."""
         if variable == MARK:
             return value == OFF
-        if value is None or value == self.loaded[variable]:
+        if not value or value == self.loaded[variable]:
             return False
         return not any(secret and remove_escapes(secret) in remove_escapes(value) for secret in self.loaded.values())
 
@@ -316,8 +329,17 @@ class ChildGuard:
             plain = os.fsencode(variables[variable])
             tag = sha256(key + plain).digest()[:TAG_BYTES]
             if tag.hex() != self.entries[variable].partition(":")[2].lower():
-                kept[variable] = seal_value(plain, tag, key)
+                kept[variable] = seal_value(plain, tag, key) if plain else ""
+        cleared = {variable for variable in withheld if kept.get(variable) == ""}
+        if MARK in variables:  # an environment without it is a new one, and has lost nothing
+            cleared.update(filter(self.was_set, self.entries.keys() - variables.keys()))
+        if cleared:
+            cleared.update(variables.get(CLEARED, "").split(","))
+            kept[CLEARED] = ",".join(sorted(cleared - {""}))
         return kept | self.restore_references(variables)
+
+    def was_set(self, variable: str) -> bool:
+        return ":" in self.entries[variable] or bool(self.loaded[variable])
 
     def restore_references(self, variables: "dict[str, str]") -> "dict[str, str]":
         """Return the reference for each secret that was read from a dotenv file. It says from which file."""

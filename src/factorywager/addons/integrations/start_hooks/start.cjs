@@ -10,6 +10,8 @@ const path = require("path");
 const { isMainThread } = require("worker_threads");
 
 const MARK = SETTINGS.mark; // "off", or the variables that a hook has loaded, each as NAME or NAME:TAG
+const CLEARED = "TURBO_FW_CLEARED"; // see project/dotenv/values.py
+const OWN_OPTION = /--require "[^"]*start-hooks[\\/]+start\.cjs"/.exec(process.env.NODE_OPTIONS ?? "")?.[0];
 const INSTALLER = new RegExp(`^(?:${SETTINGS.installers})$`, process.platform === "win32" ? "i" : "");
 // The caches of npx, pnpm dlx, yarn dlx and bunx, which a project may keep in its checkout.
 const DOWNLOAD = /[\\/](?:(?:_npx|dlx)[\\/][0-9a-z]{16,}|dlx-\d+|bunx-\d+-[^\\/]+)[\\/]/;
@@ -181,15 +183,24 @@ function filterVariables(variables, words, loaded) {
   const entries = loaded.get(MARK).split(",");
   const mark = entries.filter((entry) => !own.includes(entry.split(":")[0])).join(",");
   const programs = words.join(" ").split(/[\s"'`;&|()<>]+/);
-  if (programs.some((word) => INSTALLER.test(path.basename(word)))) return hideSecrets(variables, mark, loaded);
+  const isLauncher = programs.some((word) => INSTALLER.test(path.basename(word)));
+  if (isLauncher) return keepHook(hideSecrets(variables, mark, loaded));
   return variables.map(([name, value]) => [name, name === MARK && value === loaded.get(MARK) ? mark : value]);
+}
+
+// The program below a launcher has to ask again, even if the launcher is given other options.
+function keepHook(variables) {
+  const kept = new Map(variables);
+  const options = String(kept.get("NODE_OPTIONS") ?? "");
+  if (!OWN_OPTION || options.includes(OWN_OPTION) || kept.get(MARK) === "off") return variables;
+  return [...kept.set("NODE_OPTIONS", `${OWN_OPTION} ${options}`.trimEnd())];
 }
 
 // Whether the program, or its dotenv loader, has set a value that has no secret in it.
 function isOwnValue(name, value, loaded) {
   if (!loaded.has(name)) return false;
   if (name === MARK) return value === "off";
-  if (value === loaded.get(name)) return false;
+  if (value === "" || value === undefined || value === loaded.get(name)) return false;
   return ![...loaded.values()].some((secret) => secret && removeEscapes(value).includes(removeEscapes(secret)));
 }
 
@@ -199,7 +210,7 @@ function hideSecrets(variables, mark, loaded) {
   const tags = parseMark(mark);
   const key = readKey();
   const references = [...loaded].filter(([name, secret]) => secret && REFERENCE.test(name));
-  return variables.flatMap(([name, value]) => {
+  const hidden = variables.flatMap(([name, value]) => {
     const candidates = references.filter(([reference]) => REFERENCE.exec(reference)[1] === name.toUpperCase());
     const [reference] = candidates.find(([, secret]) => removeEscapes(secret) === removeEscapes(value)) ?? [];
     if (reference) return [[name, `\${${reference}}`]];
@@ -207,8 +218,19 @@ function hideSecrets(variables, mark, loaded) {
     if (name === MARK || value === undefined) return [];
     const plain = Buffer.from(String(value));
     const tag = require("crypto").createHash("sha256").update(key).update(plain).digest().subarray(0, TAG_BYTES);
-    return tag.toString("hex") === tags.get(name) ? [] : [[name, sealValue(plain, tag, key)]];
+    if (tag.toString("hex") === tags.get(name)) return [];
+    return [[name, value === "" ? "" : sealValue(plain, tag, key)]];
   });
+  return noteCleared(new Map(variables), new Map(hidden), tags, loaded);
+}
+
+// List the secrets that were emptied or removed. An environment without the mark is a new one, and has lost nothing.
+function noteCleared(given, hidden, tags, loaded) {
+  const wasSet = (name) => name !== MARK && Boolean(tags.get(name) ?? loaded.get(name));
+  const isRemoved = (name) => given.has(MARK) && given.get(name) === undefined && wasSet(name);
+  const names = [...tags.keys()].filter((name) => hidden.get(name) === "" || isRemoved(name));
+  if (names.length > 0) hidden.set(CLEARED, [...new Set([...(given.get(CLEARED)?.split(",") ?? []), ...names])].join());
+  return [...hidden];
 }
 
 function sealValue(plain, tag, key) {
@@ -242,10 +264,8 @@ function readLoaded() {
 
 function dropLoaded() {
   const kept = new Map(hideSecrets(Object.entries(process.env), process.env[MARK], readLoaded()));
-  for (const [name, value] of Object.entries(process.env)) {
-    if (!kept.has(name)) delete process.env[name];
-    else if (kept.get(name) !== value) process.env[name] = kept.get(name);
-  }
+  for (const name of Object.keys(process.env)) if (!kept.has(name)) delete process.env[name];
+  for (const [name, value] of kept) if (process.env[name] !== value) process.env[name] = value;
 }
 
 module.exports = { loadSecrets }; // for the check in `fw integrate node`

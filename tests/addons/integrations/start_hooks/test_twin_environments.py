@@ -1,0 +1,117 @@
+"""With an emptied, removed or rebuilt environment, a program gets what its plaintext twin gets, or a warning."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.parts import require
+from harness.python_hook import create_environment
+
+from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package, write_files
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+_URL = f"postgres://shop:{PASSWORD}@localhost/shop_dev"
+_SCRIPTS = {
+    "child": "node child.js",
+    "bare": "node child.js bare",
+    "shadow": "DATABASE_URL=${DATABASE_URL}_shadow node child.js",
+}
+_FILES = {
+    ".gitignore": "node_modules\n.venv\n.env\n",
+    ".env": f"API_TOKEN={TOKEN}\nDATABASE_URL={_URL}\nPORT=3000\n",
+    "package.json": format_package("shop", dependencies={"dotenv": "*"}, scripts=_SCRIPTS),
+    "pyproject.toml": '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.10"\n',
+    "requirements.txt": "python-dotenv\n",
+    "parent.js": """require("dotenv").config({ quiet: true });
+      const env = { ...process.env };
+      eval(process.argv[2]);
+      require("child_process").execSync(process.argv[3], { stdio: "inherit", env });""",
+    "child.js": """if (!process.argv[2]) require("dotenv").config({ quiet: true });
+      require("fs").appendFileSync("../report", `[${process.env.DATABASE_URL}] [${process.env.API_TOKEN}]\\n`);""",
+    "parent.py": "import dotenv, os, subprocess, sys\ndotenv.load_dotenv()\nenv = dict(os.environ)\nexec(sys.argv[1])\n"
+    "subprocess.run(sys.argv[2], shell=True, check=True, env=env)\n",
+    "child.py": "import dotenv, os, sys\nsys.argv[1:] or dotenv.load_dotenv()\nwith open('../report', 'a') as file:\n"
+    "    print([os.getenv('DATABASE_URL'), os.getenv('API_TOKEN')], file=file)\n",
+    "npm.sh": "#!/bin/sh\nnpm run child\n",
+}
+_RIVAL = {".env.test": "DATABASE_URL=sqlite://\n"}  # it makes that line a reference, and API_TOKEN stays a comment
+_READERS = {
+    "Makefile": "include .env\nexport\ntest:\n\tDATABASE_URL=$(subst _dev,_test,$(DATABASE_URL)) python child.py\n",
+    "test.sh": "#!/bin/bash\nset -a\n. ./.env\nset +a\nDATABASE_URL=${DATABASE_URL/_dev/_test} python child.py\n",
+}
+_UV = "uv run --no-sync child.py"
+_LINES = {
+    "emptied, Python": f"DATABASE_URL= API_TOKEN= {_UV}",
+    "emptied, Node": "DATABASE_URL= API_TOKEN= npm run child",
+    "emptied, fw run": "DATABASE_URL= $RUN python child.py",
+    "Python empties": f"""python parent.py 'env.update(DATABASE_URL="", API_TOKEN="")' '{_UV}'""",
+    "Node empties": """node parent.js 'env.DATABASE_URL = env.API_TOKEN = ""' 'npm run child'""",
+    "Python empties, a script launches": """python parent.py 'env.update(DATABASE_URL="")' ./npm.sh""",
+    "Python removes": f"""python parent.py 'del env["API_TOKEN"]' '{_UV} bare'""",
+    "Node removes": "node parent.js 'delete env.API_TOKEN' 'npm run bare'",
+    "Node replaces the options": """node parent.js 'env.NODE_OPTIONS = "--no-warnings"' 'npm run child'""",
+    "Python replaces the options": """python parent.py 'env["NODE_OPTIONS"] = "--no-warnings"' 'npm run child'""",
+    "Python starts afresh": """python parent.py 'env = {key: env[key] for key in ("PATH", "HOME")}' 'npm run child'""",
+    "Node starts afresh": "node parent.js 'for (const name in env) /^(PATH|HOME)$/.test(name) || delete env[name]' "
+    "'npm run child'",
+    "a script appends": "node parent.js '' 'npm run shadow'",
+}
+
+
+def create_project(tmp_path, files, *, is_imported):
+    require("uv", "make")
+    user = NodeUser(tmp_path)
+    user.directory = user.home / "shop"
+    write_files(user.directory, _FILES | files)
+    (user.directory / "node_modules").symlink_to(PEERS / "node_modules")
+    create_environment(user.directory / ".venv")
+    user.env |= {"PATH": f"{user.directory}/.venv/bin:{user.env['PATH']}", "UV_OFFLINE": "1", "UV_NO_CACHE": "1"}
+    user.shell("git init -q")
+    if is_imported:
+        user.env["RUN"] = "fw run --"
+        for line in ("import --yes .env", "integrate node", "integrate python"):
+            user.do(line)
+    return user
+
+
+@pytest.fixture(scope="module")
+def twin(tmp_path_factory):
+    return create_project(tmp_path_factory.mktemp("twin"), _RIVAL | _READERS, is_imported=False)
+
+
+@pytest.fixture(scope="module")
+def user(tmp_path_factory):
+    return create_project(tmp_path_factory.mktemp("user"), _RIVAL, is_imported=True)
+
+
+@pytest.fixture(scope="module", params=[{}, _RIVAL], ids=["comment", "reference"])
+def scripted(tmp_path_factory, request):
+    return create_project(tmp_path_factory.mktemp("scripted"), _READERS | request.param, is_imported=True)
+
+
+@pytest.mark.parametrize("way", _LINES)
+def test_program_gets_what_its_twin_gets(user, twin, way):
+    done = user.type(_LINES[way])
+    assert user.read_report() == twin.collect(_LINES[way]), done.err
+    assert ("warning" in done.err) == ("removes" in way), done.err
+
+
+def test_program_in_another_home_says_that_it_gets_nothing(user):
+    done = user.type(f"""python parent.py 'env["HOME"] += "/other"; env["DATABASE_URL"] += "_1"' '{_UV}'""")
+    assert done.err.count("no start hook is set up in this home directory") == 1
+
+
+@pytest.mark.parametrize(("line", "reader"), [("make test", "a Makefile"), ("./test.sh", "a shell script")])
+def test_script_that_reads_the_file_is_told_to_use_run(scripted, twin, line, reader):
+    [warning] = scripted.type(line).err.splitlines()
+    assert all(part in warning for part in (reader, "API_TOKEN, DATABASE_URL", "`fw run`"))
+    assert scripted.collect(f"fw run -- {line}") == twin.collect(line)
+
+
+@pytest.mark.parametrize(
+    "line", ["uv run --no-sync --env-file .env child.py bare", "node --env-file=.env child.js bare"]
+)
+def test_other_readers_get_the_secrets_without_a_warning(scripted, twin, line):
+    assert scripted.type(line).err == ""
+    assert scripted.read_report() == twin.collect(line)
