@@ -130,6 +130,13 @@ def test_an_empty_variable_of_unknown_origin_is_replaced_with_a_warning(shop):
     assert "ignoring the empty API_KEY" in done.err
 
 
+def test_run_says_once_that_it_replaces_an_empty_variable(shop):
+    first, second = (shop.fw("run --only API_KEY -- printenv API_KEY", API_KEY="", PORT="1") for _ in range(2))
+    assert (first.out, second.out) == (f"{KEY}\n".encode(),) * 2
+    assert "ignoring the empty API_KEY" in first.err
+    assert "ignoring" not in second.err
+
+
 def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
     append(shop, ".env", "REPLICA_URL=${DATABASE_URL}-replica\n")
     given = ask(shop)

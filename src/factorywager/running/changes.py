@@ -21,7 +21,7 @@ from ..project.start_hooks.checkouts import is_own_project
 from ..project.start_hooks.sealing import compute_tag, load_sealing_key, unseal_variables
 from ..project.start_hooks.switches import MARK, OFF
 from ..system.proc_stat import read_proc_stat
-from .empty_variables import describe_empty_variables
+from .empty_variables import describe_script_readers
 from .environment import encode_name, read_own_environment
 from .plan import build_plan
 
@@ -78,7 +78,7 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
         return EXIT_NOT_LOADED
     report(plan._replace(is_empty=False, advice=(), one_time_notices=[*plan.one_time_notices, *plan.advice]))
     outer_commands = list(_read_ancestors(session.parent_pid, "cmdline"))
-    for warning in describe_empty_variables(current.resolver(session), outer_commands):
+    for warning in describe_script_readers(current.resolver(session), outer_commands):
         session.output.warning(warning)
     changes = _compute_changes(plan, parent) | completed
     _keep_removed(session, changes, parent)

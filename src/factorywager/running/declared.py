@@ -175,6 +175,8 @@ def resolve_declared(
     texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(encode_name(name))) is not None}
     yield from delivery.compute_variables(texts)
     settings = delivery.read_settings(texts)
+    assert imported is not None
+    _report_ignored_variables(resolver, texts, imported.warn if is_for_hook else imported.mention)
     return DeclaredValues(
         values=_encode(delivery.variables),
         files=files,
@@ -194,6 +196,16 @@ def resolve_declared(
         stale_names=replaced,
         loader_secrets=[*map(encode_name, loader_secrets)],
     )
+
+
+def _report_ignored_variables(resolver: Resolver, names: Iterable[str], show: Callable[[str], None] | None) -> None:
+    """Say which of these secrets replace an empty variable that the caller may have set on purpose."""
+    if show is None or not any(resolver.environment.get(name) == "" for name in names):
+        return
+    from .empty_variables import describe_ignored_variables
+
+    for message in describe_ignored_variables(resolver):
+        show(message)
 
 
 def _reject_supervised(outcomes: Iterable[ValueOutcome]) -> None:

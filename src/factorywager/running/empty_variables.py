@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING, Final
 
 from ..model.settings import DELIVERED_VARIABLE
-from ..project.dotenv.values import find_who_emptied, is_in_environment, list_cleared
+from ..project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, list_cleared, name_script_reader
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -20,30 +20,42 @@ _READER_VARIABLES: Final = ("UV_ENV_FILE", "VSCODE_PID", "PYCHARM_HOSTED")
 _READER_WORDS: Final = (b"\0--env-file", b"debugpy")
 
 
-def describe_empty_variables(resolver: Resolver, outer_commands: Sequence[bytes]) -> Iterator[str]:
-    """Yield at most one warning for each folder.
+def describe_ignored_variables(resolver: Resolver) -> Iterator[str]:
+    """Yield a warning for each folder whose secrets replace empty variables that the caller may have set on purpose."""
+    environment = resolver.environment
+    for layout in resolver.dotenv.layouts:
+        replaced = filter(resolver.dotenv.is_stale, _list_empty(layout, environment))
+        names = {name for name in replaced if find_who_emptied(layout, name, environment) == "unknown"}
+        if names:
+            yield (
+                f"ignoring the empty {_join_names(names)}, which may come from reading the dotenv file without "
+                "the secrets; to turn a secret off, comment out its line"
+            )
+
+
+def describe_script_readers(resolver: Resolver, outer_commands: Sequence[bytes]) -> Iterator[str]:
+    """Yield a warning for each folder whose files a Makefile or script may have read without the secrets.
 
     Args:
         outer_commands: the command lines of the program and its ancestors, with a NUL before each word.
     """
     environment = resolver.environment
     for layout in resolver.dotenv.layouts:
-        lines = [line for file in layout.imported for line in file.lines.values() if line.form != "value"]
-        empty = {line.name for line in lines if environment.get(line.name) == ""} - {*list_cleared(environment)}
-        lacking = empty | _list_skipped(layout, environment)
-        script = _find_script(layout, environment, outer_commands) if lacking else None
-        replaced = filter(resolver.dotenv.is_stale, empty)
-        unexplained = {name for name in replaced if find_who_emptied(layout, name, environment) == "unknown"}
-        if script:
+        script = name_script_reader(layout, environment)
+        if script is None or (script != MAKEFILE and _has_other_reader(environment, outer_commands)):
+            continue
+        lacking = _list_empty(layout, environment) | _list_skipped(layout, environment)
+        if lacking:
             yield (
                 f"if {script} has read the dotenv file, it got no {_join_names(lacking)}, and what it built from that "
                 "is wrong; start it with `fw run`"
             )
-        elif unexplained:
-            yield (
-                f"ignoring the empty {_join_names(unexplained)}, which may come from reading the dotenv file without "
-                "the secrets; to turn a secret off, comment out its line"
-            )
+
+
+def _list_empty(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:
+    """Return the secrets whose variables are empty, unless a program with a start hook has emptied them."""
+    lines = [line for file in layout.imported for line in file.lines.values() if line.form != "value"]
+    return {line.name for line in lines if environment.get(line.name) == ""} - {*list_cleared(environment)}
 
 
 def _list_skipped(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:
@@ -59,11 +71,7 @@ def _join_names(names: set[str]) -> str:
     return shown if len(names) <= _MAX_NAMES else f"{shown} and {len(names) - _MAX_NAMES} more"
 
 
-def _find_script(layout: DotenvLayout, environment: Mapping[str, str], outer_commands: Sequence[bytes]) -> str | None:
-    """Return the kind of script that may have read the files before the program started."""
-    if "make" in layout.table.loaders and "MAKELEVEL" in environment:
-        return "a Makefile"
-    if "shell" not in layout.table.loaders or any(name in environment for name in _READER_VARIABLES):
-        return None
-    has_other_reader = any(word in command for command in outer_commands for word in _READER_WORDS)
-    return None if has_other_reader else "a shell script"
+def _has_other_reader(environment: Mapping[str, str], outer_commands: Sequence[bytes]) -> bool:
+    if any(name in environment for name in _READER_VARIABLES):
+        return True
+    return any(word in command for command in outer_commands for word in _READER_WORDS)

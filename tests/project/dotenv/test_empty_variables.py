@@ -26,6 +26,20 @@ def test_it_stays_empty_unless_the_file_may_have_been_read(shop: Checkout, calle
     assert shop.deliver(f"{caller} python").environment["KEY"] == expected
 
 
+@pytest.mark.parametrize(
+    ("loader", "caller", "expected"),
+    [
+        ("shell", "KEY=", "dev"),
+        ("make", "KEY= MAKELEVEL=1", "dev"),
+        ("make", "KEY=", ""),
+        (PYTHON, "KEY= MAKELEVEL=1", ""),
+    ],
+)
+def test_a_script_may_export_only_one_variable(shop: Checkout, loader: str, caller: str, expected: str) -> None:
+    shop.add(_FILE, loader)
+    assert shop.deliver(f"{caller} python").environment["KEY"] == expected
+
+
 def test_a_setting_of_an_outer_run_may_have_been_read_too(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
     shop.add({".env": f"{REFERENCE['.env']}\nPORT=80"}, PYTHON)
     monkeypatch.setenv("PORT", "80")

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 # The secrets that a program has emptied or removed for a launcher, with commas between them. The start hooks set it.
 CLEARED: Final = "TURBO_FW_CLEARED"
+MAKEFILE: Final = "a Makefile"
 
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
 _SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
@@ -100,6 +101,7 @@ def find_who_emptied(
     """Whether the caller has emptied a variable on purpose, or something has read its line without the secrets.
 
     A reader sets the file's other variables too. If only some are set, it may have read an older version of the file.
+    A script may export only the variable that it needs, and so leave no trace.
     """
     if name in list_cleared(environment):
         return "caller"
@@ -108,9 +110,16 @@ def find_who_emptied(
         return "reader"
     traces = [_list_traces(file, environment) for file in files]
     is_job = bool(environment.get("CI")) or not layout.is_set_up  # a CI service sets a secret that it lacks to nothing
-    if is_job or any(not trace or any(trace) for trace in traces):
+    if is_job or name_script_reader(layout, environment) or any(not trace or any(trace) for trace in traces):
         return "unknown"
     return "caller"
+
+
+def name_script_reader(layout: DotenvLayout, environment: Mapping[str, str]) -> str | None:
+    """Return the kind of script that may have read the files before `fw` started, in words for a message."""
+    if "make" in layout.table.loaders and "MAKELEVEL" in environment:
+        return MAKEFILE
+    return "a shell script" if "shell" in layout.table.loaders else None
 
 
 def is_in_environment(file: DotenvFile, environment: Mapping[str, str]) -> bool:
