@@ -6,7 +6,6 @@ import re
 
 import pytest
 
-from harness.parts import require
 from harness.python_hook import create_environment
 
 from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package, write_files
@@ -75,7 +74,6 @@ _LINES = {
 
 
 def create_project(tmp_path):
-    require("uv")
     user = NodeUser(tmp_path)
     user.directory = user.home / "shop"
     write_files(user.directory, _FILES)

@@ -60,7 +60,7 @@ _LINES = {
 
 
 def create_project(tmp_path, files, *, is_imported):
-    require("uv", "make")
+    require("make")
     user = NodeUser(tmp_path)
     user.directory = user.home / "shop"
     write_files(user.directory, _FILES | files)
