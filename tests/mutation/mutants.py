@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cosmic_ray.ast import ast_nodes, get_ast_from_path
+from cosmic_ray.mutating import mutate_code
 from cosmic_ray.plugins import get_operator
 
 from .areas import AREAS
@@ -46,7 +47,17 @@ def draw_mutants(count: int, seed: int) -> list[Mutant]:
         generator.shuffle(places)
         samples.append([generator.choice(place) for place in places])
     in_turn = itertools.chain.from_iterable(itertools.zip_longest(*samples))
-    return [mutant for mutant in in_turn if mutant][:count]
+    valid = (mutant for mutant in in_turn if mutant and _is_valid_python(mutant))
+    return list(itertools.islice(valid, count))
+
+
+def _is_valid_python(mutant: Mutant) -> bool:
+    """Cosmic Ray writes `if not name := …`, which any test would notice."""
+    try:
+        ast.parse(mutate_code(mutant.path.read_text(), get_operator(mutant.operator)(), mutant.occurrence))
+    except SyntaxError:
+        return False
+    return True
 
 
 def _list_places(area: str, path: Path) -> list[list[Mutant]]:
@@ -56,9 +67,11 @@ def _list_places(area: str, path: Path) -> list[list[Mutant]]:
     places: dict[Position, list[Mutant]] = {}
     for name in _OPERATORS:
         operator = get_operator(name)()
-        starts = [start for node in nodes for start, _ in operator.mutation_positions(node)]
-        for occurrence, start in enumerate(starts):
-            if not any(first <= start < last for first, last in types):
+        positions = [(node, start) for node in nodes for start, _ in operator.mutation_positions(node)]
+        for occurrence, (node, start) in enumerate(positions):
+            # Cosmic Ray takes the * before keyword-only parameters for a multiplication.
+            is_marker = node.type == "operator" and node.parent.type == "parameters"
+            if not is_marker and not any(first <= start < last for first, last in types):
                 places.setdefault(start, []).append(Mutant(area, path, start[0], name, occurrence))
     return list(places.values())
 
