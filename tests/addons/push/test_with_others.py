@@ -123,3 +123,11 @@ def test_the_team_file_keeps_its_profiles_apart(shop, tmp_path):
     assert "still has the old value of STRIPE_SECRET_KEY" in shop.fw("status")
     shop.fw("push --yes")
     assert shop.values == {"STRIPE_SECRET_KEY": NEW, "MAIL_PASSWORD": MAIL}
+
+
+def test_only_the_first_push_names_the_settings_that_stay(shop):
+    with (shop.root / ".env.production").open("a") as file:
+        file.write("A=1\nB=2\nC=3\nD=4\nE=5\n")
+    said = " ".join(shop.fw("push vercel --profile production --yes").split())
+    assert "Settings are not pushed, so set these on the host: REGION, A, B, C and 2 more." in said
+    assert "Settings" not in shop.fw("push --yes --only SESSION_SECRET")

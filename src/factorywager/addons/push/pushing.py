@@ -58,6 +58,13 @@ class Push:
         deleted = {step.name for step in self.steps if step.action == "delete"}
         return bool(deleted) and set(self.done) == deleted == self.record.secrets.keys()
 
+    def list_unsent_settings(self) -> list[str]:
+        """Return the settings that the user must set on the host, if this is the target's first push."""
+        if self.record.secrets:
+            return []
+        planned = {step.name for step in self.steps}
+        return [name for name in self._values.list_settings() if name not in planned]
+
     def close(self) -> None:
         if self._is_open:
             self._values.close()

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...cli.terminal.interrupts import guarantee_cleanup
 from ...errors import ArgumentValueError, CanceledError, FactoryWagerError
-from ...model.plurals import format_count
+from ...model.plurals import format_count, join_first
 from ...project.pushed_copies import locate_records
 from ...records import keys
 from .plan import PushRequest
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.resolver import Resolver
     from ...records.pushes import PushRecords, PushTarget
+
+_MAX_NAMES: Final = 4
 
 
 def update_target(session: Session, resolver: Resolver, target: PushTarget, request: PushRequest, *, yes: bool) -> None:
@@ -101,6 +103,8 @@ def _apply_plan(session: Session, push: Push, *, yes: bool) -> None:
         push.require_unchanged_host()
     with guarantee_cleanup(lambda: _report_push(session, push)):
         push.apply()
+    if push.done and (settings := push.list_unsent_settings()):
+        session.output.note(f"Settings are not pushed, so set these on the host: {join_first(settings, _MAX_NAMES)}.")
 
 
 def _report_push(session: Session, push: Push) -> None:

@@ -9,9 +9,10 @@ from ...errors import ArgumentValueError, ConflictError
 from ...project.delivery import list_deliverable
 from ...project.hints import format_project_command
 from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
+from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.older_checkout import find_older_variables
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ...project.pushed_copies import list_from_shell, open_target_resolver
+from ...project.pushed_copies import format_profile, list_from_shell, open_target_resolver
 from ...project.pushed_lines import CheckoutLines, LineDoubt
 from ...project.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
 from .explanations import describe_empty_settings, explain_obstacle, explain_removal, explain_undeclared
@@ -116,6 +117,15 @@ class TargetValues:
         for name in tokens:
             self._session.output.note(f"Using the project's {name} to log in to {self._host.title}.")
         return tokens
+
+    def list_settings(self) -> list[str]:
+        """Return the settings of the profile's own dotenv files that the target does not get."""
+        has_profile = format_profile(self._record.target) != DEFAULT_PROFILE
+        return [
+            name
+            for name, layout in self.resolver.dotenv.settings.items()
+            if layout.is_set_by_profile(name) == has_profile and name not in self.variables
+        ]
 
     def explain_step(self, step: PushStep) -> PushStep:
         """Add the detail that depends on the project's files."""
