@@ -77,3 +77,11 @@ def test_the_audit_log_is_not_called_a_store(command: CommandLine) -> None:
 def test_a_code_that_the_message_quotes_is_not_repeated() -> None:
     error = AuthenticationError("TOKEN could not be read: rejected (code: UNAUTHENTICATED)", native="UNAUTHENTICATED")
     assert describe_error(error) == str(error) == error.message
+
+
+def test_setup_names_the_placeholders_that_it_copied(imported: CommandLine) -> None:
+    (imported.directory / ".env").unlink()
+    example = "PORT=3000\nDEBUG=true\nCLIENT_ID={CLIENT_ID}\nHOST='<your-host>'\nAPI_TOKEN=changeme\n"
+    (imported.directory / ".env.example").write_text(example)
+    assert "Check its settings, and replace the placeholder in CLIENT_ID, HOST." in imported("setup").err
+    assert "Check" not in imported("setup").err

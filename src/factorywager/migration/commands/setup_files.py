@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...cli.project import current
 from ...cli.project.linking import link_variables
+from ...detection.placeholders import is_placeholder
 from ...flow import Deadline
 from ...model.paths import format_path
 from ...model.settings import is_behind_broker
@@ -20,8 +21,11 @@ from ..importing.cautions import join_names
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.dotenv.layout import DotenvLayout
+    from ...project.dotenv.layout import DotenvFile, DotenvLayout
     from ...project.resolver import Resolver
+
+# These are placeholders for a secret, but real values for a setting.
+_SETTING_WORDS: Final = ("true", "false", "yes", "no", "on", "off", "none", "null", "*")
 
 
 def copy_examples(session: Session, resolver: Resolver) -> bool:
@@ -32,9 +36,21 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
             change.write(dry_run=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
             session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}.")
+            if not session.dry_run:
+                session.output.note(_advise_settings_check(layout.read_file(change.path), resolver))
             has_copied = True
     del resolver.dotenv
     return has_copied
+
+
+def _advise_settings_check(file: DotenvFile | None, resolver: Resolver) -> str:
+    """Ask the user to check a new copy of an example, naming the settings that evidently need a value."""
+    lines = () if file is None else file.lines.values()
+    settings = {line.name: line.text.strip("'\"`") for line in lines if line.name not in resolver.manifest.declarations}
+    names = [name for name, text in settings.items() if is_placeholder(text) and text.lower() not in _SETTING_WORDS]
+    return (
+        f"Check its settings, and replace the placeholder in {join_names(names)}." if names else "Check its settings."
+    )
 
 
 def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
