@@ -131,3 +131,10 @@ def test_only_the_first_push_names_the_settings_that_stay(shop):
     said = " ".join(shop.fw("push vercel --profile production --yes").split())
     assert "Settings are not pushed, so set these on the host: REGION, A, B, C and 2 more." in said
     assert "Settings" not in shop.fw("push --yes --only SESSION_SECRET")
+
+
+def test_leaving_does_not_advise_a_push(shop):
+    shop.fw("push vercel --profile production --yes")
+    with (shop.root / "factorywager.toml").open("a") as file:
+        file.write("# changed, so the undo keeps it\n")
+    assert "fw push" not in shop.fw("import --undo --all")
