@@ -413,3 +413,12 @@ def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload
     assert (SECRET in user.do("run -- node --env-file=.env app.js")) or not has_preload
     assert ("preload.cjs" in user.do("run -- env")) == has_preload
     assert any("does not get API_TOKEN" in warning for warning in list_warnings(user)) != has_preload
+
+
+@pytest.mark.parametrize("files", [NODE, PYTHON], ids=["node", "python"])
+def test_leaving_a_node_project_names_the_node_hook(user, files):
+    write(user, ENV, files)
+    user.do("import")
+    user.do("integrate node")
+    done = user.fw("import --undo --all")
+    assert (done.status, "`fw integrate node --undo`" in done.err) == (0, files is NODE)

@@ -1,4 +1,7 @@
-"""Turn off a project's Python start hook when an undo restores its last imported file, or removes its record."""
+"""Turn off a project's Python start hook when an undo restores its last imported file, or removes its record.
+
+The Node hook serves every checkout, so it stays on, and the user is told so.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,9 @@ from ...errors import FactoryWagerError
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path, get_current_directory, identify_path
 from ...project.start_hooks.checkouts import is_own_project
+from ...project.start_hooks.node_hook import has_node_package
 from ...project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
+from ...project.start_hooks.switches import is_node_hook_on
 from ..checkout import find_checkout, load_project
 from ..undo_files import read_files
 
@@ -29,6 +34,7 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
     root = project.root
     was_imported = _has_imported_file(root)
     was_set_up = _is_set_up(root)
+    used_node_hook = was_set_up and is_node_hook_on() and has_node_package(project)
     result = undo()
     has_lost_record = was_set_up and not _is_set_up(root)  # the hook would report that at every start
     if (result.failure is not None or result.status) and not has_lost_record:
@@ -40,6 +46,8 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
         elif has_lost_record or load_project(root) is None or (was_imported and not _has_imported_file(root)):
             places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
             notes = [f"Turned off the Python hook in {each}." for each in places]
+            if used_node_hook and not session.dry_run:
+                notes.append("The Node hook is still on. If no other project needs it, run `fw integrate node --undo`.")
         else:
             return result
     except FactoryWagerError as error:
