@@ -85,3 +85,15 @@ def test_setup_names_the_placeholders_that_it_copied(imported: CommandLine) -> N
     (imported.directory / ".env.example").write_text(example)
     assert "Check its settings, and replace the placeholder in CLIENT_ID, HOST." in imported("setup").err
     assert "Check" not in imported("setup").err
+
+
+@pytest.mark.parametrize("password", ["", "dev:Hq7Lm2Xv9Tb4Kd@"])
+def test_a_setting_needs_no_import_without_the_profile_file(command: CommandLine, password: str) -> None:
+    base, production = command.directory / ".env", command.directory / ".env.production"
+    base.write_text("MONGODB_URL=mongodb://127.0.0.1/dev\nAPI_TOKEN=q8Zr4Lm2Xv9Tb7Kd1Wn5\n")
+    production.write_text("MONGODB_URL=mongodb://shop:Zx3Lk7Qa9Wn5Rt@db.example.com/shop\n")
+    assert command("import", ".env", ".env.production").status == 0
+    production.unlink()  # as in a teammate's clone
+    base.write_text(base.read_text().replace("//127", f"//{password}127"))
+    done = command("run", "--", "true")
+    assert (done.status, "plaintext value of MONGODB_URL" in done.err) == (0, bool(password))

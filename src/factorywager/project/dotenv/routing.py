@@ -104,7 +104,7 @@ class VariableRouter:
                 "which a dotenv loader may take for the value; put the # back"
             )
         elif line.form == "value" and not is_stored:
-            if is_required or not _is_moved_in_mode(layout, name):
+            if is_required or not _is_setting(layout, name, value):
                 self._mention_plaintext(layout, primary, line, value)
             return self._can_set_from_line(layout, line) or (not is_required and self.allows_setting(layout, name))
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
@@ -350,6 +350,17 @@ def _advise_copy(path: str) -> str | None:
     if other is None or not os.path.isfile(other):
         return None
     return f"run `{format_file_copy_command(other, format_path(path))}` to copy it from the main worktree"
+
+
+def _is_setting(layout: DotenvLayout, name: str, value: str) -> bool:
+    """Whether an import leaves an optional variable's line alone. Without the profile's file, the value must tell."""
+    if _is_moved_in_mode(layout, name):
+        return True
+    if len(layout.imported) == len(layout.table.files):
+        return False
+    from ...formats.classification import find_suspicion
+
+    return find_suspicion(name, value) is None
 
 
 def _is_moved_in_mode(layout: DotenvLayout, name: str) -> bool:
