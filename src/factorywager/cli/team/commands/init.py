@@ -32,9 +32,21 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
+    size_before = _measure_attributes(session)
     session.run(current_team.team(session).init(name, force=options.force))
     notes = [f"{options.past_or_would('created', 'create').capitalize()} a team with {name} as its first member."]
+    if _measure_attributes(session) != size_before:
+        notes.append("Commit .gitattributes with the team file.")
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
+
+
+def _measure_attributes(session: Session) -> int:
+    """Return the size of the .gitattributes beside the team file, to which a new team appends a line."""
+    from ....stores.team import storage
+
+    team_file = storage.find(current_team.name_team_store(session).partition("://")[2])
+    path = os.path.join(os.path.dirname(team_file), ".gitattributes")
+    return os.path.getsize(path) if os.path.isfile(path) else 0
 
 
 def _connect(session: Session, options: Options) -> Iterator[str]:
