@@ -51,7 +51,8 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     """Name the hosts to which `fw push` has sent the old values."""
     if session.dry_run or session.command == "protect" or not os.path.isdir(records_directory("pushes", session.store)):
         return
-    if getattr(session.options, "undo", False) and getattr(session.options, "all", False):
+    is_leaving = getattr(session.options, "undo", False) and getattr(session.options, "all", False)
+    if session.command == "import" and is_leaving:
         return  # the current values went back into the files, so none has changed
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
