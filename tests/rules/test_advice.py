@@ -316,7 +316,7 @@ MORE_IN_TEAM = {
     "deleted from the team file": Case(
         [],
         "fw delete API_TOKEN --store team --profile production",
-        "store still has",
+        "still has API_TOKEN",
         {"API_TOKEN production": TOKEN},
         recheck=None,
         advice="fw team pull API_TOKEN --prune",

@@ -20,8 +20,10 @@ ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/guides/github-actions.md").read_text()
 TOKEN = "example-token-17-aZ93kQ"
 
-# Mocks of `gh secret set NAME` and `gh secret list`, and of `npm`, whose test prints the secret.
+# Mocks of the gh commands that `fw push` calls, and of `npm`, whose test prints the secret.
 _GH = """#!/bin/sh
+if [ "$1" = --version ]; then echo "gh version 2.70.0"; exit; fi
+if [ "$1" = repo ]; then echo '{"id": "R_1", "url": "https://github.com/example/shop"}'; exit; fi
 if [ "$2" = set ]; then cat > "$SECRETS/$3"; exit; fi
 echo "[$(ls "$SECRETS" | sed 's/.*/{"name": "&", "updatedAt": "today"}/' | paste -sd,)]"
 """

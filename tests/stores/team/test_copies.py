@@ -219,7 +219,7 @@ def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: Comman
 
 def test_deleting_the_team_s_copy_names_the_member_s_own(synced: CommandLine) -> None:
     said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
-    assert "store still has API_TOKEN, so `fw run` will still use it" in said
+    assert "vault still has API_TOKEN, so `fw run` will still use it" in said
     _follow_advice(synced, said)
     assert synced("get", "API_TOKEN").status != 0
 
