@@ -15,7 +15,6 @@ from ..project.delivery import list_deliverable
 from ..project.dotenv.layout import DotenvLayout
 from ..project.dotenv.loaders import LOADERS, NODE, PYTHON, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from ..project.start_hooks.installers import INSTALLER_PATTERN
 from ..system.repositories import find_worktree_root
 from .checkout import load_project
 from .importing.readers import RepositorySurvey
@@ -146,15 +145,8 @@ def drops_node_hook(command: str, folders: Iterable[str]) -> bool:
 
 
 def _overwrites_options(script: str) -> bool:
+    """An assignment by cross-env does no harm: it has the hook itself, and passes on the secrets or the hook."""
     return any(
-        "NODE_OPTIONS" not in match[1] and not _passes_secrets(script[: match.start()], script[match.end() :])
+        "NODE_OPTIONS" not in match[1] and not _CROSS_ENV.search(script[: match.start()])
         for match in _SETS_NODE_OPTIONS.finditer(script)
     )
-
-
-def _passes_secrets(before: str, after: str) -> bool:
-    """Whether cross-env makes an assignment. It gets the secrets itself, and passes them to all but an installer."""
-    command = re.match(r"""(?:"[^"]*"|'[^']*'|[^;&|])*""", after)
-    assert command is not None
-    programs = map(os.path.basename, _WORD.findall(command[0]))
-    return bool(_CROSS_ENV.search(before)) and not any(re.fullmatch(INSTALLER_PATTERN, name) for name in programs)

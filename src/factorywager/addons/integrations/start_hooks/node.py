@@ -15,7 +15,6 @@ from ....model.paths import get_current_directory
 from ....model.ref import escape_text
 from ....project.location import may_have_project
 from ....project.start_hooks.checkouts import is_in_own_checkout
-from ....project.start_hooks.installers import INSTALL_EVENTS, INSTALLER_PATTERN
 from ....project.start_hooks.node_hook import format_settings_line, has_shell_hook, is_node_hook_broken, read_node_hook
 from ....project.start_hooks.sealing import load_sealing_key
 from ....project.start_hooks.switches import MARK, format_node_option, is_node_hook_on, locate_node_hook
@@ -25,6 +24,7 @@ from ....system.files.writing import write_atomically
 from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
+from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

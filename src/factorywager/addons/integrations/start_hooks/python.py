@@ -21,7 +21,6 @@ from ....model.settings import is_behind_broker
 from ....project.folder_services import find_folder_service, plan_service_record
 from ....project.location import is_within
 from ....project.start_hooks.checkouts import is_own_project
-from ....project.start_hooks.installers import INSTALL_EVENTS, INSTALLER_PATTERN
 from ....project.start_hooks.python_hooks import (
     MODULE,
     PythonHook,
@@ -44,6 +43,7 @@ from ....system.processes import Command, RunProcess, find_program
 from ....system.repositories import list_search_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
+from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
