@@ -17,6 +17,7 @@ import gc
 import importlib
 import json
 import os
+import pkgutil
 import runpy
 import selectors
 import signal
@@ -52,17 +53,14 @@ class Preloaded:
     Args:
         inside: what the interpreter's own command line begins with: a program that starts it in another place.
         env: the interpreter's environment, if it is not this process's.
-        modules: what to import besides the modules that most commands need.
     """
 
-    def __init__(
-        self, inside: Sequence[str] = (), env: Mapping[str, str] | None = None, modules: Sequence[str] = ()
-    ) -> None:
+    def __init__(self, inside: Sequence[str] = (), env: Mapping[str, str] | None = None) -> None:
         self._started_with = _at_start(os.environ if env is None else env)
         self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with theirs:
             self._server = subprocess.Popen(
-                [*inside, sys.executable, __file__, str(theirs.fileno()), *modules],
+                [*inside, sys.executable, __file__, str(theirs.fileno())],
                 env=env,
                 pass_fds=[theirs.fileno()],
                 start_new_session=True,
@@ -141,44 +139,28 @@ def _kill(pid: int) -> None:
         os.kill(pid, signal.SIGKILL)
 
 
-# What most commands import; a fork of more takes longer than the import.
-_IMPORTED = (
-    "factorywager.blocking",
-    "factorywager.migration.commands.migrate",
-    "factorywager.addons.scan.commands.scan",
-    "factorywager.cli.vault.commands.status",
-    "factorywager.cli.schemas",
-    "factorywager.cli.secrets.commands.get",
-    "factorywager.cli.secrets.commands.list",
-    "factorywager.cli.secrets.commands.set",
-    "factorywager.cli.command_session",
-    "factorywager.cli.main",
-    "factorywager.middleware.best_practices",
-    "factorywager.middleware.verbs.entries",
-    "factorywager.middleware.verbs.reading",
-    "factorywager.project.manifest.check",
-    "factorywager.project.manifest.composing",
-    "factorywager.project.manifest.effective",
-    "factorywager.project.project",
-    "factorywager.stores.vault.admin",
-    "factorywager.system.files.store_changes",
-    "factorywager.system.libc",
-    "factorywager.stores.vault.store",
-    "apsw",
-    "cryptography.hazmat.primitives.ciphers.aead",
-    "cryptography.hazmat.primitives.hashes",
-    "cryptography.hazmat.primitives.kdf.hkdf",
-    "tempfile",
-    "tomllib",
-)
+# Imported before the first fork: every module of these packages, and the other modules that many commands need.
+_PACKAGES = """addons.push addons.rotation addons.sync cli detection flow formats matching middleware migration model
+    operations project records running stores.secret_service stores.team stores.vault system.files"""
+_MODULES = """apsw cryptography.hazmat.primitives.ciphers.aead cryptography.hazmat.primitives.hashes
+    cryptography.hazmat.primitives.kdf.hkdf encodings.utf_8_sig pyrage tempfile tomllib factorywager.blocking
+    factorywager.addons.diagnostics.commands.status factorywager.addons.integrations.commands.integrate
+    factorywager.addons.scan.commands.scan factorywager.stores.spelling"""
 
 _PIDFD_OPEN = 434  # on every architecture; conda-forge builds Python without `os.pidfd_open`
 
 # --- in the warm interpreter --------------------------------------------------------------------
 
 
+def _import_package(name: str) -> None:
+    for module in pkgutil.walk_packages(importlib.import_module(name).__path__, f"{name}."):
+        importlib.import_module(module.name)
+
+
 def _serve(requests: socket.socket) -> None:
-    for module in (*_IMPORTED, *sys.argv[2:]):
+    for package in _PACKAGES.split():
+        _import_package(f"factorywager.{package}")
+    for module in _MODULES.split():
         importlib.import_module(module)
     keys.VaultHeader = cheap_header
     gc.freeze()

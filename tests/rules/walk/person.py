@@ -16,18 +16,6 @@ from ..user import User, start_machine
 from .files import PROFILES, find_entry
 from .history import read_view
 
-# Imported once, before the commands are forked: this only saves time.
-_MODULES = (
-    "pyrage",
-    "factorywager.addons.diagnostics.commands.status",
-    "factorywager.addons.push.commands.push",
-    "factorywager.addons.rotation.commands.rotate",
-    "factorywager.addons.sync.commands.push",
-    "factorywager.cli.team.commands.list",
-    "factorywager.project.team_copies",
-    "factorywager.running.commands.run",
-    "factorywager.stores.team.store",
-)
 _HUNK = re.compile(r"<{7}.*\n((?s:.*?))\|{7}.*\n((?s:.*?))={7}\n((?s:.*?))>{7}.*\n")
 _GIT_SETTINGS = "[merge]\nconflictStyle = diff3\n[pull]\nrebase = false\n[gc]\nauto = 0\n[maintenance]\nauto = false\n"
 
@@ -62,11 +50,11 @@ class Person(User):
         with (home / ".gitconfig").open("a") as settings:
             settings.write(_GIT_SETTINGS)
         self.is_on_release = release is not None
-        self._machine, _ = start_machine(_MODULES) if release is None else start_machine(("pyrage",), release)
+        self._machine, _ = start_machine() if release is None else start_machine(release)
 
     def upgrade(self):
         self.is_on_release = False
-        self._machine, _ = start_machine(_MODULES)
+        self._machine, _ = start_machine()
 
     @property
     def view(self):
