@@ -23,7 +23,7 @@ from harness.caller import FACADES, Caller, callers
 from harness.command_line import CommandLine
 from harness.mocks.prompter import Prompter
 from harness.platforms.keychain import KeychainDouble, compile_double
-from harness.plugin import quick, repeats, unsteady
+from harness.plugin import quick, repeats
 from harness.plugin.crashes import crashed_since, crashes, shared
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
@@ -33,9 +33,9 @@ from harness.servers.kwallet import KWallet
 
 # Stores take milliseconds and machines are shared: how long one example takes says nothing about it.
 settings.register_profile(
-    "house", deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture]
+    "untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture]
 )
-settings.load_profile("house")
+settings.load_profile("untimed")
 
 if os.environ.get("WINEPREFIX") and sys.platform == "win32":
     from harness.platforms.wakeful import WakefulPolicy  # Python 3.14 deprecates policies
@@ -88,24 +88,9 @@ def pytest_configure_node(node: Any) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
-    unsteady.summarize(terminalreporter)
-    if config.option.minutes is not None and config.option.changed_since:
-        folders = sorted(path.relative_to(config.rootpath).as_posix() for path in repeats.find_changed_folders(config))
-        terminalreporter.write_line(
-            f"changed since {config.option.changed_since}, and so run first: {' '.join(folders) or 'none found'}"
-        )
-    if _draws_sets(config):
-        terminalreporter.write_line(
-            f"ran the quick tests, {repeats.DRAWN_SETS} cases of each at most; see CONTRIBUTING.md"
-        )
     terminalreporter.write_line(
         f"seed {config.option.seed}: `--seed {config.option.seed}` repeats this run's random choices"
     )
-
-
-def _draws_sets(config: pytest.Config) -> bool:
-    """Whether this is the README's command on a developer's machine: whoever selects tests gets all their cases."""
-    return quick.is_bare_run(config) and config.option.share < 100 and not _IN_CI
 
 
 _MOST_WORKERS = 4  # each starts daemons of its own, so memory limits them before processors do
@@ -151,10 +136,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         repeats.thin_out(items, config.option.sets)
     if not any("::" in argument for argument in config.args):
         repeats.take_one_facade(items)
-    if _draws_sets(config):
-        repeats.thin_out(items, repeats.DRAWN_SETS, config.option.seed)
-    if config.option.minutes is not None:
-        repeats.shuffle(items, config.option.seed, repeats.find_changed_folders(config))
     for at, item in enumerate(items):
         shared_by = [name for name in ("wine", "wheel", "installed") if name in getattr(item, "fixturenames", ())]
         if shared_by:
@@ -169,28 +150,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool:
-    """Runs a test again, at most twice, if it failed because a real program crashed under it, with a warning.
-
-    In CI, a test that failed for another reason runs again too: see `unsteady`.
-    """
-    if repeats.time_is_over():
-        return True  # without a report: it counts neither as passed nor as skipped
-
-    def run() -> list[pytest.TestReport]:
-        item._initrequest()
-        return runtestprotocol(item, log=False, nextitem=nextitem)
-
+    """Runs a test again, at most twice, if it failed because a real program crashed under it, with a warning."""
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     tries = 1 if item.get_closest_marker("survives") else 3
     for turn in range(tries):
         before = len(crashes)
-        reports = run()
+        item._initrequest()
+        reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failed = any(report.failed for report in reports)
         if not (failed and crashed_since(before)) or turn == tries - 1:
             break
         warnings.warn(f"{item.nodeid} runs once more: {crashes[-1]}", stacklevel=1)
-    if failed and _IN_CI:
-        reports = unsteady.checked(item, reports, run)
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)

@@ -1,4 +1,4 @@
-"""The scripts in `.ci/`: the paths that they name, the order of the sampled tests, and the results of `.ci/full`."""
+"""The scripts in `.ci/`: the paths that they name, and the results of `.ci/full`."""
 
 from __future__ import annotations
 
@@ -6,12 +6,10 @@ import re
 import shutil
 import subprocess
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 from harness.parts import require
-from harness.plugin import changes, repeats
 from mutation.areas import AREAS
 
 ROOT = Path(__file__).parents[2]
@@ -39,49 +37,11 @@ def test_the_files_and_folders_of_the_mutation_tests_exist() -> None:
     assert [path for path in paths if not path.exists()] == []
 
 
-@pytest.mark.parametrize(
-    ("changed", "folders"),
-    [
-        ("src/factorywager/addons/scan/pdf.py", ["tests/addons/scan"]),
-        ("src/factorywager/addons/scan/commands/hooks.py", ["tests/addons/scan"]),
-        ("tests/model/test_ref.py", ["tests/model"]),
-        ("tests/model/deleted/test_old.py", ["tests/model"]),
-        ("src/factorywager/errors.py", []),
-        ("tests/conftest.py", []),
-        ("docs/rules.md", []),
-    ],
-)
-def test_a_changed_file_selects_the_folder_that_mirrors_it(changed: str, folders: list[str]) -> None:
-    assert changes.find_test_folders(ROOT, [changed]) == {ROOT / folder for folder in folders}
-
-
-def test_changed_folders_come_first_and_the_order_is_otherwise_kept() -> None:
-    def order(*first: str) -> list[Path]:
-        items = [SimpleNamespace(path=Path(folder, f"test_{n}.py")) for folder in ("a", "b/c", "bb") for n in range(5)]
-        repeats.shuffle(items, 7, set(map(Path, first)))
-        return [item.path for item in items]
-
-    changed = [path for path in order() if path.parts[0] == "b"]
-    assert order("b") == changed + [path for path in order() if path not in changed] != order()
-
-
 def _commit(repository: Path) -> None:
     git, *_ = require("git")
     identity = ("-c", "user.name=Example", "-c", "user.email=user@example.com")
     for arguments in (["init"], ["add", "."], ["commit", "--allow-empty", "-m", "Change"]):
         subprocess.run([git, *identity, *arguments], cwd=repository, capture_output=True, timeout=60, check=True)
-
-
-@pytest.mark.external
-def test_no_file_counts_as_changed_without_enough_history(tmp_path: Path) -> None:
-    assert changes.list_changed_files(tmp_path, "HEAD~1") == []
-    (tmp_path / "old.py").touch()
-    _commit(tmp_path)
-    assert changes.list_changed_files(tmp_path, "HEAD~1") == []
-    (tmp_path / "new.py").touch()
-    _commit(tmp_path)
-    (tmp_path / "old.py").write_text("not committed")
-    assert changes.list_changed_files(tmp_path, "HEAD~1") == ["new.py"]
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""What the whole run decides for its tests: the seed of all processes, skips for missing programs, a sample by time."""
+"""What the whole run decides for its tests: the seed of all processes, skips for missing programs, and the quick tests."""
 
 from __future__ import annotations
 
@@ -67,12 +67,6 @@ def test_a_test_whose_program_is_missing_is_skipped(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_no_test_begins_when_the_time_is_over(tmp_path: Path) -> None:
-    _run(tmp_path, "--minutes", "0")
-    assert not (tmp_path / "seeds").exists()
-
-
-@pytest.mark.long
 def test_the_bare_command_runs_no_test_that_starts_a_program(tmp_path: Path) -> None:
     (tmp_path / "test_whole.py").write_text("import not_installed\npytestmark = pytest.mark.external\n")
     printed = _run(tmp_path, "-m", "not long", module=STARTING, statuses=(1,))
@@ -82,14 +76,11 @@ def test_the_bare_command_runs_no_test_that_starts_a_program(tmp_path: Path) -> 
 
 
 @pytest.mark.long
-def test_only_the_bare_command_draws_cases_and_says_so(tmp_path: Path) -> None:
-    def cases(*options: str) -> tuple[list[int], bool]:
+def test_every_case_runs_unless_sets_is_given(tmp_path: Path) -> None:
+    def list_cases(*options: str) -> list[int]:
         (tmp_path / "cases").write_text("")
-        printed = _run(tmp_path, "-m", "not long", *options, module=TABLE)
-        return [int(line) for line in (tmp_path / "cases").read_text().split()], "24 cases of each" in printed
+        _run(tmp_path, "-m", "not long", *options, module=TABLE)
+        return [int(line) for line in (tmp_path / "cases").read_text().split()]
 
-    drawn, said = cases("--seed", "1")
-    assert (len(drawn), said) == (24, True)
-    assert cases("--seed", "1")[0] == drawn != cases("--seed", "2")[0]
-    assert cases(".") == cases("--share", "100") == (list(range(40)), False)
-    assert cases("--sets", "4", ".") == ([0, 10, 20, 30], False)
+    assert list_cases() == list(range(40))
+    assert list_cases("--sets", "4", ".") == [0, 10, 20, 30]

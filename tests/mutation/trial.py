@@ -35,8 +35,7 @@ def find_failures(seconds: Mapping[str, float], *options: str) -> list[str]:
 def run_pytest(*arguments: str) -> str:
     """Run pytest in one process, and return the log."""
     LOG.write_text("")
-    # In CI, a test that fails would run twice more.
-    environment = {name: value for name, value in os.environ.items() if name not in ("CI", "PYTHONPATH")}
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         options = ["-n0", "-p", __name__, "--seed=1", "--tb=line", f"--basetemp={directory}/t"]
         done = subprocess.run(

@@ -2,35 +2,27 @@
 
 ``--share 100`` runs the full counts; the default is a twentieth of them, so that CI ends in time, and one facade
 where a test can use either.  ``--seed N`` repeats what an earlier run drew: every run prints its seed.  ``--sets N``
-takes N of each test's sets of parameters.  ``--minutes N`` draws a sample: files in random order, until the time is
-over; ``--changed-since COMMIT`` puts the changed folders first.  A run without a selection draws `DRAWN_SETS` of a
-quick test's sets of parameters, except in CI.
+takes N of each test's sets of parameters.
 """
 
 from __future__ import annotations
 
 import random
-import time
 from binascii import crc32
 from pathlib import Path
 from typing import Final
 
 import pytest
 
-from . import changes
-
 _ROOT: Final = Path(__file__).parents[3]
 
 DEFAULT_SHARE: Final = 5  # percent
-DRAWN_SETS: Final = 24  # the largest tables have hundreds, and take a seventh of the quick tests' time
 _LEAST: Final = 20  # repetitions; fewer would prove nothing
 
 # Of the suites that are shipped, and so bear no marks of ours.
 _LONG: Final = frozenset({"test_eight_threads_share_one_store", "test_fifty_chains_at_once_do_not_disturb_each_other"})
 
 _share = DEFAULT_SHARE
-_minutes: float | None = None
-_end: float | None = None  # of `time.monotonic`
 
 
 def add_options(parser: pytest.Parser) -> None:
@@ -47,32 +39,18 @@ def add_options(parser: pytest.Parser) -> None:
         metavar="N",
         help="run each test with at most N of its sets of parameters: most of what it covers",
     )
-    parser.addoption(
-        "--minutes",
-        type=float,
-        metavar="N",
-        help="run the files in an order that the seed draws, and begin no test after N minutes",
-    )
-    parser.addoption(
-        "--changed-since",
-        metavar="COMMIT",
-        help="with --minutes: begin with the folders whose source or tests changed between COMMIT and HEAD",
-    )
     parser.addoption("--seed", type=int, metavar="N", help="repeat what the run with this seed drew")
 
 
 def configure(config: pytest.Config) -> None:
     """Choose a seed if none is given; xdist's workers get that of the process that started them (`share_seed`)."""
-    global _share, _minutes
+    global _share
     if config.option.seed is None:
         given = getattr(config, "workerinput", {}).get("seed")
         config.option.seed = random.SystemRandom().randrange(1 << 32) if given is None else given
     if getattr(config.option, "hypothesis_seed", "") is None:
         config.option.hypothesis_seed = config.option.seed
     _share = config.option.share
-    if config.option.minutes is not None:
-        _minutes = config.option.minutes
-        config.option.loadscopereorder = False  # xdist would begin with the largest groups
 
 
 def share_seed(config: pytest.Config, worker: dict[str, object]) -> None:
@@ -87,22 +65,13 @@ def mark_suites(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.long)
 
 
-def thin_out(items: list[pytest.Item], most: int, seed: int | None = None) -> None:
-    """Keep at most ``most`` items of each test function, as far apart as they can be.
-
-    With a seed they are drawn, and only among the quick tests outside `tests/released`, where each is a promise.
-    """
+def thin_out(items: list[pytest.Item], most: int) -> None:
+    """Keep at most ``most`` items of each test function, as far apart as they can be."""
     tests: dict[str, list[pytest.Item]] = {}
     for item in items:
-        if seed is None or not (item.path.parent.name == "released" or item.get_closest_marker("long")):
-            tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
-    left: set[int] = set()
-    for name, sets in tests.items():
-        if len(sets) > most:
-            spread = [sets[len(sets) * at // most] for at in range(most)]
-            kept = spread if seed is None else random.Random(f"{seed} {name}").sample(sets, most)
-            left |= set(map(id, sets)) - set(map(id, kept))
-    items[:] = [item for item in items if id(item) not in left]
+        tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
+    kept = {id(sets[len(sets) * at // most]) for sets in tests.values() for at in range(most)}
+    items[:] = [item for item in items if id(item) in kept]
 
 
 def take_one_facade(items: list[pytest.Item]) -> None:
@@ -122,34 +91,6 @@ def take_one_facade(items: list[pytest.Item]) -> None:
     kept = {id(same[crc32(key.encode()) % len(same)]) for key, same in sets.items()}
     left = {id(item) for same in sets.values() for item in same} - kept
     items[:] = [item for item in items if id(item) not in left]
-
-
-def find_changed_folders(config: pytest.Config) -> set[Path]:
-    """The test folders that ``--changed-since`` puts first."""
-    root, base = config.rootpath, config.option.changed_since
-    return changes.find_test_folders(root, changes.list_changed_files(root, base)) if base else set()
-
-
-def shuffle(items: list[pytest.Item], seed: int, first: set[Path]) -> None:
-    """Put the files in an order that the seed draws, beginning with those below the folders ``first``.
-
-    The tests of a file share fixtures, so they stay together.
-    """
-    files = sorted({item.path for item in items})
-    random.Random(seed).shuffle(files)
-    files.sort(key=lambda path: first.isdisjoint(path.parents))
-    places = {path: at for at, path in enumerate(files)}
-    items.sort(key=lambda item: places[item.path])
-
-
-def time_is_over() -> bool:
-    """Whether no further test is to begin; the time runs from the first question on."""
-    global _end
-    if _minutes is None:
-        return False
-    if _end is None:
-        _end = time.monotonic() + 60 * _minutes
-    return time.monotonic() > _end
 
 
 def seed(config: pytest.Config, nodeid: str) -> None:
