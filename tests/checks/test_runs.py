@@ -1,4 +1,4 @@
-"""What the whole run decides for its tests: the seed of all processes, skips for missing programs, and the quick tests."""
+"""What the whole run decides for its tests: the seed, skips for missing programs, and which tests are quick."""
 
 from __future__ import annotations
 
