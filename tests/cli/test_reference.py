@@ -53,6 +53,7 @@ def _mentioned(text: str) -> set[str]:
 
 
 _HELP = {"--help", "-h"}
+_READS_THE_PAGE = pytest.mark.skipif("config.option.write_pages", reason="it would check the page from before the run")
 
 
 @pytest.mark.parametrize(("path", "make"), [(PATH, lambda: generated(PAGE)), (SCHEMA, schema_file)])
@@ -79,20 +80,24 @@ def test_notes_are_kept_and_never_lost() -> None:
         generated(f"{PAGE}\n### `former`\n\nSomething that is still true.\n")
 
 
+@_READS_THE_PAGE
 def test_every_command_is_documented_and_no_other() -> None:
     assert set(SECTIONS) == set(DOCUMENTED)
     # the aliases' table has the `sync` commands, as forms of `store sync`
     assert {SPELLINGS[name] for name in DOCUMENTED} == {name for name in NAMES if not name.startswith("sync ")}
 
 
+@_READS_THE_PAGE
 def test_the_common_options_are_documented_and_no_others() -> None:
     assert _mentioned(_COMMON) == _flags(CommonOptions.FIELDS) | _HELP
 
 
+@_READS_THE_PAGE
 def test_the_shared_options_are_documented_and_no_others() -> None:
     assert _mentioned(_SHARED) == _flags(SHARED)
 
 
+@_READS_THE_PAGE
 @pytest.mark.parametrize("name", DOCUMENTED)
 def test_every_option_and_argument_is_documented_and_no_other(name: str) -> None:
     text = SECTIONS[name]
