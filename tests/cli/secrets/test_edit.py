@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 from ast import literal_eval
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from harness.process import eventually
 from harness.terminal import Terminal
 
 OLD, NEW = f"made-up-{os.getpid()}-7Qb2aZ93", f"changed-{os.getpid()}-8Rc3bY84"  # other processes run these tests too
+_STARTED = time.time() - 2  # file systems round their times down
 
 # An editor that saves by renaming, as many do; it also says where it was and with what.
 _RENAMING = """#!{python}
@@ -49,12 +51,13 @@ def _copies() -> list[Path]:
     places = [os.environ["HOME"], "/dev/shm", os.environ["XDG_RUNTIME_DIR"], "/var/tmp"]
     # Path.rglob fails if another process removes a folder meanwhile
     files = (Path(folder, name) for place in places for folder, _, names in os.walk(place) for name in names)
-    return [path for path in files if path.is_file() and _has_text(path)]
+    return [path for path in files if _has_text(path)]
 
 
 def _has_text(path: Path) -> bool:
     try:
-        data = path.read_bytes()
+        # Older files cannot have the texts, and /var/tmp can be large.
+        data = path.read_bytes() if path.is_file() and path.stat().st_ctime >= _STARTED else b""
     except OSError:
         return False
     return OLD.encode() in data or NEW.encode() in data
