@@ -105,7 +105,8 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
     """
     if not sys.platform.startswith("linux") or not any(Path(path).is_dir() for path in config.args):
         return 0
-    return min(_MOST_WORKERS, 2 * len(os.sched_getaffinity(0)))  # many tests wait for a daemon, or for a deadline
+    per_core = 1 if quick.is_bare_run(config) else 2  # external tests often wait for a daemon, or for a deadline
+    return min(_MOST_WORKERS, per_core * len(os.sched_getaffinity(0)))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -130,6 +131,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     xdist's work would grow with the square of their number (``_pending_of`` in its ``scheduler/loadscope.py``).
     """
     repeats.mark_suites(items)
+    quick.mark_commands(items)
     if quick.is_bare_run(config):
         quick.deselect_external(config, items)
     if config.option.sets is not None:

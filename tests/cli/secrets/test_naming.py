@@ -11,6 +11,8 @@ import pytest
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
 
+pytestmark = pytest.mark.everyday
+
 SHARED = ("--service", "com.factorywager.cli")
 
 

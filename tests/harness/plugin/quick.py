@@ -1,6 +1,7 @@
 """The README's test command, a bare `pytest`, runs only the tests that start no other program.
 
-The others have the `external` mark.  Any selection (a path, `-k`, `-m`) includes them.
+The others have the `external` mark, as do those that run `fw`, except the `everyday` ones.
+Any selection (a path, `-k`, `-m`) includes them.
 """
 
 from __future__ import annotations
@@ -28,6 +29,13 @@ def has_no_quick_tests(path: Path) -> bool:
     """Whether a file or folder can be ignored unread: it may import packages that only the full `test` extra has."""
     files = list(path.rglob("test_*.py")) if path.is_dir() else [path] * path.match("test_*.py")
     return bool(files) and all(_WHOLE_FILE.search(file.read_text("utf-8")) for file in files)
+
+
+def mark_commands(items: list[pytest.Item]) -> None:
+    """The commands would take half of the quick tests' time."""
+    for item in items:
+        if "command" in getattr(item, "fixturenames", ()) and not item.get_closest_marker("everyday"):
+            item.add_marker(pytest.mark.external)
 
 
 def deselect_external(config: pytest.Config, items: list[pytest.Item]) -> None:

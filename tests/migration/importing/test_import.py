@@ -22,6 +22,8 @@ from migration.importing.workshop import (
     write,
 )
 
+pytestmark = pytest.mark.everyday
+
 _SETTINGS = 'PORT=3000\nGREETING="Hi {{name}}" # shown on top\nOAUTH_CLIENT_SECRET=\nDATABASE_HOST=localhost\n'
 
 

@@ -14,6 +14,8 @@ from factorywager.project.manifest.team_source import add_team_source
 from factorywager.project.manifest.writing import UneditableManifestError
 from harness.command_line import CommandLine, Done
 
+pytestmark = pytest.mark.everyday
+
 TOKEN = "made-up-token-1234567890ab"
 PROJECT = (
     '[project]\nname = "com.example.shop"\n\n# of the service\n[secrets.API_TOKEN]\n[secrets.LEVEL]\nrequired = false\n'

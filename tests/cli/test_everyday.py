@@ -1,0 +1,57 @@
+"""The everyday commands from start to end, on the default store."""
+
+from __future__ import annotations
+
+import pytest
+
+pytestmark = pytest.mark.everyday
+
+OLD, NEW = "made_up_7Qb2aZ93kLm4", "made_up_8Rc3bY04nPq5"
+DOTENV = f"PORT=3000\nAPI_TOKEN={OLD}\n"
+
+
+@pytest.fixture
+def fw(command):
+    """Runs a command that must succeed, and returns its output."""
+
+    def run(line, stdin="", **env):
+        done = command(*line.split(), stdin=stdin.encode(), env=env)
+        assert done.status == 0, done.err
+        return done.out.decode().removesuffix("\n")
+
+    (command.directory / ".env").write_text(DOTENV)
+    return run
+
+
+def test_an_app_gets_an_imported_value_and_then_a_new_one(fw, tmp_path):
+    fw("import")
+    assert OLD not in (tmp_path / ".env").read_text()
+    assert fw("run -- printenv API_TOKEN PORT") == f"{OLD}\n3000"
+    fw("set API_TOKEN", NEW)
+    assert fw("get API_TOKEN") == fw("run -- printenv API_TOKEN") == NEW
+
+
+def test_undo_restores_the_imported_file(fw, tmp_path):
+    fw("import")
+    fw("import --undo")
+    assert (tmp_path / ".env").read_text() == DOTENV
+
+
+def test_a_teammate_reads_a_shared_value_only_while_a_member(fw, command, tmp_path_factory):
+    bob = {"FACTORYWAGER_HOME": str(tmp_path_factory.mktemp("bob") / "factorywager")}
+    fw("import")
+    fw("team init alice")
+    fw("team push API_TOKEN --yes")
+    fw(f"team add bob {fw('team key', **bob)}")
+    assert fw("run -- printenv API_TOKEN", **bob) == OLD
+    fw("team remove bob")
+    denied = command("run", "--", "printenv", "API_TOKEN", env=bob)
+    assert (denied.status, denied.out) == (4, b"")
+
+
+def test_the_commands_of_the_guide_return_what_they_stored(fw):
+    fw("store-token", OLD)
+    assert fw("get-token") == OLD
+    fw("store-db localhost 5432 app - shop", NEW)
+    assert fw("get-db --url") == f"postgresql://app:{NEW}@localhost:5432/shop"
+    assert fw("generate-jwt --show") == fw("get jwt-signing-key")
