@@ -1,9 +1,13 @@
-"""SECURITY.md claims nothing that no test shows: every claim has a row in security-tests.md, whose tests exist."""
+"""Each claim of SECURITY.md has a row in security-tests.md, whose tests exist and run in CI."""
 
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 from pathlib import Path
+
+import pytest
 
 ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "SECURITY.md").read_text()
@@ -46,3 +50,14 @@ def test_the_tests_that_are_named_are_there() -> None:
     files = {path: (ROOT / path).read_text() for path in {test.partition("::")[0] for test in named}}
     missing = [test for test in named if f"\ndef {test.partition('::')[2]}(" not in files[test.partition("::")[0]]]
     assert missing == []
+
+
+@pytest.mark.smoke
+@pytest.mark.long
+def test_ci_always_runs_a_test_of_each_claim() -> None:
+    """Marks also come from fixtures, parameters and conftest.py files, so only pytest can tell."""
+    files = sorted({test.partition("::")[0] for shown in TABLE.values() for test in _tests(shown)})
+    argv = [sys.executable, "-m", "pytest", "--collect-only", "-n0", "-m", "not long or smoke", *files]
+    listed = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=280, check=True).stdout
+    always_run = {line.partition("[")[0] for line in listed.splitlines()}
+    assert [claim for claim, shown in TABLE.items() if shown != NOTHING and always_run.isdisjoint(_tests(shown))] == []

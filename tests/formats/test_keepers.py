@@ -98,6 +98,7 @@ def damaged_inside(database: bytes, times: int) -> None:
     assert 0 < good < times
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("disabled", [False, True])
 def test_a_value_that_cannot_be_decrypted_is_no_value(

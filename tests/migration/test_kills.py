@@ -84,6 +84,7 @@ def kill_at_random(workshop: Workshop, kills: int) -> dict[str, int]:
     return found
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_killed_at_each_named_step(workshop: Workshop) -> None:
     original, values = prepare(workshop, 5)

@@ -53,6 +53,32 @@ AREAS = {
         files="addons/push/plan addons/push/values",
         folders="addons/push",
     ),
+    "hosts": Area(
+        files="""addons/push/destinations addons/push/pushing addons/rotation/host_guard addons/rotation/deployed_values
+            project/older_checkout""",
+        folders="addons/push addons/rotation rules",
+    ),
+    "exposed": Area(
+        files="""addons/rotation/commands/exposed addons/rotation/commands/exposed_hosts
+            addons/rotation/commands/exposed_replacing addons/rotation/stray_values""",
+        folders="addons/rotation",
+    ),
+    "owners": Area(
+        files="project/service_guard project/service_claims project/service_owners",
+        folders="project rules",
+    ),
+    "changes": Area(
+        files="cli/secrets/after_change cli/secrets/written_values cli/secrets/deleted_values",
+        folders="cli/secrets rules",
+    ),
+    "leaving": Area(
+        files="migration/commands/undo_all migration/leaving/planning migration/leaving/cleanup",
+        folders="migration rules",
+    ),
+    "hooks": Area(
+        files="project/start_hooks/checkouts project/start_hooks/python_hooks running/changes",
+        folders="addons/integrations/start_hooks running",
+    ),
     "broker": Area(
         files="project/manifest/requests addons/broker/exchange addons/broker/hosts",
         folders="addons/broker project/manifest",

@@ -85,6 +85,7 @@ def test_mistakes_are_reported_before_anything_runs(machines: Machines, path: Pa
     assert machines.here("forward", str(path.parent), "true").status == 4
 
 
+@pytest.mark.smoke
 def test_only_the_chosen_secrets_are_served(machines: Machines, serve: Serve) -> None:
     machines.store("com.factorywager.cli", {"shared": LOGIN, "private": PASSWORD})
     there = serve("--only", "API_TOKEN", "--secret", "shared")

@@ -139,6 +139,7 @@ def kill_writers(home: Path, kills: int) -> None:
     store.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_killed_writers_lose_nothing(home: Path) -> None:
     kill_writers(home, 20)
