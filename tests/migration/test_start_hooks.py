@@ -17,7 +17,7 @@ from harness.parts import require
 from harness.shell import Question, Shell
 from rules.user import User
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 SECRET = "k3Jd8sLq0Zx7Vb2Nm5Tg"
 ENV = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n", ".gitignore": ".env\n.venv\n"}
@@ -98,6 +98,8 @@ def follow_hint(user, warning):
     user.shell(re.findall(r"run `(fw [^`]+)`", warning)[-1])
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     write(user, ENV, PYTHON)
     create_environment(user)
@@ -112,6 +114,7 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     assert not list(user.directory.rglob("factorywager_start*"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("has_shell_hook", "files", "start"),
     [
@@ -134,6 +137,7 @@ def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hoo
     assert f"got {SECRET}" in shell.type(start).text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("answer", ["", "\x03"], ids=["Enter", "Ctrl-C"])
 def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
     write(user, ENV, NODE)
@@ -146,6 +150,16 @@ def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
         assert "fw integrate node" in shell.type("fw setup").text
 
 
+@pytest.mark.long
+@pytest.mark.smoke
+def test_no_hook_is_turned_on_without_a_yes(user, shell):
+    write(user, ENV, NODE, PYTHON)
+    create_environment(user)
+    assert shell.type("fw import", [MOVE, Question("[y/N]: ", ""), Question("checkouts? [y/N]: ", "")]).status == 0
+    assert not [*user.home.rglob("start.cjs"), *user.home.rglob("factorywager_start*")]
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("line", ["fw import --yes", "fw import --only API_TOKEN", "fw import </dev/null"])
 def test_an_import_without_questions_only_prints_the_command(user, shell, line):
     write(user, ENV, NODE, PYTHON)
@@ -155,6 +169,8 @@ def test_an_import_without_questions_only_prints_the_command(user, shell, line):
     assert find_start(text).startswith("fw run -- ")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_nothing_is_offered_without_an_environment_or_to_an_agent(user):
     write(user, ENV, PYTHON)
     assert "integrate" not in user.do("import")
@@ -172,6 +188,8 @@ def test_a_failing_integration_leaves_the_import_successful(user, shell):
     assert "warning: the Python hook is not on" in imported.text
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_setup_offers_the_hook_in_a_new_clone(user, shell):
     write(user, ENV, PYTHON)
     user.do("import")
@@ -182,6 +200,8 @@ def test_setup_offers_the_hook_in_a_new_clone(user, shell):
     assert gets_secret(user)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_setup_puts_the_hook_back_into_a_new_environment(user):
     set_up_python(user)
     create_environment(user)
@@ -191,6 +211,8 @@ def test_setup_puts_the_hook_back_into_a_new_environment(user):
     assert gets_secret(user)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_the_hook_stays_while_another_file_is_imported(user):
     set_up_python(user)
     write(user, {".env.production": f"API_TOKEN={SECRET[::-1]}\n"})
@@ -203,6 +225,7 @@ def test_the_hook_stays_while_another_file_is_imported(user):
     assert not list(user.directory.rglob("factorywager_start*"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [".venv", "venv"])
 def test_check_names_a_new_environment(user, name):
     set_up_python(user)
@@ -215,6 +238,7 @@ def test_check_names_a_new_environment(user, name):
     assert (list_warnings(user), gets_secret(user, f"{name}/bin/python")) == ([], True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("runtime", ["python", "node"])
 def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
     write(user, ENV, PYTHON, NODE)
@@ -237,6 +261,7 @@ def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
     assert "no longer exists" not in user.do("doctor")
 
 
+@pytest.mark.long
 def test_check_names_a_checkout_without_a_record(user):
     write(user, ENV, NODE)
     user.do("import")
@@ -249,6 +274,7 @@ def test_check_names_a_checkout_without_a_record(user):
     assert list_warnings(user) == []
 
 
+@pytest.mark.long
 def test_check_names_a_worktree_that_lacks_the_python_hook(user):
     set_up_python(user)
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
@@ -261,6 +287,8 @@ def test_check_names_a_worktree_that_lacks_the_python_hook(user):
     assert (list_warnings(user), gets_secret(user)) == ([], True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_agents_setup_does_not_make_a_worktree_the_users_own(user):
     set_up_python(user)
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
@@ -271,6 +299,7 @@ def test_an_agents_setup_does_not_make_a_worktree_the_users_own(user):
     assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
 
 
+@pytest.mark.long
 def test_check_names_a_script_that_overwrites_the_options(user):
     write(user, ENV, NODE, {"package.json": json.dumps({"scripts": OVERWRITING})})
     user.do("import")
@@ -283,6 +312,8 @@ def test_check_names_a_script_that_overwrites_the_options(user):
     assert list_warnings(user) == []
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.parametrize("reason", ["protected", "passed as a file"])
 def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
     set_up_python(user)
@@ -300,6 +331,7 @@ def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
     assert find_start(user.do("import")) == "fw run -- python main.py"
 
 
+@pytest.mark.long
 def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
     assert "start hooks" not in json.loads(user.do("doctor --json"))["sections"]
     set_up_python(user)
@@ -311,6 +343,7 @@ def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
     assert gets_secret(user)
 
 
+@pytest.mark.long
 def test_the_hook_ends_the_warning_about_a_python_editor(user):
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
@@ -321,6 +354,7 @@ def test_the_hook_ends_the_warning_about_a_python_editor(user):
     assert list_warnings(user) == []
 
 
+@pytest.mark.long
 def test_every_step_names_the_scripts_that_load_the_file(user):
     write(user, ENV, PYTHON, SHELL_READERS)
     create_environment(user)
@@ -338,6 +372,8 @@ def test_every_step_names_the_scripts_that_load_the_file(user):
     assert STILL_NEEDED not in user.fw("integrate python --undo").err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_those_scripts_are_named_once_before_the_question(user, shell):
     write(user, ENV, PYTHON, SHELL_READERS)
     create_environment(user)
@@ -346,6 +382,8 @@ def test_those_scripts_are_named_once_before_the_question(user, shell):
     assert text.index(STILL_NEEDED) < text.index("[y/N]")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.parametrize("command", ["import", "migrate"])
 def test_an_undo_that_removes_the_record_removes_the_hook(user, command):
     set_up_python(user, SHELL_READERS)
@@ -358,6 +396,7 @@ def test_an_undo_that_removes_the_record_removes_the_hook(user, command):
     assert "Turned off the Python hook in .venv." in done.err
 
 
+@pytest.mark.long
 def test_check_and_doctor_name_a_hook_of_another_home(user, tmp_path):
     set_up_python(user)
     shutil.copytree(user.home / ".local", tmp_path / "new/.local", ignore=shutil.ignore_patterns("start-hooks"))
@@ -379,6 +418,7 @@ def run_as_agent(user, script):
     user.directory = checkout
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("step", ["setup", "integrate python"])
 def test_an_agents_import_does_not_make_a_checkout_the_users_own(user, step):
     write(user, ENV, PYTHON)
@@ -390,6 +430,7 @@ def test_an_agents_import_does_not_make_a_checkout_the_users_own(user, step):
     assert SECRET in user.do("run --changes -- python main.py")
 
 
+@pytest.mark.long
 def test_an_agents_migration_keeps_its_service_but_is_not_trusted(user):
     write(user, ENV)
     user.do("integrate node")
@@ -404,6 +445,7 @@ def test_an_agents_migration_keeps_its_service_but_is_not_trusted(user):
     assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_preload", [True, False])
 def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload):
     first = "require('dotenv').config({override: true})" if has_preload else "require('@dotenvx/dotenvx').config()"
@@ -415,6 +457,7 @@ def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload
     assert any("does not get API_TOKEN" in warning for warning in list_warnings(user)) != has_preload
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("files", [NODE, PYTHON], ids=["node", "python"])
 def test_leaving_a_node_project_names_the_node_hook(user, files):
     write(user, ENV, files)

@@ -3,20 +3,30 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import subprocess
+import sys
 
 import pytest
 
+from factorywager.model.settings import BROKER, BROKER_ENV
+from factorywager.project.delivery_record import read_key
+from factorywager.project.start_hooks.sealing import compute_tag
+from factorywager.running.changes import _is_below_run
 from harness.mocks.prompter import Prompter
+from migration.importing.workshop import DJANGO
+from project.start_hooks.test_sealing import seal
 from rules.user import User, parse_environment
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 MARK = "TURBO_FW_STARTED"
 PASSWORD = "Pw7Qx2Lm9RtZk4Vb8"
 KEY = "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1"
 OTHER_KEY = "t3Gh8Yp1Ws6Ke9Uj4Bn7Fa2"
 URL = f"postgres://app:{PASSWORD}@db/app"
+HOOKS = ".local/share/factorywager/start-hooks"
 ASK = "run --changes -- python app.py"
 SHOP = {
     "requirements.txt": "python-dotenv\n",
@@ -45,7 +55,7 @@ def import_project(user, files, *words):
 
 
 def turn_on_hooks(user):
-    (user.home / ".local/share/factorywager/start-hooks").mkdir(0o700, parents=True)
+    (user.home / HOOKS).mkdir(0o700, parents=True)
     return user
 
 
@@ -82,7 +92,6 @@ def check_nothing_is_loaded(user, reason, command):
     assert len(done.err.splitlines()) <= 6
 
 
-@pytest.mark.smoke
 def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
     import_project(user, SHOP)
     check_nothing_is_loaded(user, "no start hook is set up in this home directory", "run")
@@ -96,7 +105,6 @@ def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
     assert user.env | given == {name: value for name, value in before.items() if name != "LC_CTYPE"}
 
 
-@pytest.mark.smoke
 def test_a_variable_made_of_a_reference_gets_its_value(shop):
     append(shop, ".env", "REPLICA_URL=postgres://app:${DB_PASSWORD}@replica/app\n")
     references = {name: read_reference(shop, name) for name in ("API_KEY", "DB_PASSWORD")}
@@ -242,3 +250,65 @@ def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
         )
         assert below_hook == below_run
         assert PASSWORD not in str(below_hook)
+
+
+@pytest.mark.parametrize(
+    ("variables", "is_below"),
+    [({MARK: "off"}, True), ({BROKER: "1"}, True), ({BROKER_ENV: "1"}, True), ({MARK: "offline_key"}, False)],
+)
+def test_a_process_that_started_with_the_hooks_off_is_recognized(variables, is_below):
+    with subprocess.Popen(["cat"], env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+        process.stdin.write(b".")
+        process.stdout.read(1)  # /proc has its environment only once it runs
+        assert _is_below_run(process.pid) == is_below
+
+
+def test_an_agent_gets_no_answer(shop):
+    assert shop.fw(ASK, **{BROKER_ENV: "1"}) == (1, b"", "")
+
+
+def test_the_answer_is_not_printed_at_a_terminal(shop):
+    ours, terminal = os.openpty()
+    with open(ours, "rb"), open(terminal, "wb") as output:
+        words = [sys.executable, "-m", "factorywager", *ASK.split()]
+        done = subprocess.run(
+            words, cwd=shop.directory, env=shop.env, stdout=output, stderr=subprocess.PIPE, timeout=60
+        )
+    assert (done.returncode, b"--changes" in done.stderr) == (2, True)
+
+
+def test_a_sealed_value_wins_and_is_marked_without_a_tag(shop):
+    key = read_key(str(shop.home / HOOKS), create=True)
+    given = ask(shop, DB_PASSWORD=seal("changed", key), OTHER=seal(KEY, key))
+    assert (given["DB_PASSWORD"], given["OTHER"]) == ("changed", KEY)
+    reference = read_reference(shop, "API_KEY")[2:-1]
+    tagged = f"{reference}:{compute_tag(key, KEY.encode()).hex()}"
+    assert {"DB_PASSWORD", "OTHER", tagged} <= {*given[MARK].split(",")}
+    damaged = shop.fw(ASK, DB_PASSWORD=seal("changed", bytes(32)))
+    assert (damaged.status, damaged.out, "DB_PASSWORD" in damaged.err) == (1, b"", True)
+
+
+def test_a_value_that_depends_on_the_command_has_no_tag(user):
+    files = {".env": f"API_KEY={KEY}\n", ".env.test": f"API_KEY={OTHER_KEY}\n", **DJANGO}
+    turn_on_hooks(import_project(user, files, ".env", ".env.test"))
+    usual, testing = ask(user), ask(user, "run --changes -- pytest")
+    assert (usual["API_KEY"], "API_KEY" in usual[MARK].split(",")) == (KEY, False)
+    assert (testing["API_KEY"], "API_KEY" in testing[MARK].split(",")) == (OTHER_KEY, True)
+
+
+def test_a_secret_that_an_outer_program_has_removed_stays_removed(user):
+    turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nDB_PASSWORD={PASSWORD}\n"}))
+    done = user.fw(ASK, TURBO_FW_CLEARED="API_KEY,DB_PASSWORD,OTHER", DB_PASSWORD="fw://local.shop/db-password")
+    assert (KEY.encode() in done.out, PASSWORD.encode() in done.out) == (False, True)
+    assert re.findall("API_KEY|DB_PASSWORD", done.err) == ["API_KEY"]
+
+
+def test_a_withheld_variable_is_removed_but_no_setting_of_fw(shop):
+    append(shop, "factorywager.toml", 'DEPLOY_KEY = { deliver = "never", required = false }\n')
+    entries = shop.do(ASK, DEPLOY_KEY=KEY, FACTORYWAGER_PASSPHRASE="example").split("\0")[:-1]
+    assert [entry for entry in entries if "=" not in entry] == ["DEPLOY_KEY"]
+
+
+def test_a_script_that_has_read_the_file_gets_a_warning(user):
+    turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n", "start.sh": "source .env\n"}))
+    assert "API_KEY" in user.fw(ASK, API_KEY="", PORT="3000").err

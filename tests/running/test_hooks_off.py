@@ -13,7 +13,7 @@ from rules.user import User
 
 from .test_changes import KEY, PASSWORD, import_project
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.external, pytest.mark.long]
 
 PACKAGE = {
     "name": "shop",
@@ -62,7 +62,7 @@ def count_programs_with_key(done):
 @pytest.mark.parametrize(
     "outer",
     [
-        "run --except API_KEY",
+        pytest.param("run --except API_KEY", marks=pytest.mark.smoke),
         "run --only DB_PASSWORD",
         "run --no-inherit --except API_KEY",
         "run --no-project",

@@ -12,7 +12,7 @@ from factorywager.project.start_hooks.node_hook import is_node_hook_broken
 
 from .node_user import BOTH, REPORT, NodeUser, write_files
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 _SUCCESS = "get its secrets without `fw run`"
 
@@ -29,6 +29,7 @@ def read_state(user):
     return state["integrated"], state["startable"]
 
 
+@pytest.mark.long
 @pytest.mark.smoke
 def test_open_terminal_follows_the_switch(user):
     lines = ("fw integrate node", "node app.js", 'editor="$NODE_OPTIONS"', "fw integrate node --undo")
@@ -40,6 +41,8 @@ def test_open_terminal_follows_the_switch(user):
     assert user.hook.parent.stat().st_mode & 0o777 == 0o700
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_dry_run_and_needless_undo_write_nothing(user):
     document = json.loads(user.do("integrate node --dry-run --json"))
     assert [file["path"] for file in document["files"]] == [str(user.hook)]
@@ -52,6 +55,7 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     assert read_state(user) == (True, True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("shell", "line"),
     [("/bin/bash", 'eval "$(fw hook bash)"'), ("/usr/bin/fish", "fw hook fish | source"), ("/bin/nu", "fw help hook")],
@@ -62,6 +66,8 @@ def test_shell_without_the_hook_gets_its_line(user, shell, line):
     assert _SUCCESS not in done.err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("before", "note"),
     [
@@ -85,6 +91,7 @@ def test_hook_that_node_rejects_is_not_left_on(user):
     assert user.hook.read_text() == ""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("pattern", "damage", "problem"),
     [
@@ -103,3 +110,17 @@ def test_damage_is_found_and_repaired(user, monkeypatch, pattern, damage, proble
     assert problem in message
     assert user.collect(hint.split("`")[1], "node app.js") == BOTH
     assert check_hook() == []
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "count"),
+    [("", "", 0), ('/fw"', '/gone"', 1), ("function start()", "function (", 1), (None, None, 1)],
+)
+def test_doctor_finds_a_hook_that_loads_nothing(node, monkeypatch, old, new, count):
+    monkeypatch.setenv("PATH", str(node.interpreter.parent))
+    monkeypatch.setenv("NODE_OPTIONS", node.env["NODE_OPTIONS"])
+    if old is None:
+        node.script.unlink()
+    else:
+        node.script.write_text(node.script.read_text().replace(old, new))
+    assert len(check_hook()) == count

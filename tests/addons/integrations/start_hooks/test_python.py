@@ -13,7 +13,7 @@ from factorywager.project.start_hooks.python_hooks import PythonHook
 from harness.conda import install_programs
 from harness.python_hook import RECORD, TOKEN, PythonProject, create_environment
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 HOOKS = ".local/share/factorywager/start-hooks"
 
@@ -43,6 +43,7 @@ def clone(project, name):
     return shutil.copytree(project.root, project.home / name, ignore=shutil.ignore_patterns(".venv"))
 
 
+@pytest.mark.long
 @pytest.mark.smoke
 def test_dry_run_install_and_undo_change_only_the_environment(project):
     before = read_files(project.root)
@@ -61,6 +62,7 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
     assert "is not set up" in project.fw("integrate python --undo").err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", ["python310", "python315"])
 def test_oldest_and_newest_python(tmp_path, version):
     project = PythonProject(tmp_path, install_programs(version) / "python")
@@ -90,6 +92,7 @@ def test_other_pythons_are_rejected(project, place, message):
     assert message in done.err
 
 
+@pytest.mark.long
 def test_active_environment_counts_only_without_the_projects_own(project):
     site_packages = create_environment(project.home / "other")
     active = {"VIRTUAL_ENV": str(project.home / "other")}
@@ -101,6 +104,8 @@ def test_active_environment_counts_only_without_the_projects_own(project):
     assert not list(site_packages.rglob("factorywager*"))
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_conda_environment_counts_but_not_base(project):
     conda = project.home / "conda"
     shutil.rmtree(project.root / ".venv")
@@ -125,6 +130,8 @@ def test_python_that_skips_the_hook_is_an_error(project):
     assert list_states(project) == [(False, True)]
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_second_run_repairs_the_hook(hooked):
     environment = hooked.root / ".venv"
     assert check_hook(str(environment)) is None
@@ -141,6 +148,7 @@ def test_second_run_repairs_the_hook(hooked):
     hooked.expect_secrets("python app.py")
 
 
+@pytest.mark.long
 def test_shared_environment_is_silent_in_other_projects(hooked):
     other = clone(hooked, "other")
     (other / "test_app.py").write_text("def test_app():\n    import app\n")
@@ -154,6 +162,7 @@ def test_shared_environment_is_silent_in_other_projects(hooked):
     hooked.expect_secrets("cd ~/shop; python app.py")
 
 
+@pytest.mark.long
 def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
     hooked.write("../bare.py", RECORD)
     clone(hooked, "tool").rename(hooked.root / "tool")
@@ -173,6 +182,7 @@ def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
     assert hooked.expect_no_secrets("\n".join(scripts)) == ""
 
 
+@pytest.mark.long
 def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
     manifest = project.root / "factorywager.toml"
     tables = re.sub(r"(?m)^(\[+)", r"\1tool.factorywager.", manifest.read_text())
@@ -181,6 +191,41 @@ def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
     project.directory = project.write("src/empty", "").parent
     project.do("integrate python")
     project.expect_secrets("python ../app.py")
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
+    hooked.directory = clone(hooked, "other")
+    hooked.do("integrate python --dry-run ../shop/.venv")
+    manifest = hooked.directory / "factorywager.toml"
+    before = manifest.read_text()
+    manifest.write_text(before.replace("[project]", '[project]\nmembers = ["app"]'))
+    hooked.write("../other/app/factorywager.toml", '[project]\nname = "app"\nservice = "com.example.other"\n')
+    assert hooked.fw("integrate python ../shop/.venv").status != 0
+    manifest.write_text(before)
+    assert hooked.fw("run --changes -- python app.py").status == 1
+    hooked.do("integrate python ../shop/.venv")
+    hooked.directory = hooked.root
+    assert list_states(hooked) == [(True, True)]
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_undo_of_one_environment_leaves_the_other(hooked):
+    other = create_environment(hooked.home / "other")
+    hooked.do("integrate python ../other")
+    assert hooked.fw("integrate python --undo ../missing").status == 2
+    hooked.do("integrate python --undo .venv")
+    assert not list(hooked.site_packages.glob("factorywager*"))
+    assert [path.stat().st_mode & 0o777 for path in other.glob("factorywager*")] == [0o644] * 2
+
+
+def test_python_before_3_10_is_rejected(project):
+    project.python.unlink()
+    project.write(".venv/bin/python", f"#!/bin/sh\necho '{json.dumps([[3, 9], str(project.site_packages)])}'\n")
+    assert project.fw("integrate python").status != 0
+    assert not list(project.site_packages.glob("factorywager*"))
 
 
 def test_changed_service_is_not_recorded(project):
@@ -192,6 +237,7 @@ def test_changed_service_is_not_recorded(project):
     assert not list(project.site_packages.glob("factorywager*"))
 
 
+@pytest.mark.long
 def test_value_that_the_program_sets_survives_a_launcher(hooked):
     hooked.write("Makefile", "test:\n\tpython app.py\n")
     hooked.write("test.sh", "#!/bin/sh\nexec python tox\n")
@@ -206,6 +252,8 @@ def test_value_that_the_program_sets_survives_a_launcher(hooked):
     assert [(each["DATABASE_URL"], each["API_TOKEN"]) for each in environments] == [("sqlite://", TOKEN)] * 2
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_moved_checkout_warns_and_can_be_undone(hooked):
     hooked.directory = hooked.root.rename(hooked.home / "moved")
     done = hooked.start(".venv/bin/python", "bare.py")
@@ -221,6 +269,7 @@ def test_undo_needs_no_manifest(hooked):
     assert hooked.expect_no_secrets("python app.py") == ""
 
 
+@pytest.mark.long
 def test_without_fw_it_warns_once_unless_the_data_is_gone_too(hooked):
     hooked.replace_program(hooked.home / "uninstalled")
     assert hooked.expect_no_secrets("python app.py").count("no longer exists") == 1
@@ -229,6 +278,7 @@ def test_without_fw_it_warns_once_unless_the_data_is_gone_too(hooked):
     assert hooked.expect_no_secrets("python app.py") == ""
 
 
+@pytest.mark.long
 def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
     hooked.do("delete --yes API_TOKEN")
     errors = hooked.expect_no_secrets("python app.py")
@@ -236,6 +286,7 @@ def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
     assert "fw setup API_TOKEN" in errors
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("script", "message"),
     [
@@ -256,6 +307,7 @@ def test_python_starts_with_a_broken_fw(hooked, script, message):
     assert "Traceback" not in errors
 
 
+@pytest.mark.long
 def test_standard_streams_and_signals_are_left_alone(hooked):
     hooked.write("cat.py", "print(input())")
     assert hooked.activate("echo text | python cat.py").out == b"text\n"
@@ -263,6 +315,7 @@ def test_standard_streams_and_signals_are_left_alone(hooked):
     hooked.expect_secrets("trap '' CHLD; exec python app.py")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("folder", ["~", "~/shop"])
 def test_hook_imports_nothing_heavy(project, folder):
     project.write("../modules.py", "import sys\nprint(*sys.modules)")
@@ -273,6 +326,7 @@ def test_hook_imports_nothing_heavy(project, folder):
     assert added - {b"select"} == {b"factorywager_start"}
 
 
+@pytest.mark.long
 def test_hook_runs_once(hooked):
     hooked.write(
         "finders.py", f"import site, sys\nsite.addsitedir({str(hooked.site_packages)!r})\nprint(sys.meta_path)"

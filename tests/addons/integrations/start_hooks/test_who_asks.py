@@ -1,0 +1,273 @@
+"""Which programs the two hook scripts ask `fw` for, in which folder, and what they do with the answer."""
+
+from __future__ import annotations
+
+import os
+from unittest.mock import ANY
+
+import pytest
+
+from factorywager.addons.integrations.start_hooks import factorywager_start
+from factorywager.project.start_hooks.python_hooks import locate_record
+from factorywager.project.start_hooks.switches import MARK, OFF
+from rules.user import parse_environment
+
+from .bare_hook import PROGRAMS
+from .node_user import TOKEN
+
+pytestmark = pytest.mark.external
+
+_EVENTS = """preinstall install postinstall preuninstall uninstall postuninstall preprepare prepare postprepare
+    predependencies dependencies postdependencies prepublish pnpm:devPreinstall"""
+_HALF = "#!/bin/sh\nprintf 'API_TOKEN=half\\0'\n"
+
+
+@pytest.mark.parametrize(
+    ("folder", "main", "asked"),
+    [
+        ("shop", "shop/app", "shop"),
+        ("shop/apps/api", "shop/app", "shop/apps/api"),
+        (".", "shop/app", "shop"),
+        ("blog", "shop/app", "shop"),
+        (".", "tool", None),
+        ("shop/nested", "shop/nested/app", None),
+    ],
+)
+def test_program_gets_the_secrets_of_its_own_checkout(hook, folder, main, asked):
+    hook.write({"shop/nested/.git": "", "shop/apps/api/factorywager.toml": "", "blog/factorywager.toml": ""})
+    assert hook.find_asked_folder(hook.start(main, folder=folder, npm_lifecycle_event="dev")) == asked
+
+
+def test_link_to_a_program_counts_as_the_program(hook):
+    (hook.home / "link").symlink_to("shop/app")
+    assert hook.find_asked_folder(hook.start("link", folder=".")) == "shop"
+
+
+@pytest.mark.parametrize("mark", [OFF, f"OTHER,{MARK}"])
+def test_program_below_run_or_a_hook_does_not_ask(hook, mark):
+    environment = hook.start(**{MARK: mark})
+    assert (hook.find_asked_folder(environment), environment[MARK]) == (None, mark)
+
+
+def test_installer_leaves_the_hooks_off(hook):
+    assert hook.start("shop/npm", **{MARK: OFF})[MARK] == OFF
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{"npm_lifecycle_event": "postinstall"}, {"PIP_BUILD_TRACKER": "/tracker"}, {"folder": "shop/node_modules/gyp"}],
+    ids=["npm", "pip", "in a package"],
+)
+def test_install_gets_nothing_and_turns_the_hooks_off(hook, options):
+    environment = hook.start(**options)
+    assert (hook.find_asked_folder(environment), environment[MARK]) == (None, OFF)
+
+
+@pytest.mark.parametrize("event", [*_EVENTS.split(), "pnpm:other"])
+def test_no_step_of_an_install_gets_secrets(python, event):
+    assert python.find_asked_folder(python.start(npm_lifecycle_event=event)) is None
+
+
+def test_pnpm_preinstall_gets_nothing_from_the_node_hook(node):
+    assert node.find_asked_folder(node.start(npm_lifecycle_event="pnpm:devPreinstall")) is None
+
+
+def test_launcher_gets_nothing_and_leaves_the_hooks_on(hook):
+    environment = hook.start("shop/turbo")
+    assert (hook.find_asked_folder(environment), MARK in environment) == (None, False)
+
+
+def test_answer_is_applied_and_fw_gets_the_command_but_no_input(hook):
+    hook.answer_with("KEY=a=b\nc", "EMPTY=", "STALE", f"{MARK}=KEY,{MARK}")
+    environment = hook.start("shop/app", "--test", stdin="typed", STALE="old", KEY="")
+    assert [environment.get(name) for name in ("KEY", "EMPTY", "STALE")] == ["a=b\nc", "", None]
+    assert environment["ASKED_FOR"] == f"run --changes -- {hook.interpreter} {hook.home}/shop/app --test"
+    assert (environment["MARK_OF_FW"], environment["INPUT_OF_FW"]) == (OFF, "")
+
+
+@pytest.mark.parametrize(
+    "ending", ["echo broken >&2; exit 1", "echo killed >&2; kill -9 $$", "exec tail -f /dev/null", None]
+)
+def test_half_an_answer_loads_nothing_and_is_reported(hook, ending):
+    hook.write({"fw": f"{_HALF}{ending}"})
+    if ending is None:
+        (hook.home / "fw").unlink()
+    elif "tail" in ending:  # it never ends, so any time limit is reached
+        text = hook.script.read_text()
+        hook.script.write_text(text.replace("TIMEOUT = 30", "TIMEOUT = 0").replace('"seconds": 30', '"seconds": 0.01'))
+    environment = hook.start()
+    assert ("API_TOKEN" in environment, environment[MARK]) == (False, OFF)
+    assert hook.errors
+
+
+def test_failure_of_the_hook_itself_is_reported(hook):
+    hook.answer_with("=" if hook.runtime == "python" else "NODE_OPTIONS=--require /gone/project/dotenv/preload.cjs")
+    hook.start()
+    assert "hook failed" in hook.errors
+
+
+def test_node_reports_that_fw_was_killed(node):
+    node.write({"fw": f"{_HALF}kill -9 $$"})
+    node.start()
+    assert "SIGKILL" in node.errors
+
+
+@pytest.mark.parametrize(
+    "main",
+    [
+        "node_modules/npm/bin/cli.js",
+        "node_modules/tool/node_modules/yarn/cli.js",
+        ".npm/_npx/0123456789abcdef/tool.js",
+        ".cache/dlx/0123456789abcdef/tool.js",
+        "tmp/dlx-4711/tool.js",
+        "tmp/bunx-1000-tool@latest/tool.js",
+    ],
+)
+def test_node_gives_nothing_to_a_package_manager_or_download(node, main):
+    assert node.find_asked_folder(node.start(f"shop/{main}")) is None
+
+
+@pytest.mark.parametrize(
+    ("link", "target", "asked"), [("tool", "npm", None), ("npm", "tool", None), ("lint", "../store", "shop")]
+)
+def test_node_looks_at_both_ends_of_a_link(node, link, target, asked):
+    (node.home / "shop" / link).symlink_to(target)
+    assert node.find_asked_folder(node.start(f"shop/{link}")) == asked
+
+
+@pytest.mark.parametrize(
+    "option", ["-e CODE", "-p CODE", "-pe CODE", "--eval CODE", "--print CODE", "--eval=CODE", "-"]
+)
+def test_node_gives_nothing_to_inline_code(node, option):
+    code = "process.stdout.write(`${process.env.API_TOKEN} `)"
+    words = [word.replace("CODE", code) for word in option.split()]
+    assert (node.run(*words, node.home / "shop/app", stdin=code).split()[0], node.errors) == ("undefined", "")
+
+
+def test_node_test_runner_asks_for_all_its_files(node):
+    node.write({"shop/a.test.js": "console.log(process.env.ASKED_FOR);"})
+    assert " --test" in node.run("--test")
+
+
+def test_large_answer_arrives_whole(hook):
+    names = [f"KEY_{number}" for number in range(11)]
+    hook.answer_with(*(f"{name}={'x' * 100_000}" for name in names), f"{MARK}={MARK}")
+    assert hook.start().keys() >= {*names}
+
+
+def test_node_passes_its_own_options_to_fw(node):
+    node.write({"shop/app": PROGRAMS["node"]})
+    assert " --no-warnings " in parse_environment(node.run("--no-warnings", "app"))["ASKED_FOR"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "asked"),
+    [
+        ("factorywager.local.toml", "", "blog"),
+        ("pyproject.toml", "[tool.factorywager]", "blog"),
+        (".env", "KEY=${FW_KEY_0123ABCD}", "blog"),
+        (".env.local", "KEY=${TURBO_FW_KEY_0123ABCD}", "blog"),
+        ("pyproject.toml", "[project]", None),
+        (".env/pyvenv.cfg", "", None),
+    ],
+)
+def test_node_recognizes_a_project_by_its_files(node, name, text, asked):
+    node.write({f"blog/{name}": text})
+    assert node.find_asked_folder(node.start("blog/app", folder="blog")) == asked
+
+
+@pytest.mark.parametrize(
+    ("folder", "main", "asked"),
+    [
+        ("shop", "tool", None),
+        ("notes", "tool", None),
+        (".", "shop/apps/api/app", "shop/apps/api"),
+        (".", "shop/node_modules/lint/cli.js", "shop"),
+    ],
+    ids=["global tool", "home in git", "nearest project", "package with a manifest"],
+)
+def test_node_asks_for_the_project_of_the_main_file(node, folder, main, asked):
+    projects = ("notes", "shop/apps/api", "shop/node_modules/lint")
+    node.write({".git/HEAD": "", **{f"{project}/factorywager.toml": "" for project in projects}})
+    assert node.find_asked_folder(node.start(main, folder=folder)) == asked
+
+
+@pytest.mark.parametrize("quote", ["", '"'])
+def test_node_runs_the_preload_with_the_secrets_also_in_a_worker(node, quote):
+    preload = node.home / "project/dotenv/preload.cjs"
+    option = f"--require {quote}{preload}{quote}"
+    app = 'const { Worker, isMainThread } = require("worker_threads"); if (isMainThread) new Worker(__filename);'
+    node.write({preload: 'require("fs").writeSync(1, `${process.env.API_TOKEN} `);', "shop/app": app})
+    node.answer_with(f"API_TOKEN={TOKEN}", f"NODE_OPTIONS={node.env['NODE_OPTIONS']} {option}", f"{MARK}={MARK}")
+    assert node.run("app").split() == [TOKEN, TOKEN]
+    below_launcher = node.run("app", NODE_OPTIONS=f"{option} {node.env['NODE_OPTIONS']}")
+    assert below_launcher.split()[:2] == ["undefined", TOKEN]
+
+
+@pytest.mark.parametrize(
+    ("words", "asked", "mark"),
+    [
+        ("-m app", "shop", ANY),
+        ("-m pip", None, OFF),
+        ("-Bmpip", None, OFF),
+        ("-m pip.__main__", None, OFF),
+        ("pip/", None, OFF),
+        ("pip/__main__.py", None, OFF),
+        ("pip/__pip-runner__.py", None, OFF),
+        ("pip3.12", None, OFF),
+        ("pip.exe", None, OFF),
+        ("setup.py", None, OFF),
+        ("_in_process.py", None, OFF),
+        ("-c __import__('app')", None, OFF),
+        ("-", None, None),
+        ("", None, None),
+    ],
+)
+def test_python_gives_nothing_to_a_build_or_inline_code(python, words, asked, mark):
+    names = "app.py pip/__main__.py pip/__pip-runner__.py pip3.12 pip.exe setup.py _in_process.py"
+    python.write({"shop/pip/__init__.py": "", **{f"shop/{name}": PROGRAMS["python"] for name in names.split()}})
+    environment = parse_environment(python.run(*words.split(), stdin=PROGRAMS["python"]))
+    assert (python.find_asked_folder(environment), environment.get(MARK)) == (asked, mark)
+
+
+@pytest.mark.parametrize(
+    ("name", "asked"),
+    [(".git", None), ("factorywager.toml", None), ("pyproject.toml", None), ("README", "shop/.venv/bin")],
+)
+def test_python_tool_that_another_project_borrows_gets_nothing(python, name, asked):
+    python.write({f"blog/{name}": ""})
+    assert python.find_asked_folder(python.start("shop/.venv/bin/pytest", folder="blog/tests")) == asked
+
+
+def test_python_asks_for_a_folder_that_runs_as_a_program(python):
+    python.write({"shop/__main__.py": PROGRAMS["python"]})
+    assert python.find_asked_folder(parse_environment(python.run("shop", folder="."))) == "shop"
+
+
+def test_python_without_a_record_starts_silently(python):
+    os.unlink(locate_record(str(python.home / "shop/.venv")))
+    assert python.find_asked_folder(python.start()) is None
+
+
+def test_python_reports_an_fw_that_cannot_start(python):
+    python.write({"fw": "#!/gone/python\n"})
+    assert "API_TOKEN" not in python.start()
+    assert python.errors
+
+
+@pytest.mark.parametrize(("mark", "expected"), [(f"{MARK}={MARK}", TOKEN), ("PORT=1", None)])
+def test_python_without_an_exit_status_needs_a_whole_answer(python, mark, expected):
+    python.answer_with(f"API_TOKEN={TOKEN}", mark)
+    assert python.start(shell="trap '' CHLD; exec \"$@\"").get("API_TOKEN") == expected
+
+
+def test_python_with_closed_streams_gets_the_secrets(python):
+    python.write({"shop/app": "import os\nprint(os.environ['API_TOKEN'], file=open('report', 'w'), flush=True)"})
+    python.run("app", shell='exec "$@" <&- >&-')
+    assert (python.home / "shop/report").read_text() == f"{TOKEN}\n"
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_python_on_windows_uses_only_a_successful_answer(tmp_path, status):
+    answer = factorywager_start.ask_on_windows(["sh", "-c", f"pwd -P; exit {status}"], str(tmp_path))
+    assert answer == (b"" if status else f"{tmp_path}\n".encode())

@@ -1,0 +1,191 @@
+"""When `import` and `setup` offer a start hook or leave out `fw run`, and when an undo turns the hook off."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.migration.hook_fit import (
+    describe_overwritten_options,
+    describe_shell_readers,
+    drops_node_hook,
+    find_start_runtime,
+    find_unloadable,
+)
+from factorywager.project.start_hooks.python_hooks import list_python_hooks
+from factorywager.project.start_hooks.switches import format_node_option
+from harness.command_line import CommandLine
+from migration.importing.workshop import OTHER, SECRET, import_files, write
+from project.dotenv.checkout import COMMENT, Checkout
+from project.start_hooks.hook_files import plant_environment, plant_node_hook, plant_python_hook
+
+_ENV = {".env": f"API_TOKEN={SECRET}\n"}
+_PYTHON = {"requirements.txt": "python-dotenv\n", "main.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
+_COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
+_DROPS = "NODE_OPTIONS=--no-warnings node app.js"
+
+
+def build_package(**scripts: str) -> dict[str, str]:
+    return {"package.json": json.dumps({"dependencies": {"dotenv": "16"}, "scripts": scripts})}
+
+
+_NODE = build_package(dev="node app.js")
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    """A project folder, in a shell that has a `node` and the shell hook."""
+    write(command, {"bin/node": ""})
+    (command.directory / "bin/node").chmod(0o755)
+    command.env |= {"PATH": f"{command.directory}/bin:{os.defpath}", "NODE_OPTIONS": format_node_option()}
+    for name in ("VIRTUAL_ENV", "CONDA_PREFIX"):
+        command.env.pop(name, None)
+    command.directory /= "shop"
+    command.directory.mkdir()
+    return command
+
+
+@pytest.fixture
+def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
+    monkeypatch.chdir(tmp_path)
+    return Checkout(tmp_path)
+
+
+def turn_on(shop: CommandLine, states: str) -> None:
+    root = shop.directory
+    steps = {
+        "node": plant_node_hook,
+        "broken-node": lambda: plant_node_hook("/gone/fw"),
+        "no-shell-hook": lambda: shop.env.pop("NODE_OPTIONS"),
+        "no-node": lambda: shop.env.update(PATH=""),
+        "venv": lambda: plant_environment(root / ".venv"),
+        "python": lambda: plant_python_hook(root / ".venv", root),
+        "broken-python": lambda: plant_python_hook(root / ".venv", root, program="/gone/fw"),
+        "emptied-python": lambda: os.unlink(plant_python_hook(root / ".venv", root).path),
+        "python-elsewhere": lambda: shop.env.update(VIRTUAL_ENV=plant_python_hook(root.parent / "env", root)[0]),
+        "own-python": lambda: shop.env.update(VIRTUAL_ENV=sys.prefix),
+    }
+    for state in states.split():
+        steps[state]()
+
+
+# The project's files, the hooks, whether the start command needs `fw run`, and the hook that is offered.
+_STARTS = {
+    "Node": (_NODE, "node", False, None),
+    "Node hook off": (_NODE, "", True, "node"),
+    "Node hook broken": (_NODE, "broken-node", True, "node"),
+    "no shell hook": (_NODE, "node no-shell-hook", True, None),
+    "script drops the hook": (build_package(dev=_DROPS), "node", True, None),
+    "another loader": (_NODE | _COMPOSE, "node", True, None),
+    "Node without a loader": ({"package.json": '{"scripts": {"dev": "node a"}}'} | _PYTHON, "node python", True, None),
+    "Python has no environment": (_NODE | _PYTHON, "node", True, None),
+    "Python": (_PYTHON, "python", False, None),
+    "Python hook off": (_PYTHON, "venv", True, "python"),
+    "Python hook broken": (_PYTHON, "broken-python", True, "python"),
+    "Python hook deleted": (_PYTHON, "emptied-python", True, "python"),
+    "Python of fw": (_PYTHON, "own-python", True, None),
+    "Python without a loader": (build_package() | {"manage.py": ""}, "node", True, None),
+    "Node is not installed": (build_package() | _PYTHON, "python no-node", True, None),
+    "uv": (_PYTHON | {"uv.lock": ""}, "python", False, None),
+    "uv ignores the environment": (_PYTHON | {"uv.lock": ""}, "python-elsewhere", True, None),
+    "make": (_PYTHON | {"Makefile": "dev:\n\tpython main.py\n"}, "python", True, None),
+}
+
+
+@pytest.mark.parametrize("case", _STARTS)
+def test_start_command_lacks_fw_run_only_if_a_hook_serves_it(shop: CommandLine, case: str) -> None:
+    files, states, needs_run, offered = _STARTS[case]
+    turn_on(shop, states)
+    output = import_files(shop, _ENV | files)
+    assert ("fw run --" in output) == needs_run
+    assert re.findall(r"fw integrate (\w+)", output) == ([offered] if offered else [])
+    assert ("NODE_OPTIONS" in output) == ("drops" in case)
+
+
+@pytest.mark.parametrize("options", ["", "--store vault", "--profile default", "--dry-run"])
+def test_setup_offers_no_hook_that_would_lack_its_options(shop: CommandLine, options: str) -> None:
+    import_files(shop, _ENV | _NODE)
+    done = shop("setup", *options.split())
+    assert (done.status, "fw integrate" in done.err) == (0, not options)
+
+
+def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -> None:
+    import_files(shop, _ENV | _NODE)
+    with (shop.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write('[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
+    shop("set", "TLS_KEY", stdin=OTHER.encode())
+    done = shop("setup")
+    assert (done.status, "fw integrate" in done.err) == (0, False)
+
+
+def test_script_that_reads_the_file_is_named_with_the_hook_on(shop: CommandLine) -> None:
+    turn_on(shop, "node")
+    assert re.search("hook.*start.sh", import_files(shop, _ENV | _NODE | {"start.sh": "source .env\n"}))
+
+
+def test_values_that_only_run_delivers_are_found_in_apps_too(checkout: Checkout) -> None:
+    sources = '[sources.lender]\nkind = "lease"\ncommand = ["false"]\n'
+    as_file = 'as = { file = "key.pem" }'
+    declare = {"LEASED": 'chain = ["lender"]', "ASKED": 'chain = ["prompt"]', "ABSENT": as_file}
+    checkout.add(COMMENT, declare=declare, members=["web"], toml=sources)
+    checkout.add(COMMENT, folder="web", declare={"TLS_KEY": 'as = { file = "tls.pem" }'})
+    checkout.store("shop.web/tls-key", "example")
+    resolver = checkout.open()
+    resolver.is_allowed = lambda: True
+    assert run(find_unloadable(resolver)).keys() == {"LEASED", "ASKED", "TLS_KEY"}
+
+
+@pytest.mark.parametrize("folder", ["", "web/"])
+def test_script_that_sources_an_imported_file_is_found(checkout: Checkout, folder: str) -> None:
+    checkout.add(COMMENT, members=["web"])
+    checkout.add(COMMENT, folder="web")
+    assert describe_shell_readers(checkout.open().project) is None
+    checkout.write({f"{folder}start.sh": "source .env"})
+    assert f"{folder}start.sh" in describe_shell_readers(checkout.open().project)
+
+
+@pytest.mark.parametrize(
+    ("scripts", "is_dropped"),
+    [
+        ({"dev": _DROPS}, True),
+        ({"predev": _DROPS}, True),
+        ({"postdev": _DROPS}, True),
+        ({"dev": "run-p dev:*", "dev:api": _DROPS}, True),
+        ({"dev": "concurrently npm:api", "api": _DROPS}, True),
+        ({"dev": f"cross-env A=1 true && {_DROPS}"}, True),
+        ({"dev": "npm run dev", "build": _DROPS}, False),
+        ({"dev": f"cross-env A=1 {_DROPS}"}, False),
+        ({"dev": 'NODE_OPTIONS="$NODE_OPTIONS --no-warnings" node app.js'}, False),
+    ],
+)
+def test_script_that_drops_the_node_hook_is_found(
+    checkout: Checkout, scripts: dict[str, str], is_dropped: bool
+) -> None:
+    checkout.write(build_package(**scripts))
+    assert drops_node_hook("npm run dev", [str(checkout.root)]) == is_dropped
+    assert len(list(describe_overwritten_options([str(checkout.root)]))) == (is_dropped or "build" in scripts)
+
+
+def test_hook_is_certain_only_for_programs_of_its_runtime() -> None:
+    programs = {
+        "node": "npm pnpm yarn node",
+        "python": "python uv poetry pdm pipenv flask fastapi uvicorn streamlit",
+        None: "make bun docker",
+    }
+    for runtime, names in programs.items():
+        assert {find_start_runtime(f"{name} run dev") for name in names.split()} == {runtime}
+
+
+@pytest.mark.parametrize(("options", "stays"), [("--dry-run --all", True), (".env.production", True), ("--all", False)])
+def test_python_hook_stays_while_a_file_is_imported(shop: CommandLine, options: str, stays: bool) -> None:
+    import_files(shop, _ENV | _PYTHON)
+    import_files(shop, {".env.production": f"API_TOKEN={OTHER}\n"}, ".env.production")
+    turn_on(shop, "python")
+    assert shop("import", "--undo", *options.split()).status == 0
+    assert bool(list_python_hooks(str(shop.directory))) == stays

@@ -1,0 +1,132 @@
+"""A start hook is answered only in a checkout that is on record with the services that its manifests name."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from factorywager.model import __version__
+from factorywager.model.settings import BROKER_ENV
+from factorywager.project.folder_services import MIGRATED, SET_UP, plan_service_record
+from factorywager.project.project import Project, load_project
+from factorywager.project.service_claims import claim_service
+from factorywager.project.start_hooks.checkouts import (
+    is_in_own_checkout,
+    is_own_project,
+    plan_checkout_record,
+    plan_project_records,
+)
+from harness.command_line import CommandLine
+from migration.importing.workshop import commit
+
+_MONOREPO = "shop=shop shop/api=shop.api shop/web=shop.web"
+_APPS = "shop/api=shop.api shop/web=shop.web"
+
+
+def locate(folder: str) -> str:
+    path = Path.home() / folder
+    path.mkdir(parents=True, exist_ok=True)
+    return str(path)
+
+
+def create(manifests: str, repositories: str = "shop", records: str = "", kind: str = SET_UP) -> None:
+    """Manifests and records are words such as ``FOLDER=SERVICE``. The folders api and web are members."""
+    for folder in repositories.split():
+        locate(f"{folder}/.git")
+    for folder, service in (word.split("=") for word in manifests.split()):
+        members = [name for name in ("api", "web") if f"{folder}/{name}=" in manifests]
+        text = f'[project]\nname = "shop"\nservice = "{service}"\nmembers = {members}\n'
+        Path(locate(folder), "factorywager.toml").write_text(text)
+    for folder, service in (word.split("=") for word in records.split()):
+        plan_service_record(locate(folder), service, kind).write()
+
+
+def load(folder: str) -> Project:
+    return load_project(locate(folder), (), os.environ, __version__)
+
+
+# The manifests, the repositories, the records, and the folder in which a program starts.
+_OWN = {
+    "one project": ("shop=shop", "shop", "shop=shop", "shop/src"),
+    "top of recorded apps": (_MONOREPO, "shop", _APPS, "shop"),
+    "recorded app": (_MONOREPO, "shop", _APPS, "shop/api"),
+    "new app": (_MONOREPO, "shop", "shop=shop", "shop/api"),
+    "app with its own name": ("shop=shop shop/api=api", "shop", "shop=shop shop/api=api", "shop/api"),
+    "app in a submodule": ("shop=shop shop/api=shop.api", "shop shop/api", "shop/api=shop.api", "shop"),
+    "without git": (_MONOREPO, "", _APPS, "shop"),
+    "home in git": ("shop=shop", ".", "shop=shop", "shop"),
+}
+_NOT_OWN = {
+    "no record": ("shop=shop", "shop", "", "shop"),
+    "changed service": ("shop=blog", "shop", "shop=shop", "shop"),
+    "app names its sibling": ("shop=shop shop/api=shop.web shop/web=shop.web", "shop", _APPS, "shop/api"),
+    "member names its sibling": ("shop=shop shop/api=shop.web shop/web=shop.web", "shop", _APPS, "shop"),
+    "top names a shorter service": ("shop=sho", "shop", _APPS, "shop"),
+    "top names its own parent": ("shop=shop shop/api=shop.api", "shop", "shop=shop.old", "shop/api"),
+    "top names a neighbor's parent": ("shop/a=shop", "shop", "shop/b/api=shop.api", "shop/a"),
+    "new app names another service": ("shop=shop shop/api=shopping", "shop", "shop=shop", "shop/api"),
+    "record of a nested repository": ("shop=shop", "shop shop/vendor", "shop/vendor=shop", "shop"),
+    "copy without git": ("shop=shop copy=shop", "", "shop=shop", "copy"),
+    "copy with the home in git": ("shop=shop copy=shop", ".", "shop=shop", "copy"),
+    "copy below a manifest in the home": (".=shop copy=shop", "", "shop=shop", "copy"),
+}
+
+
+@pytest.mark.parametrize("case", _OWN | _NOT_OWN)
+def test_project_is_own_only_with_the_services_on_record(case: str) -> None:
+    *layout, folder = (_OWN | _NOT_OWN)[case]
+    create(*layout)
+    assert is_own_project(load(folder)) == (case in _OWN)
+
+
+@pytest.mark.parametrize("kind", [MIGRATED, SET_UP])
+def test_record_that_an_agent_made_does_not_count(monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
+    with monkeypatch.context() as agent:
+        agent.setenv(BROKER_ENV, "1")
+        create("shop=shop", records="shop=shop", kind=kind)
+        assert plan_checkout_record(locate("blog"), "blog") is None
+    assert not is_own_project(load("shop"))
+    plan_checkout_record(locate("shop"), "shop").write()
+    assert is_own_project(load("shop"))
+
+
+def test_import_counts_and_gets_no_record_that_outlasts_its_undo() -> None:
+    create("shop=shop", records="shop=shop", kind=MIGRATED)
+    assert is_own_project(load("shop"))
+    assert plan_checkout_record(locate("shop"), "shop") is None
+    assert plan_checkout_record(locate("shop"), "blog") is not None
+    assert plan_checkout_record(locate("shop/api"), "shop") is not None
+
+
+def test_record_of_a_deleted_folder_does_not_count() -> None:
+    create("shop=shop", records="shop/old=shop")
+    shutil.rmtree(locate("shop/old"))
+    assert not is_own_project(load("shop"))
+
+
+@pytest.mark.parametrize("folder", ["shop", "shop/api"])
+def test_setup_records_the_top_and_the_apps(folder: str) -> None:
+    create("shop=shop shop/api=api")
+    for change in plan_project_records(load(folder)):
+        change.write()
+    assert is_own_project(load("shop"))
+
+
+def test_shell_is_in_an_own_checkout_only_beside_a_recorded_project() -> None:
+    create("shop/api=shop blog=blog", "shop blog notes", "shop/api=shop notes=notes")
+    assert [is_in_own_checkout(locate(folder)) for folder in ("shop", "blog", "notes")] == [True, False, False]
+
+
+@pytest.mark.external
+def test_service_of_another_repository_is_not_own(command: CommandLine) -> None:
+    create("shop=local.shop other=local.shop", "", "other=local.shop")
+    for folder in ("shop", "other"):
+        command.directory = Path(locate(folder))
+        (command.directory / folder).touch()
+        commit(command, folder)
+    claim_service(locate("shop"), "local.shop")
+    assert not is_own_project(load("other"))
+    assert not is_in_own_checkout(locate("other"))

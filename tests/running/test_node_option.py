@@ -1,0 +1,52 @@
+"""The shell hook adds the start hook to ``NODE_OPTIONS`` only where Node programs may get secrets."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.model.settings import BROKER_ENV
+from factorywager.project.dotenv.preload import build_node_options
+from factorywager.project.folder_services import SET_UP, plan_service_record
+from factorywager.project.start_hooks.switches import MARK, OFF, format_node_option, locate_node_hook
+from factorywager.running.node_option import list_hook_files, remove_preload, remove_start_hook
+from harness.command_line import CommandLine
+from migration.importing.workshop import write
+from project.start_hooks.hook_files import plant_node_hook
+
+_FILES = {"factorywager.toml": '[project]\nname = "shop"\nservice = "shop"\n', "package.json": "{}"}
+
+
+@pytest.mark.parametrize(
+    ("is_on", "variables", "is_added"),
+    [(True, {}, True), (False, {}, False), (True, {MARK: OFF}, False), (True, {BROKER_ENV: "1"}, False)],
+    ids=["on", "off", "below run", "below an agent"],
+)
+def test_option_is_added_only_while_the_hook_may_ask(
+    command: CommandLine, is_on: bool, variables: dict[str, str], is_added: bool
+) -> None:
+    write(command, _FILES)
+    plan_service_record(str(command.directory), "shop", SET_UP).write()
+    if is_on:
+        plant_node_hook()
+    done = command("hook", "bash", "--update", env=variables)
+    assert (done.status, b"--require" in done.out) == (0, is_added)
+    assert list_hook_files() == [locate_node_hook()] * is_on
+
+
+def test_checkout_without_a_record_gets_a_warning_and_no_option(command: CommandLine) -> None:
+    write(command, _FILES)
+    plant_node_hook()
+    done = command("hook", "bash", "--update")
+    assert (b"--require" in done.out, "fw setup" in done.err) == (False, True)
+
+
+@pytest.mark.parametrize(("before", "after"), [("OURS", {}), ("OURS --own", {"NODE_OPTIONS": "--own"})])
+def test_removing_the_option_keeps_the_users_own(before: str, after: dict[str, str]) -> None:
+    assert remove_start_hook({"NODE_OPTIONS": before.replace("OURS", format_node_option())}) == after
+
+
+@pytest.mark.parametrize("before", ["OURS --own", "--own OURS"])
+def test_removing_the_preload_keeps_the_users_own_option(before: str) -> None:
+    variables = {"NODE_OPTIONS": before.replace("OURS", build_node_options({}))}
+    remove_preload(variables)
+    assert variables == {"NODE_OPTIONS": "--own"}
