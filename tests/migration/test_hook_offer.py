@@ -10,13 +10,16 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
 from factorywager.migration.hook_fit import (
+    _resolve_deliverable,
     describe_overwritten_options,
     describe_shell_readers,
     drops_node_hook,
     find_start_runtime,
     find_unloadable,
+    map_runtimes,
 )
 from factorywager.project.start_hooks.python_hooks import list_python_hooks
 from factorywager.project.start_hooks.switches import format_node_option
@@ -139,6 +142,19 @@ def test_values_that_only_run_delivers_are_found_in_apps_too(checkout: Checkout)
     resolver = checkout.open()
     resolver.is_allowed = lambda: True
     assert run(find_unloadable(resolver)).keys() == {"LEASED", "ASKED", "TLS_KEY"}
+
+
+def test_values_that_were_read_for_the_offer_are_wiped(checkout: Checkout) -> None:
+    checkout.add(COMMENT)
+    (outcome,) = run(_resolve_deliverable(checkout.open()))
+    with pytest.raises(SecretReleasedError):
+        outcome.value.reveal()
+
+
+def test_loaders_of_apps_count_and_task_runners_do_not(checkout: Checkout) -> None:
+    checkout.add(COMMENT, "dotenv turbo", members=["web"])
+    checkout.add(COMMENT, "compose", folder="web")
+    assert map_runtimes(checkout.open()) == {"node": [str(checkout.root)], None: [str(checkout.root / "web")]}
 
 
 @pytest.mark.parametrize("folder", ["", "web/"])

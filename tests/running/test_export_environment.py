@@ -60,6 +60,7 @@ def test_only_the_projects_selected_variables_are_replaced(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, only: str, excluded: str, with_secrets: bool, replaced: str
 ) -> None:
     origins = {name.encode(): (kind, service, "", 0) for name, (kind, service) in _EARLIER.items()}
+    origins[b"CHOSEN_KEY"] = (KIND_DECLARED, "shop", "store=team", 0)  # that choice still applies
     variables = dict.fromkeys(origins, b"earlier")
     for name, value in (variables | encode_delivery_record(variables, origins)).items():
         monkeypatch.setenv(name.decode(), value.decode())

@@ -26,7 +26,7 @@ def deliver(shop: Checkout, command: str, **options: str) -> Delivered:
 
 
 @pytest.mark.parametrize(
-    ("test_file", "command", "expected"),
+    ("test_file", "line", "expected"),
     [
         ("PORT=81", "KEY=<.env:KEY> python", "dev"),
         ("PORT=81", "KEY=<.env.test:KEY> python", "test"),
@@ -35,18 +35,35 @@ def deliver(shop: Checkout, command: str, **options: str) -> Delivered:
         ("PORT=81", "KEY= PORT=80 python", "dev"),
         ("PORT=81\nDEBUG=1", "KEY= PORT=81 python", "dev"),
         ("PORT=81\nTOKEN=t # comment\nNAME=${PORT}", "KEY= PORT=81 NAME=81 python", "test"),
+        ("PORT=81\nNAME=${PORT}", "KEY= PORT=81 python", "dev"),
+        ("PORT=81\nexport NAME=a", "KEY= PORT=81 NAME=b python", "test"),
         ("PORT=80", "KEY= PORT=80 python", "dev"),
         ("DEBUG=1", "KEY= DEBUG=1 python", "dev"),
         ("PORT=80", "KEY= PORT=80 pytest", "test"),
     ],
 )
 def test_stale_variable_gets_the_value_of_the_file_that_was_read(
-    shop: Checkout, test_file: str, command: str, expected: str
+    shop: Checkout, test_file: str, line: str, expected: str
 ) -> None:
     shop.add({".env": _BASE, ".env.test": f"KEY=test # reference\n{test_file}"}, PYTHON)
-    delivered = deliver(shop, command)
+    delivered = deliver(shop, line)
     assert delivered.environment["KEY"] == expected
     assert delivered.delivery.unset == []
+
+
+def test_variable_that_is_not_stale_is_left_to_the_loader(shop: Checkout) -> None:
+    shop.add({".env": _BASE, ".env.test": "KEY=test # reference"}, PYTHON)
+    assert "KEY" not in deliver(shop, "python").environment
+
+
+def test_empty_variable_gets_the_value_of_the_local_file(shop: Checkout) -> None:
+    shop.add({".env": "KEY=dev # shadowed reference\nPORT=80", ".env.local": "KEY=mine # reference\nA=1"}, PYTHON)
+    assert deliver(shop, "KEY= PORT=80 python").environment["KEY"] == "mine"
+
+
+def test_withheld_variable_is_not_built_again(shop: Checkout) -> None:
+    shop.add({".env": _BUILT}, PYTHON, declare={"URL": 'deliver = "never"'})
+    assert "URL" not in deliver(shop, "KEY= URL=db://@local PORT=80 python").variables
 
 
 def test_selected_profile_wins_over_the_file_that_was_read(shop: Checkout) -> None:

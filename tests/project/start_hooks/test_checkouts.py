@@ -116,8 +116,17 @@ def test_setup_records_the_top_and_the_apps(folder: str) -> None:
 
 
 def test_shell_is_in_an_own_checkout_only_beside_a_recorded_project() -> None:
-    create("shop/api=shop blog=blog", "shop blog notes", "shop/api=shop notes=notes")
-    assert [is_in_own_checkout(locate(folder)) for folder in ("shop", "blog", "notes")] == [True, False, False]
+    create("shop/api=changed blog=blog", "shop blog notes", "shop/api=shop notes=notes")
+    create("old=old old/api=old.api", "", "old=old tool=tool")
+    Path(locate("tool"), "pyproject.toml").write_text('[tool.factorywager.project]\nname = "tool"\n')
+    folders = ("shop", "blog", "notes", "old/api", "tool", "downloads")
+    assert [folder for folder in folders if is_in_own_checkout(locate(folder))] == ["shop", "old/api", "tool"]
+
+
+def test_member_that_is_not_checked_out_is_ignored() -> None:
+    create(_MONOREPO, records="shop=shop")
+    shutil.rmtree(locate("shop/api"))
+    assert is_own_project(load("shop"))
 
 
 @pytest.mark.external
@@ -130,3 +139,6 @@ def test_service_of_another_repository_is_not_own(command: CommandLine) -> None:
     claim_service(locate("shop"), "local.shop")
     assert not is_own_project(load("other"))
     assert not is_in_own_checkout(locate("other"))
+    with Path(locate("other"), "factorywager.toml").open("a") as manifest:  # it no longer reads the user's store
+        manifest.write('[secrets.KEY]\nchain = ["env"]\n')
+    assert is_in_own_checkout(locate("other"))

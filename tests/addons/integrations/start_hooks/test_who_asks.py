@@ -145,8 +145,8 @@ def test_node_gives_nothing_to_inline_code(node, option):
 
 
 def test_node_test_runner_asks_for_all_its_files(node):
-    node.write({"shop/a.test.js": "console.log(process.env.ASKED_FOR);"})
-    assert " --test" in node.run("--test")
+    node.write({"shop/a.test.js": "console.log(`[${process.env.ASKED_FOR}]`);"})
+    assert " --test]" in node.run("--test")
 
 
 def test_large_answer_arrives_whole(hook):
@@ -201,7 +201,7 @@ def test_node_runs_the_preload_with_the_secrets_also_in_a_worker(node, quote):
     node.answer_with(f"API_TOKEN={TOKEN}", f"NODE_OPTIONS={node.env['NODE_OPTIONS']} {option}", f"{MARK}={MARK}")
     assert node.run("app").split() == [TOKEN, TOKEN]
     below_launcher = node.run("app", NODE_OPTIONS=f"{option} {node.env['NODE_OPTIONS']}")
-    assert below_launcher.split()[:2] == ["undefined", TOKEN]
+    assert below_launcher.split() == ["undefined", TOKEN, TOKEN]
 
 
 @pytest.mark.parametrize(
