@@ -7,11 +7,13 @@ import os
 import re
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
+from factorywager.migration.commands.undo_hooks import remove_unneeded_hooks
 from factorywager.migration.hook_fit import (
     _resolve_deliverable,
     describe_overwritten_options,
@@ -21,10 +23,12 @@ from factorywager.migration.hook_fit import (
     find_unloadable,
     map_runtimes,
 )
+from factorywager.model.settings import BROKER_ENV
+from factorywager.project.folder_services import plan_service_record
 from factorywager.project.start_hooks.python_hooks import list_python_hooks
 from factorywager.project.start_hooks.switches import format_node_option
 from harness.command_line import CommandLine
-from migration.importing.workshop import OTHER, SECRET, import_files, write
+from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 from project.dotenv.checkout import COMMENT, Checkout
 from project.start_hooks.hook_files import plant_environment, plant_node_hook, plant_python_hook
 
@@ -127,6 +131,21 @@ def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -
     assert (done.status, "fw integrate" in done.err) == (0, False)
 
 
+def test_no_hook_is_offered_where_it_would_get_no_answer(shop: CommandLine) -> None:
+    import_files(shop, _ENV | _NODE)
+    write(
+        shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("[project]", '[project]\nmembers = ["a"]')}
+    )
+    write(shop, {"a/factorywager.toml": '[project]\nname = "a"\nservice = "unrelated"\n'})
+    assert "fw integrate" not in import_files(shop, {".env.local": f"OTHER_TOKEN={OTHER}\n"}, ".env.local")
+
+
+def test_agents_setup_does_not_put_a_hook_back(shop: CommandLine) -> None:
+    import_files(shop, _ENV | _PYTHON)
+    turn_on(shop, "emptied-python")
+    assert ["hook" in shop("setup", env=env).err for env in ({BROKER_ENV: "1"}, {})] == [False, True]
+
+
 def test_script_that_reads_the_file_is_named_with_the_hook_on(shop: CommandLine) -> None:
     turn_on(shop, "node")
     assert re.search("hook.*start.sh", import_files(shop, _ENV | _NODE | {"start.sh": "source .env\n"}))
@@ -198,10 +217,48 @@ def test_hook_is_certain_only_for_programs_of_its_runtime() -> None:
         assert {find_start_runtime(f"{name} run dev") for name in names.split()} == {runtime}
 
 
-@pytest.mark.parametrize(("options", "stays"), [("--dry-run --all", True), (".env.production", True), ("--all", False)])
-def test_python_hook_stays_while_a_file_is_imported(shop: CommandLine, options: str, stays: bool) -> None:
-    import_files(shop, _ENV | _PYTHON)
-    import_files(shop, {".env.production": f"API_TOKEN={OTHER}\n"}, ".env.production")
-    turn_on(shop, "python")
-    assert shop("import", "--undo", *options.split()).status == 0
-    assert bool(list_python_hooks(str(shop.directory))) == stays
+@pytest.mark.parametrize(
+    ("facts", "stays"),
+    [
+        ("imported restored", False),
+        ("imported", True),
+        ("imported restored failure", True),
+        ("imported restored status", True),
+        ("imported restored dry-run", True),
+        ("imported failure record", False),
+        ("manifest", False),
+        ("manifest dry-run", True),
+        ("", True),
+        ("all", False),
+        ("all file", True),
+        ("all service", True),
+        ("all app", True),
+        ("all migrate", True),
+    ],
+)
+def test_undo_turns_the_python_hook_off_only_if_the_import_ends(
+    checkout: Checkout, monkeypatch: pytest.MonkeyPatch, facts: str, stays: bool
+) -> None:
+    """The facts are the command's options, and what the undo restores, deletes or returns."""
+    root = checkout.root
+    checkout.add(COMMENT if "imported" in facts else {".env": "KEY=dev"}, members=["web"])
+    checkout.add({".env": "PORT=80"}, folder="web")
+    plant_python_hook(root / ".venv", root)
+    record = plan_service_record(str(root), "shop")
+    if "manifest" not in facts:
+        record.write()
+    monkeypatch.chdir("web" if "app" in facts else ".")
+
+    def undo() -> Mock:
+        if "restored" in facts:
+            checkout.write({".env": "KEY=dev"})
+        if "record" in facts:
+            record.undo()
+        if "manifest" in facts:
+            (root / "factorywager.toml").unlink()
+        return Mock(failure="failure" in facts or None, status="status" in facts, notes=[])
+
+    session = Mock(dry_run="dry-run" in facts, has_named_service="service" in facts, options=Mock(all="all" in facts))
+    session.command = "migrate" if "migrate" in facts else "import"
+    remove_unneeded_hooks(session, [".env"] * ("file" in facts), undo)
+    assert bool(list_python_hooks(str(root))) == stays

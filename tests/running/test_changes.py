@@ -127,6 +127,7 @@ def test_a_reference_inside_a_longer_value_is_completed_or_reported(shop):
     longer = read_reference(shop, "API_KEY") + "_2"
     given = ask(shop, OTHER=longer)
     assert given["OTHER"] == f"{KEY}_2"
+    assert "UNKNOWN" not in ask(shop, UNKNOWN="${FW_OTHER_KEY_0123ABCD}")
     assert "OTHER" in given[MARK].split(",")  # without a tag, so that the next launcher gets it sealed
     shop.do("set API_KEY", "back\\slash")
     assert "OTHER has a reference instead of a secret" in shop.fw(ASK, OTHER=longer).err
@@ -232,7 +233,9 @@ def test_the_audit_log_records_a_start_like_a_run(shop):
     assert start == run
 
 
-@pytest.mark.parametrize("outer", ["run --except API_KEY", "agent run"])
+@pytest.mark.parametrize(
+    "outer", ["run --except API_KEY", pytest.param("agent run", marks=[pytest.mark.long, pytest.mark.smoke])]
+)
 def test_nothing_is_answered_below_a_run_that_hides_the_mark(shop, outer):
     hidden = f"-u {MARK} -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
     script = f"env {hidden} sh -c 'fw {ASK} 2>&1; echo $?'; true"
@@ -284,8 +287,14 @@ def test_a_sealed_value_wins_and_is_marked_without_a_tag(shop):
     reference = read_reference(shop, "API_KEY")[2:-1]
     tagged = f"{reference}:{compute_tag(key, KEY.encode()).hex()}"
     assert {"DB_PASSWORD", "OTHER", tagged} <= {*given[MARK].split(",")}
+    assert "API_KEY" in ask(shop, API_KEY=seal(f"${{{reference}}}", key))[MARK].split(",")
     damaged = shop.fw(ASK, DB_PASSWORD=seal("changed", bytes(32)))
     assert (damaged.status, damaged.out, "DB_PASSWORD" in damaged.err) == (1, b"", True)
+
+
+def test_a_delivered_setting_is_not_marked_as_a_secret(user):
+    given = ask(turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n"})))
+    assert (given["PORT"], list_marked(given)) == ("3000", {"API_KEY", MARK})
 
 
 def test_a_value_that_depends_on_the_command_has_no_tag(user):

@@ -51,6 +51,7 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     assert not user.hook.parent.exists()
     assert read_state(user) == (False, True)
     user.do("integrate node")
+    assert (user.hook.parent / "hook/key").stat().st_mode & 0o777 == 0o600
     assert "Would turn off" in user.fw("integrate node --undo --dry-run").err
     assert read_state(user) == (True, True)
 

@@ -119,15 +119,22 @@ def test_conda_environment_counts_but_not_base(project):
     assert str(real) in project.do("integrate python --dry-run", CONDA_PREFIX=str(real))
 
 
-def test_python_that_skips_the_hook_is_an_error(project):
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("was_on", [False, True])
+def test_python_that_skips_the_hook_is_an_error(project, was_on):
+    if was_on:
+        project.do("integrate python")
     project.python.unlink()
-    project.write(".venv/bin/python", f'#!/bin/sh\nrm -f {project.site_packages}/fac*.pth\nexec "$0"3 "$@"\n')
+    project.write(
+        ".venv/bin/python", f'#!/bin/sh\n[ "$2" = -B ] || rm -f {project.site_packages}/fac*.pth\nexec "$0"3 "$@"\n'
+    )
     (project.root / ".venv/bin/python3").unlink()
     (project.root / ".venv/bin/python3").symlink_to(Path(sys.executable).resolve())
     done = project.fw("integrate python")
     assert done.status != 0
     assert "does not run factorywager_start.pth" in done.err
-    assert list_states(project) == [(False, True)]
+    assert list_states(project) == [(was_on, not was_on)]
 
 
 @pytest.mark.long
@@ -197,6 +204,7 @@ def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
 @pytest.mark.smoke
 def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
     hooked.directory = clone(hooked, "other")
+    assert hooked.fw("integrate python --dry-run ../shop/.venv", FACTORYWAGER_BROKER_ENV="1").status != 0
     hooked.do("integrate python --dry-run ../shop/.venv")
     manifest = hooked.directory / "factorywager.toml"
     before = manifest.read_text()
