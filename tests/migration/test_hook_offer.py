@@ -222,6 +222,7 @@ def test_hook_is_certain_only_for_programs_of_its_runtime() -> None:
     [
         ("imported restored", False),
         ("imported", True),
+        ("imported new-clone", True),
         ("imported restored failure", True),
         ("imported restored status", True),
         ("imported restored dry-run", True),
@@ -245,7 +246,7 @@ def test_undo_turns_the_python_hook_off_only_if_the_import_ends(
     checkout.add({".env": "PORT=80"}, folder="web")
     plant_python_hook(root / ".venv", root)
     record = plan_service_record(str(root), "shop")
-    if "manifest" not in facts:
+    if "manifest" not in facts and "new-clone" not in facts:
         record.write()
     monkeypatch.chdir("web" if "app" in facts else ".")
 

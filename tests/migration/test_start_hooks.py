@@ -181,6 +181,8 @@ def test_nothing_is_offered_without_an_environment_or_to_an_agent(user):
     assert "integrate" not in done.err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_failing_integration_leaves_the_import_successful(user, shell):
     write(user, ENV, PYTHON, {".venv/pyvenv.cfg": "home = /nowhere\n"})
     imported = shell.type("fw import", [MOVE, YES])

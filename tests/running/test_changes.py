@@ -16,7 +16,7 @@ from factorywager.project.start_hooks.sealing import compute_tag
 from factorywager.running.changes import _is_below_run
 from harness.mocks.prompter import Prompter
 from migration.importing.workshop import DJANGO
-from project.start_hooks.test_sealing import seal
+from project.start_hooks.hook_files import seal
 from rules.user import User, parse_environment
 
 pytestmark = pytest.mark.external
@@ -115,6 +115,8 @@ def test_a_variable_made_of_a_reference_gets_its_value(shop):
     assert "API_KEY" not in ask(shop, API_KEY="mine")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
     turn_on_hooks(import_project(user, SHOP, ".env", ".env.test"))
     assert ask(user, API_KEY=read_reference(user, "API_KEY", ".env.test"))["API_KEY"] == OTHER_KEY
@@ -157,6 +159,8 @@ def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
     assert "API_KEY" not in list_marked(ask(shop, API_KEY="mine"))
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_the_root_of_a_monorepo_answers_for_its_apps(user):
     files = {"package.json": json.dumps({"workspaces": ["apps/*"]})}
     for app, key in (("api", KEY), ("web", OTHER_KEY)):
@@ -173,6 +177,8 @@ def test_many_missing_values_make_a_short_error(shop):
     check_nothing_is_loaded(shop, "9 variables are missing", "setup")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_protected_value_brings_up_no_prompt(shop):
     shop.prepare_protection()
     shop.do("protect API_KEY")
@@ -194,6 +200,8 @@ def test_a_file_is_an_error_once_it_has_a_value(shop):
     check_nothing_is_loaded(shop, "TLS_KEY is passed as a file", "run")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
     user = User(tmp_path / "ada", keyring.start().bus)
     user.env |= {"FACTORYWAGER_STORE": "secret-service", "FACTORYWAGER_INTERACTIVE": "1", "DISPLAY": ":made-up"}
@@ -242,6 +250,8 @@ def test_nothing_is_answered_below_a_run_that_hides_the_mark(shop, outer):
     assert shop.do([*outer.split(), "--", "sh", "-c", script]) == "1\n"
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
     outer = parse_environment(shop.do("run -- env -0"))
     given = ask(shop)

@@ -13,7 +13,7 @@ from factorywager.running.options import Options
 from factorywager.running.sealed_values import restore_sealed_values
 from harness.command_line import CommandLine
 from migration.importing.workshop import SECRET, run_env
-from project.start_hooks.test_sealing import seal
+from project.start_hooks.hook_files import seal
 
 _LIMITS = (
     "--broker",

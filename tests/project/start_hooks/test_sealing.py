@@ -6,14 +6,10 @@ import os
 
 import pytest
 
-from factorywager.addons.integrations.start_hooks.factorywager_start import seal_value
 from factorywager.errors import CorruptError
-from factorywager.project.start_hooks.sealing import compute_tag, load_sealing_key, unseal_variables
+from factorywager.project.start_hooks.sealing import compute_tag, unseal_variables
 
-
-def seal(value: str, key: bytes | None = None) -> str:
-    key = key or load_sealing_key()
-    return seal_value(value.encode(), compute_tag(key, value.encode()), key)
+from .hook_files import seal
 
 
 def test_sealed_parts_of_a_longer_value_are_decrypted() -> None:

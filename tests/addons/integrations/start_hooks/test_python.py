@@ -223,6 +223,7 @@ def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
 def test_undo_of_one_environment_leaves_the_other(hooked):
     other = create_environment(hooked.home / "other")
     hooked.do("integrate python ../other")
+    assert (hooked.home / HOOKS / "hook/key").exists()
     assert hooked.fw("integrate python --undo ../missing").status == 2
     hooked.do("integrate python --undo .venv")
     assert not list(hooked.site_packages.glob("factorywager*"))
