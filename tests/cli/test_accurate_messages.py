@@ -10,7 +10,7 @@ from factorywager.cli.output import describe_error
 from factorywager.errors import AuthenticationError
 from harness.command_line import CommandLine
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 
 @pytest.fixture

@@ -59,6 +59,7 @@ def test_values_are_accepted_just_when_they_are_text_without_nul(raw: bytes) -> 
         assert require_storable(Secret(raw)).reveal() == text
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @given(st.text())
 def test_what_is_shown_can_be_printed_and_ordinary_text_is_left_alone(text: str) -> None:

@@ -19,7 +19,7 @@ from factorywager.formats.totp import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 
-pytestmark = [pytest.mark.long, pytest.mark.xdist_group("keepass_items")]
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("keepass_items")]
 
 RAW = b"made-up seed 0123456"
 SEED = b32encode(RAW).decode()
@@ -95,6 +95,7 @@ def found_values(database: Path) -> dict[str, FoundValue]:
     return {found.key: found for found in keepass.unlock(database.read_bytes(), database.name, "pw")}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("title", RESOLVED)
 def test_a_password_is_what_keepassxc_shows(title: str, database: Path, found_values: dict[str, FoundValue]) -> None:
     found = found_values[f"{title}.Password"]
@@ -123,6 +124,7 @@ def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, found_values: di
     assert Totp.parse(found_values[f"native{suffix}.TimeOtp-Secret{suffix}"].value).code_at(1_700_000_000) == code
 
 
+@pytest.mark.long
 def test_migrate_stores_or_names_everything(command: CommandLine, database: Path) -> None:
     done = command("migrate", "--secrets", str(database), "--json", stdin=b"pw\n")
     assert done.status == 20

@@ -37,6 +37,7 @@ def database() -> bytes:
     return kdbx.database()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_keepass_database(database: bytes) -> None:
     found_values = unlock(database, "any.kdbx")
@@ -121,6 +122,7 @@ def work(database: bytes, field: bytes, value: int) -> bytes:
     return header + sha256(header).digest() + database[end + 32 :]
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize(("field", "value"), [(b"I", 1 << 60), (b"M", 1 << 60), (b"I", 5 << 20)])
 def test_work_without_end_is_refused_before_it_is_begun(database: bytes, field: bytes, value: int) -> None:

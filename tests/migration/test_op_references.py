@@ -17,7 +17,7 @@ from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 from migration.importing.workshop import commit
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _FIELDS = {
     "op://dev/shop/token": "Xk29 #fjq'8Zm$",
@@ -65,6 +65,7 @@ def _run(command: CommandLine) -> dict[str, str]:
     return json.loads(done.out)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("package", [None, "next", "dotenv"])
 def test_import_stores_the_values_and_undo_restores_the_references(
     command: CommandLine, log: Path, package: str | None
@@ -113,6 +114,7 @@ def test_nothing_is_read_without_consent(command: CommandLine, log: Path) -> Non
     assert not log.exists()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("answer", "status"), [("y", 0), ("", 20)])
 def test_the_user_confirms_the_references(command: CommandLine, log: Path, answer: str, status: int) -> None:
     _write(command, "VAULT=dev\nTOKEN=op://$VAULT/shop/token\n")

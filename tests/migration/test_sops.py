@@ -16,7 +16,7 @@ from harness.command_line import CommandLine, Done
 from harness.parts import require_from_conda
 from harness.terminal import at_terminal
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _DUMP = [sys.executable, "-Ic", "import json, os; print(json.dumps(dict(os.environ)))"]
 _DOTENV = (
@@ -68,6 +68,7 @@ def _succeed(done: Done) -> str:
     return done.out.decode() + done.err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("encrypted_as", "name", "text"),
     [
@@ -117,6 +118,7 @@ def test_an_empty_value_does_not_stop_production(command: CommandLine) -> None:
     assert _run(command, "--profile", "production") == {"DB_PASSWORD": "Xk29"}
 
 
+@pytest.mark.long
 def test_a_changed_file_needs_force_and_undo_restores_the_value(command: CommandLine) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29old\nPORT=1\n")
     _succeed(command("import", "--except", "PORT"))
@@ -138,6 +140,7 @@ def test_variables_that_cannot_be_delivered_are_named(command: CommandLine) -> N
     assert _run(command) == {"GOOD": "Xk29"}
 
 
+@pytest.mark.long
 def test_beside_plain_files(command: CommandLine) -> None:
     before = _encrypt(command, ".env", "DB_PASSWORD=Xk29 #fjq8Zm\n")
     (command.directory / ".env.local").write_text("API_TOKEN=Rk3vQ9xLm2Rt7YwB\n")
@@ -205,6 +208,7 @@ def test_piped_values_that_are_misread_get_a_warning(command: CommandLine, value
     assert "PLAIN" not in done.err
 
 
+@pytest.mark.long
 def test_sops_can_prompt_at_the_terminal(command: CommandLine) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29\n")
     asking = "sh -c 'printf Key: >/dev/tty; head -n1 /dev/tty'"

@@ -64,6 +64,7 @@ def test_what_is_wiped_or_cleared_is_zero(make) -> None:
     assert not any(where._view)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @needs_linux
 def test_a_memory_scan_finds_a_value_only_if_pages_are_not_hidden(make) -> None:

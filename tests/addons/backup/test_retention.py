@@ -14,7 +14,7 @@ from factorywager.blocking import Secrets
 from harness.backups import KEY
 from harness.command_line import CommandLine
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _NAMES = ("db-password", "stripe-key", "github-token")
 
@@ -40,6 +40,7 @@ def _lose_vault(command: CommandLine) -> None:
         path.unlink()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("anew", [("one",), _NAMES, ("a", "b", "c", "d")], ids=["one", "same names", "more"])
 def test_the_last_backup_of_a_lost_store_stays(command: CommandLine, anew: tuple[str]) -> None:
     _fill(command, *_NAMES)

@@ -8,7 +8,7 @@ import pytest
 
 from harness.command_line import CommandLine
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _MANIFEST = """\
 [project]

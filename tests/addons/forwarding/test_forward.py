@@ -29,7 +29,7 @@ from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 Serve = Callable[..., CommandLine]
 
@@ -85,6 +85,7 @@ def test_mistakes_are_reported_before_anything_runs(machines: Machines, path: Pa
     assert machines.here("forward", str(path.parent), "true").status == 4
 
 
+@pytest.mark.long
 @pytest.mark.smoke
 def test_only_the_chosen_secrets_are_served(machines: Machines, serve: Serve) -> None:
     machines.store("com.factorywager.cli", {"shared": LOGIN, "private": PASSWORD})
@@ -98,6 +99,7 @@ def test_only_the_chosen_secrets_are_served(machines: Machines, serve: Serve) ->
     assert (TOKEN in listed, LOGIN in listed, PASSWORD in listed) == (True, True, False)
 
 
+@pytest.mark.long
 def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) -> None:
     there = serve()
     there.env["FACTORYWAGER_OFFLINE"] = "8h"
@@ -145,6 +147,7 @@ def test_values_from_every_kind_of_source_arrive(machines: Machines, serve: Serv
     assert [there("get", f"fw://com.example.shop/{name}").status for name in ("inner", "document")] == [4, 4]
 
 
+@pytest.mark.long
 def test_an_imported_project_works_under_another_name(machines: Machines, serve: Serve) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
@@ -158,6 +161,7 @@ def test_an_imported_project_works_under_another_name(machines: Machines, serve:
     assert there("get", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
 
 
+@pytest.mark.long
 def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve: Serve) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
@@ -168,6 +172,7 @@ def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve:
     assert machines.list_leaks() == []
 
 
+@pytest.mark.long
 def test_setup_prepares_a_fresh_clone(machines: Machines, serve: Serve) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
@@ -197,6 +202,7 @@ def import_mode_files(machines: Machines) -> None:
     shutil.copy(here / "factorywager.toml", machines.checkout)
 
 
+@pytest.mark.long
 def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve, path: Path) -> None:
     import_mode_files(machines)
     said = machines.here("forward", str(path.parent), "true").err
@@ -214,12 +220,14 @@ def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve
     assert (done.status, "not forwarded" in done.err) == (4, True), done.err
 
 
+@pytest.mark.long
 def test_a_profile_of_a_mode_file_is_forwarded_on_request(machines: Machines, serve: Serve) -> None:
     import_mode_files(machines)
     there = serve("--profile", "production")
     assert there("run", "--profile", "production", "printenv", "STRIPE_KEY").out.decode() == f"{LOGIN}\n"
 
 
+@pytest.mark.long
 def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serve) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
@@ -237,6 +245,7 @@ def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serv
     assert there("get", "API_TOKEN").out.decode() == f"{LOGIN}\n"
 
 
+@pytest.mark.long
 def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
     second = path.parent.with_name("second")
     inner = f"FACTORYWAGER_SOCKET={second}/socket; fw get API_TOKEN; fw get fw://com.example.shop/db-password"
@@ -244,6 +253,7 @@ def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
     assert done.out.decode().split() == [TOKEN, PASSWORD], done.err
 
 
+@pytest.mark.long
 def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines: Machines, serve: Serve) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
@@ -264,6 +274,7 @@ def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines:
     assert done.err.count("replace it on the machine that forwards it") == 2, done.err
 
 
+@pytest.mark.long
 def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines, serve: Serve) -> None:
     machines.store(HELPERS_SERVICE, {"git:https://u@laptop.example": LOGIN})
     there = serve("--secret", "git:https://laptop.example")

@@ -85,6 +85,7 @@ def test_the_guide_s_example(box: Box, machines: Machines) -> None:
     check_transcripts(text.replace(" devbox ", f" -F {box.config} box "), machines.here.shell)
 
 
+@pytest.mark.smoke
 def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: Machines) -> None:
     machines.store(HELPERS_SERVICE, {"git:https://u@git.example": LOGIN, "git:https://other.example": "made-up-other"})
     script = """
@@ -165,6 +166,7 @@ def test_access_ends_with_fw(number: signal.Signals, box: Box, machines: Machine
     assert (stale.status, "has ended" in stale.err) == (10, True), stale.err
 
 
+@pytest.mark.smoke
 def test_a_dropped_connection_ends_access(box: Box, machines: Machines) -> None:
     process, remote, local = box.connect()
     children = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()

@@ -12,7 +12,7 @@ from harness.command_line import CommandLine
 from harness.protection import PASSPHRASE, protect, reveal
 from harness.terminal import at_terminal
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 ALL = ("rotate", "--leaked", "--all")
 
@@ -40,6 +40,7 @@ def test_without_a_terminal_it_warns_lists_and_changes_nothing(fw: CommandLine) 
     assert fw("status").status == 0
 
 
+@pytest.mark.long
 def test_yes_rotates_what_needs_no_input_once(fw: CommandLine) -> None:
     keys = [fw("get", "jwt-signing-key").out]
     for _ in range(2):
@@ -49,6 +50,7 @@ def test_yes_rotates_what_needs_no_input_once(fw: CommandLine) -> None:
     assert read_steps(fw) == {"api-key": "replace", "jwt-signing-key": "done", "region": "replace", "stripe": "replace"}
 
 
+@pytest.mark.long
 def test_other_commands_tick_secrets_off(fw: CommandLine) -> None:
     fw(*ALL, "--yes")
     fw("set", "api-key", stdin=b"made-up-new")
@@ -58,6 +60,7 @@ def test_other_commands_tick_secrets_off(fw: CommandLine) -> None:
     assert read_steps(fw)["api-key"] == "done"
 
 
+@pytest.mark.long
 def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
     def answer(*dialogue: tuple[str, str]) -> int:
         terminal = at_terminal(fw, *ALL)
@@ -79,6 +82,7 @@ def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
     assert set(read_steps(fw, "--force", "--dry-run").values()) == {"replace"}
 
 
+@pytest.mark.long
 def test_a_protected_secret_is_ticked_off_after_one_prompt(command: CommandLine) -> None:
     secret = ("com.factorywager.cli", "jwt-signing-key")
     with closing(VaultStore()) as store:

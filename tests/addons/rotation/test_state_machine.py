@@ -116,6 +116,7 @@ def test_killed_before_some_steps(tmp_path: Path, undo: bool) -> None:
     assert campaign(door, door.make, undo=undo, steps=(7, 9)) == 2
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
 @pytest.mark.parametrize("kind", _FACTS)

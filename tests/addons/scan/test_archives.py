@@ -153,6 +153,7 @@ def test_an_archive_in_name_only_is_searched_as_it_is(
     assert len(search(tmp_path).findings) == 2
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)

@@ -103,6 +103,7 @@ def test_a_baseline_accepts_what_was_there_wherever_its_line_moves(command: Comm
     assert command("scan", "--baseline", "f", "--write-baseline", "g", ".").status == 2
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_scan_leaves_the_store_as_it_was(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)

@@ -114,6 +114,7 @@ def test_a_page_is_made_for_paper_too(command: CommandLine) -> None:
 # --- who can check it -----------------------------------------------------------------------
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("form", [(), ("--json",), ("--html",)], ids=["text", "json", "html"])
 def test_a_third_party_needs_the_public_key_and_no_store(

@@ -106,6 +106,7 @@ def _holding(value: bytes) -> int:
     return sum(value in bytes(each.view) for each in buffers)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @linux
 def test_a_canceled_scan_leaves_no_program_no_descriptor_and_no_value(

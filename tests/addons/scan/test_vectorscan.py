@@ -119,6 +119,7 @@ def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatc
     assert [set(text) for text in seen] == [{0}]
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_command_with_a_broken_engine_is_no_clean_report(command: CommandLine, tmp_path: Path) -> None:
     """In a process of its own, with the package on its path replaced: exit status, message, and no report."""

@@ -171,6 +171,7 @@ def _holders() -> int:
     return sum(map(_has_it, gc.get_objects()))
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_value_is_shown_and_forgotten() -> None:
     app = screen()

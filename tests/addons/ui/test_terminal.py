@@ -19,6 +19,7 @@ _VALUE = "made-up-9Xc4bY81"
 _PROGRAM = [sys.executable, "-m", "factorywager"]
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
@@ -39,6 +40,7 @@ def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
         assert title not in terminal.screen
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
     (tmux,) = require("tmux")

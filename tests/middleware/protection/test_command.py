@@ -107,6 +107,7 @@ def assert_protected(store: Store) -> None:
         assert {info.name: info.expires for info in run(operations.list(SERVICE))}[KEY.name] == EXPIRES
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("store", ["vault", "keyring"], indirect=True)
 def test_protect_leaves_no_readable_copy(fw: Fw, store: Store) -> None:

@@ -38,7 +38,7 @@ from .readers import (
     store_protected,
 )
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 FW = ("-m", "factorywager")
 REFERENCE = "fw://com.example.other/other-key"
@@ -128,6 +128,7 @@ def test_watch_restarts_without_another_prompt(shop: CommandLine) -> None:
     assert terminal.screen.count("Passphrase") == 1
 
 
+@pytest.mark.long
 def test_env_file_serves_after_one_prompt_that_can_be_interrupted(shop: CommandLine) -> None:
     terminal = start(shop, *FW, "env-file", "served")
     terminal.expect("Passphrase")
@@ -142,6 +143,7 @@ def test_env_file_serves_after_one_prompt_that_can_be_interrupted(shop: CommandL
     assert terminal.end() == 0
 
 
+@pytest.mark.long
 def test_hook_skips_protected_secrets_and_says_so_once(shop: CommandLine) -> None:
     assert shop("allow").status == 0
     update = 'eval "$(fw hook bash --update 2>> notes)"'
@@ -153,6 +155,7 @@ def test_hook_skips_protected_secrets_and_says_so_once(shop: CommandLine) -> Non
     assert (shop.directory / "notes").read_text().count("skipped STRIPE_KEY (protected)") == 1
 
 
+@pytest.mark.long
 def test_git_prompts_once_and_stores_no_plaintext_copy(command: CommandLine) -> None:
     store_protected(HELPERS_SERVICE, "git:https://example.test", STRIPE)
     git = f"git -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
@@ -182,6 +185,7 @@ def test_docker_login_as_another_user_stays_protected(command: CommandLine) -> N
         assert read_stored(store, HELPERS_SERVICE, find_name()).startswith("fw-protected:")
 
 
+@pytest.mark.long
 def test_imported_project_prompts_only_for_the_mode_in_use(command: CommandLine) -> None:
     (command.directory / "package.json").write_text('{"dependencies": {"next": "15.0.0"}}')
     (command.directory / ".env").write_text(f"API_TOKEN={PLAIN}\n")
@@ -218,6 +222,7 @@ def brokered(own_environment: None, tmp_path: Path) -> Iterator[Shop]:
     services.stop()
 
 
+@pytest.mark.long
 def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) -> None:
     store_protected(HELPERS_SERVICE, "git:https://example.test", STRIPE)
     curl = f'curl -s -o /dev/null -w "<%{{http_code}}>" -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}'
@@ -231,6 +236,7 @@ def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) ->
     assert not any(each in done.screen for each in (TOKEN, STRIPE, "fw-protected"))
 
 
+@pytest.mark.long
 def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(brokered.directory)
@@ -269,6 +275,7 @@ print("again", factorywager.blocking.resolve("STRIPE_KEY"))
     assert terminal.screen.count("Passphrase") == 1
 
 
+@pytest.mark.long
 def test_app_started_by_run_is_not_asked_again(shop: CommandLine) -> None:
     program = "import factorywager as f, factorywager.blocking as b; f.load(); f.load(override=True); "
     done = answer_once(shop, *FW, "run", "--", sys.executable, "-c", f"{program}print(b.resolve('SIGNING_KEY'))")
@@ -300,6 +307,7 @@ def test_python_keyring_backend_prompts(shop: CommandLine) -> None:
     assert STRIPE in done.screen
 
 
+@pytest.mark.long
 def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> None:
     store_protected("com.factorywager.cli", "stripe-key", STRIPE)
     terminal = start(command, *FW, "ui", TERM="xterm")
@@ -314,6 +322,7 @@ def test_ui_marks_the_secret_and_prompts_to_show_it(command: CommandLine) -> Non
     assert terminal.end() == 0
 
 
+@pytest.mark.long
 def test_ui_hides_a_protected_value_without_a_key_press(command: CommandLine) -> None:
     store_protected("com.factorywager.cli", "stripe-key", STRIPE)
     program = (
@@ -330,6 +339,7 @@ def test_ui_hides_a_protected_value_without_a_key_press(command: CommandLine) ->
     assert terminal.end() == 0
 
 
+@pytest.mark.long
 def test_one_prompt_names_the_secrets_of_all_apps(command: CommandLine) -> None:
     apps = {"web": ("WEB_TOKEN", STRIPE), "api": ("API_TOKEN", SIGNING)}
     files = {"package.json": '{"workspaces": ["apps/*"]}'}
@@ -345,6 +355,7 @@ def test_one_prompt_names_the_secrets_of_all_apps(command: CommandLine) -> None:
     assert all(each in done.screen for each in (STRIPE, SIGNING))
 
 
+@pytest.mark.long
 def test_imported_app_started_by_run_loads_without_a_prompt(command: CommandLine) -> None:
     Project(command, {"requirements.txt": "python-dotenv\n", ".env": f"API_TOKEN={STRIPE}\n"}, ())
     assert command("import", "--all").status == 0

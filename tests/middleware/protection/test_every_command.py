@@ -16,7 +16,7 @@ from harness.command_line import CommandLine
 
 from .readers import OTHER, PLAIN, SIGNING, STRIPE, create_shop, store_protected
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 LOCKED, INCOMPLETE = LockedError.exit_status, 21
 ANY = None  # the command belongs to another subject, or fails here for another reason

@@ -190,6 +190,7 @@ def tpm(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
             server.stop()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_tpm_checks_the_pin_and_locks_out(tmp_path: Path, plugin: Path, screen: Screen, tpm: str) -> None:
     screen.answers = ["1", PIN, PIN]

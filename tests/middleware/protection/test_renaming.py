@@ -6,7 +6,7 @@ import pytest
 
 from rules.user import User
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 
 def test_it_says_why_a_protected_version_is_lost(tmp_path):

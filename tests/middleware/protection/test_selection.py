@@ -86,6 +86,7 @@ def test_the_team_file_a_dotenv_line_and_the_environment_are_named(shop: Command
         assert f"Not protected: AUTH_SECRET in {place}" in said
 
 
+@pytest.mark.smoke
 def test_a_shared_secret_is_not_listed_as_protected(shop: CommandLine) -> None:
     _succeed(shop, "team", "init", "alice")
     _succeed(shop, "team", "push", "AUTH_SECRET")

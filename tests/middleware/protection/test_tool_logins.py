@@ -62,6 +62,7 @@ def protect_login(shop: Shop, name: str, service: str = HELPERS_SERVICE) -> None
         protection.protect(store, service, name, TOKEN)
 
 
+@pytest.mark.smoke
 @long
 @pytest.mark.parametrize(("tool", "service", "name", "text"), LOGINS)
 def test_protect_deletes_released_undo_data(shop: Shop, tool: str, service: str, name: str, text: str) -> None:
@@ -117,6 +118,7 @@ def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) ->
     assert shop.reveal(name, HELPERS_SERVICE) == "made-up-new-token"
 
 
+@pytest.mark.smoke
 @long
 @pytest.mark.parametrize("is_reference", [False, True])
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from harness.parts import require
 from harness.process import eventually
 from harness.terminal import Terminal
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 ASK = """
 import os, sys

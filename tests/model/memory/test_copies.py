@@ -106,6 +106,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("code", [BLOCKING, ASYNCIO], ids=["blocking", "asyncio"])
 def test_one_locked_copy_while_leased_and_none_before_or_after(
@@ -147,6 +148,7 @@ def test_many_leases_by_threads_and_tasks_leave_none(case: Case, start: Callable
     assert occurrences(_reach(child, "ended"), case.needle) == []
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_lease_that_fails_leaves_none(case: Case, start: Callable[[str], Process]) -> None:
     child = start(

@@ -150,6 +150,7 @@ def test_a_core_dump_during_a_lease_has_no_key(lease: tuple[Process, bytes], dum
     assert not any(copies for _, copies in found), found
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_key_in_ordinary_memory_is_found(dump: Callable[[int], bytes]) -> None:
     """The positive control, for each form that is searched for."""

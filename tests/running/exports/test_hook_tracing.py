@@ -8,9 +8,10 @@ from harness.command_line import CommandLine
 
 from .test_hook import _VALUE, _run, project  # noqa: F401
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("project")]
+pytestmark = [pytest.mark.external, pytest.mark.usefixtures("project")]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("shell", "tracing"),
     [("bash", "set -x"), ("bash", "set -xv"), ("zsh", "set -xv"), ("fish", "set -g fish_trace 1")],

@@ -11,7 +11,7 @@ from factorywager.model.settings import DELIVERED_VARIABLE
 from harness.command_line import CommandLine, Done
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 _MAIL, _PAGER = "Mq2Hn8Xc4Lp7Rt1Yb5Zs", "Pz5Kd3Vb9Nm2Tg6Wq8Lx"
 _FILES = {
@@ -46,6 +46,7 @@ def _run_step(shop: CommandLine, options: str = "", **env: str) -> Done:
     return done
 
 
+@pytest.mark.long
 def test_each_step_of_a_job_has_its_own_profile(shop: CommandLine) -> None:
     script = "SHOW; fw run -- SHOW; fw run --profile production -- SHOW"
     _run_step(shop)
@@ -75,6 +76,7 @@ def test_later_steps_need_not_have_the_store(shop: CommandLine) -> None:
     assert shop("run", "--", "true").status == 3
 
 
+@pytest.mark.long
 def test_a_team_project_that_was_not_imported(command: CommandLine) -> None:
     write(command, {"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[profiles.production]\n'})
     assert command("team", "init", "ada").status == 0
@@ -86,11 +88,13 @@ def test_a_team_project_that_was_not_imported(command: CommandLine) -> None:
     assert _run_script(command, show) == [[OTHER]]
 
 
+@pytest.mark.long
 def test_a_second_export_replaces_the_first(shop: CommandLine) -> None:
     exports = [f'eval "$(fw export --secrets {options})"; SHOW\n' for options in ("", "--profile production", "")]
     assert _run_script(shop, "".join(exports)) == [_DEVELOPMENT, _PRODUCTION, _DEVELOPMENT]
 
 
+@pytest.mark.long
 def test_an_export_removes_nothing_that_it_does_not_select(shop: CommandLine) -> None:
     script = 'eval "$(fw export --secrets --profile production)"\n'
     script += 'eval "$(fw export --only DB_HOST)"; SHOW; eval "$(fw export)"; SHOW'
@@ -99,6 +103,7 @@ def test_an_export_removes_nothing_that_it_does_not_select(shop: CommandLine) ->
     assert after_settings == [OTHER, "localhost", "localhost:5432", _PAGER, ""]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("options", ["--secrets", ""])
 def test_the_callers_setting_survives_in_a_shell(shop: CommandLine, options: str) -> None:
     script = f'export DB_HOST=ci-db; fw run -- SHOW; eval "$(fw export {options})"; SHOW'
@@ -145,6 +150,7 @@ def test_redirecting_to_a_dotenv_file_is_an_error(shop: CommandLine, line: str, 
     assert (done.status, message in done.err, read(shop, name)) == (2, True, expected), done.err
 
 
+@pytest.mark.long
 def test_other_files_and_the_suggested_option_work(shop: CommandLine) -> None:
     export = "fw export --secrets --format dotenv"
     _run_script(shop, f"{export} > .env.docker; {export} -o .env --force")

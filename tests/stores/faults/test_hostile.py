@@ -285,6 +285,7 @@ def _answer_anything(inputs: int, seed: int, monkeypatch: pytest.MonkeyPatch) ->
     assert _grown(before) < MOST_MEBIBYTES
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_daemons_answer_anything(monkeypatch: pytest.MonkeyPatch) -> None:
     _answer_anything(300, 1, monkeypatch)

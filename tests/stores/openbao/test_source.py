@@ -53,6 +53,7 @@ def test_the_user_s_entries_log_in_at_the_server_of_the_file(server: Development
     shop.resolver.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_project_that_nobody_allowed_sends_no_login_anywhere(server: Development, login: dict[str, str]) -> None:
     outcome = _shop(server, login, allowed=False).outcomes()["DB"]

@@ -153,6 +153,7 @@ def test_replaced_during_the_calls_it_answers_or_fails_them_in_time(daemon: Daem
     assert recovered == crowd.right
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_stopped_it_ends_every_verb_at_its_deadline(daemon: Daemon, crowd: Crowd) -> None:
     daemon.freeze()

@@ -16,7 +16,7 @@ from harness.parts import require
 from harness.team import begin
 from harness.terminal import at_terminal
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 GET = ("get", "token", "--store", "team")
 
@@ -43,6 +43,7 @@ def run_age(command: CommandLine, *arguments: str, stdin: bytes = b"") -> bytes:
     ).stdout
 
 
+@pytest.mark.long
 def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandLine, plugin: Path) -> None:
     begin(command)
     public = write_key(command)
@@ -65,6 +66,7 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
     assert command(*GET).out.strip() == b"made-up"
 
 
+@pytest.mark.long
 def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: CommandLine, plugin: Path) -> None:
     begin(command)
     file = command.directory / TEAM_FILE_NAME
@@ -92,6 +94,7 @@ def test_a_team_identity_without_its_public_key_is_explained(command: CommandLin
     assert (done.status, "# Recipient:" in done.err) == (2, True), done.err
 
 
+@pytest.mark.long
 def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Path) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     public, (native, other) = write_key(command), create_age_key()

@@ -209,6 +209,7 @@ def test_an_entry_without_a_value_is_damage_and_not_missing(pristine: Path) -> N
     store.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_another_vaults_database_is_refused(pristine: Path, home: Path, tmp_path: Path) -> None:
     shutil.copytree(pristine, home)

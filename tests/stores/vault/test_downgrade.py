@@ -313,6 +313,7 @@ def test_nobody_is_told_to_change_the_mode_of_a_device(command: CommandLine) -> 
 # --- the kernel's keyring ---------------------------------------------------------------------
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("calls", range(8))
 def test_a_kill_leaves_no_kernel_key_without_a_timeout(

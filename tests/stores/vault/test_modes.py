@@ -270,6 +270,7 @@ def test_unlock_and_lock(vault: VaultStore, passphrase_file: Path, monkeypatch: 
     assert run(admin(vault).status(terms())).locked
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_an_unlocked_vault_locks_itself(
     vault: VaultStore, passphrase_file: Path, monkeypatch: pytest.MonkeyPatch

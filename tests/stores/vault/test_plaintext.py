@@ -23,6 +23,7 @@ def search(home: Path, word_list: list[bytes] = WORDS) -> list[tuple[str, bytes]
     return [(path.name, word) for path in home.iterdir() for word in word_list if word in path.read_bytes()]
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_no_file_shows_a_name_or_a_value(home: Path) -> None:
     vault = VaultStore(home, os_store=MemoryStore(), passphrase=ask(PHRASE))

@@ -200,6 +200,7 @@ def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
     assert (done.status, "/.git in the sandbox: it is a symbolic link" in done.err) == (2, True)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("system", "said"),

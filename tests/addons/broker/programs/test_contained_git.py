@@ -276,6 +276,7 @@ def test_files_survive_a_prune_while_the_sandbox_runs(repository: Repository) ->
     assert repository.inside("cat /var/tmp/made-up/file").out == b"work\n"
 
 
+@pytest.mark.smoke
 def test_a_manifest_without_rules_cannot_hand_out_a_value(repository: Repository) -> None:
     manifest = """'[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\nsecret = false'"""
     repository.inside(f"echo {manifest} > factorywager.toml")
@@ -302,6 +303,7 @@ def test_a_changed_team_file_is_reported(repository: Repository, script: str, na
     assert f"warning: {name} changed while the sandbox ran; review the change with git" in repository.inside(script).err
 
 
+@pytest.mark.smoke
 def test_the_command_cannot_change_the_record_of_team_files(
     repository: Repository, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -113,6 +113,7 @@ def test_a_command_in_a_pipeline_can_prompt_on_the_terminal(shop: Shop) -> None:
     assert terminal.end() == 0
 
 
+@pytest.mark.smoke
 def test_the_command_cannot_type_into_the_terminal(shop: Shop) -> None:
     script = (
         r"""for (0x5412, 0x541C) { $key = "x"; print ioctl(STDIN, $_, $key) ? "typed\n" : "errno ${\($! + 0)}\n" }"""

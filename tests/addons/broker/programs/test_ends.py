@@ -140,6 +140,7 @@ def test_a_command_that_is_not_there_leaves_nothing(shop: Shop) -> None:
     assert shop.behind("no-such-command").status == 127
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("is_given", [False, True])
 def test_scan_finds_no_value_in_any_process_or_file(shop: Shop, is_given: bool) -> None:
     """A program that is given the value itself is found, so the search would find any other copy."""

@@ -15,7 +15,7 @@ from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 from harness.protection import protect
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
 
@@ -54,6 +54,7 @@ def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path
     assert (done.status, [each["names"] for each in json.loads(done.out)["findings"]]) == (0, [["fw://a/open"]])
 
 
+@pytest.mark.long
 def test_the_advice_works_for_a_file_whose_secret_is_protected(command: CommandLine, laptop: Path) -> None:
     (project := laptop / "shop").mkdir()
     (project / "factorywager.toml").write_text('[project]\nname = "shop"\nservice = "a"\n')
@@ -80,6 +81,7 @@ def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
     assert (done.status, "Not checked: the vault" in done.err) == (21, True), done.err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["it's $a (b) é", "new\nline\x1b"])
 def test_the_command_in_the_table_works_for_odd_paths(name: str, command: CommandLine, laptop: Path) -> None:
     (laptop / name).mkdir()

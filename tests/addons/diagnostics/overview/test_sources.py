@@ -16,7 +16,7 @@ from factorywager.cli.reader import parse_options
 from factorywager.model import Ref
 from harness.command_line import CommandLine
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 TOKEN = "madeUp8d7f6g5h4j3k2l1ZxQ"
 PROJECT = '[project]\nname = "shop"\nservice = "local.shop"\n'
@@ -34,6 +34,7 @@ def shared(command: CommandLine) -> CommandLine:
     return command
 
 
+@pytest.mark.long
 def test_status_shows_the_team_s_secrets(shared: CommandLine) -> None:
     done = shared("status")
     assert (done.status, done.err.splitlines()[0].partition(": ")[2]) == (0, "1 secret, no problems found.")
@@ -71,6 +72,7 @@ def test_status_covers_other_profiles(command: CommandLine) -> None:
     assert (report["missing"], report["found"][0]["service"]) == (["A"], "local.shop/staging")
 
 
+@pytest.mark.long
 @pytest.mark.filterwarnings("ignore:no system keyring")
 def test_an_action_goes_to_the_store_of_its_row(shared: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     manifest = shared.directory / "factorywager.toml"

@@ -31,7 +31,7 @@ from .integrating import done_by, integrate, prepared, texts_of
 from .programs import Place
 from .test_any_configuration import unasked  # noqa: F401
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("unasked")]
+pytestmark = [pytest.mark.external, pytest.mark.usefixtures("unasked")]
 
 _AUTH = b64encode(b"ada:made-up-1").decode()
 # The file with the credential, if the tool has one.

@@ -85,7 +85,7 @@ def test_an_imported_server_gets_its_tokens(name: str, level: str, tmp_path: Pat
         assert not any(map(machine.model.has_seen, (IN_ENV, IN_ARGS, TOKEN)))
 
 
-@pytest.mark.parametrize("name", AGENTS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name == "codex")) for name in AGENTS])
 def test_an_imported_server_works_behind_the_broker(name: str, tmp_path: Path) -> None:
     with Workstation(tmp_path) as machine:
         agent = machine.install_agent(name)

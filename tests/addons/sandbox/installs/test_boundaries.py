@@ -30,6 +30,7 @@ def _read_tree(directory: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file()}
 
 
+@pytest.mark.smoke
 def test_secret_files_are_hidden_and_survive(machine: Isolated) -> None:
     require("git")
     project = machine.directory
