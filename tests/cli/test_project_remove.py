@@ -9,7 +9,7 @@ import pytest
 
 from harness.command_line import CommandLine
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 VALUE = "Vx8Rm2Kq9TzLw4aa"
 _MANIFEST = '[project]\nname = "shop"  # keep this\n\n[profiles.staging]\n\n[secrets.KEPT]\nrequired = false\n'
@@ -35,6 +35,7 @@ def test_it_undoes_add_and_the_project_stays_trusted(project: CommandLine) -> No
     assert not json.loads(project("allow", "--json").out)["changed"]
 
 
+@pytest.mark.long
 def test_values_remain_until_the_printed_commands_are_run(project: CommandLine) -> None:
     for options in ("", "--profile staging"):
         assert project.shell(f"printf {VALUE} | fw set API_TOKEN {options}").status == 0

@@ -18,7 +18,7 @@ from harness.terminal import Terminal
 from .situations import make_value, write_project
 from .user import User, parse_environment
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 OLD, NEW, OTHER = make_value("old"), make_value("new"), make_value("other")
 APPS = {
@@ -101,6 +101,7 @@ def answer_at_terminal(user, line, question, answer):
     assert terminal.end() == 0, terminal.screen
 
 
+@pytest.mark.long
 @pytest.mark.smoke
 def test_set_fills_a_blank_line_on_each_default_store(user):
     file = import_shop(user)
@@ -151,6 +152,8 @@ def test_rotating_or_restoring_links_a_blank_line(ann, line):
     assert start_app(ann)[0]["API_TOKEN"] == ann.do("get -n API_TOKEN") != OTHER
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_protected_value_is_linked_without_a_prompt(ann):
     file = import_shop(ann, "dotenv_values")
     ann.prepare_protection()
@@ -171,6 +174,7 @@ def test_a_script_never_replaces_a_typed_value_or_switches_a_line_on(ann, line, 
     assert file.read_bytes() == before
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("answer", ["y", ""])
 @pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
 def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
@@ -189,6 +193,7 @@ def test_yes_keeps_a_typed_value_without_a_question(ann):
     assert start_app(ann)[0]["API_TOKEN"] == OTHER
 
 
+@pytest.mark.long
 def test_setup_offers_to_replace_a_teammates_old_value(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
@@ -338,6 +343,7 @@ def test_moving_renames_the_variable_with_its_rules(ann, loader):
     assert "Mailgun" in ann.do("project explain SMTP_TOKEN")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["MAIL_PASSWORD", "NEW_TOKEN", "API_TOKEN"])
 @pytest.mark.parametrize("has_file", [True, False])
 def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
@@ -380,6 +386,7 @@ def test_a_script_may_still_declare_and_remove_after_moving(ann, loader):
     assert ann.fw("project add NEW_TOKEN").status == 12
 
 
+@pytest.mark.long
 def test_moving_at_a_terminal_removes_the_old_declaration(ann):
     import_shop(ann)
     answer_at_terminal(ann, "secret move API_TOKEN NEW_TOKEN", "Add NEW_TOKEN to the manifest", "")
@@ -396,6 +403,7 @@ def test_moving_keeps_a_line_switched_off(ann, loader):
     assert not {"API_TOKEN", "NEW_TOKEN"} & start_app(ann)[0].keys()
 
 
+@pytest.mark.long
 def test_moving_leaves_another_profiles_value_and_can_be_reversed(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     for old, new in (("API_TOKEN", "NEW_TOKEN"), ("NEW_TOKEN", "API_TOKEN")):
@@ -486,6 +494,7 @@ def test_a_manifest_that_lists_its_dotenv_variables_gains_the_new_one(ann):
     assert start_app(ann)[0]["MAIL_PASSWORD"] == NEW
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("loader", "name"), [("load_dotenv", "MAIL_PASSWORD"), ("dotenv_values", "NEW_TOKEN")])
 def test_run_says_once_that_a_shared_value_needs_its_line(ann, loader, name):
     import_shop(ann, loader)
@@ -500,6 +509,7 @@ def test_run_says_once_that_a_shared_value_needs_its_line(ann, loader, name):
     assert start_app(bob)[0][name] == NEW
 
 
+@pytest.mark.long
 def test_pulling_by_name_links_a_blank_line(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
@@ -509,6 +519,7 @@ def test_pulling_by_name_links_a_blank_line(ann):
     assert start_app(bob)[0]["MAIL_PASSWORD"] == NEW
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("line", ["team pull --yes", "store sync --yes"])
 def test_pulling_everything_adds_missing_lines_and_names_blank_ones(ann, line):
     import_shop(ann, "dotenv_values")
@@ -523,6 +534,7 @@ def test_pulling_everything_adds_missing_lines_and_names_blank_ones(ann, line):
     assert (values["NEW_TOKEN"], values["MAIL_PASSWORD"]) == (NEW, "")
 
 
+@pytest.mark.long
 def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
@@ -536,6 +548,7 @@ def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
     assert "API_TOKEN" not in start_app(bob)[0]
 
 
+@pytest.mark.long
 def test_restoring_a_backup_adds_the_missing_line(ann):
     file = import_shop(ann, "dotenv_values")
     backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
@@ -546,6 +559,7 @@ def test_restoring_a_backup_adds_the_missing_line(ann):
     assert start_app(ann)[0]["API_TOKEN"] == OLD
 
 
+@pytest.mark.long
 def test_a_job_that_copies_the_example_is_told_to_run_setup(ann):
     import_shop(ann, "dotenv_values")
     job = share_with_bob(ann)
@@ -556,6 +570,8 @@ def test_a_job_that_copies_the_example_is_told_to_run_setup(ann):
     assert start_app(job)[0]["API_TOKEN"] == OLD
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
     import_shop(ann)
     job = share_with_bob(ann)
@@ -566,6 +582,7 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
     assert (values["API_TOKEN"], values["MAIL_PASSWORD"]) == (OLD, NEW)
 
 
+@pytest.mark.long
 def test_a_teammate_without_the_profiles_file_is_told(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\nPORT=80\n")
     bob = share_with_bob(ann)

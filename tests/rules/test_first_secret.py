@@ -13,7 +13,7 @@ from .situations import write_project
 from .test_changes import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
 from .user import User
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 EXAMPLE = "DB_PASSWORD=minioadmin\nOPENAI_API_KEY=\nPORT=8000\n"
 
@@ -39,6 +39,7 @@ def read_files(user):
     return {path: path.read_bytes() for path in (*paths, *user.home.rglob("service"))}
 
 
+@pytest.mark.long
 @each_loader
 def test_set_reaches_the_app_and_a_teammate(ann, loader):
     commit_shop(ann, make_app(loader=loader))
@@ -108,6 +109,7 @@ def test_a_terminal_is_asked_first(ann, answer, is_set_up):
     assert (ann.directory / "factorywager.toml").exists() is is_set_up
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("api_text", [EXAMPLE, f"OPENAI_API_KEY={OLD}\n"])
 def test_each_app_of_a_monorepo_is_set_up(ann, api_text):
     commit_shop(ann, make_app(api_text, folder="apps/api/") | make_app(folder="apps/web/"))

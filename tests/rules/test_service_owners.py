@@ -180,7 +180,6 @@ def test_an_import_before_the_first_commit_owns_the_service(ada):
     assert ada.fw(READ).status == 4
 
 
-@pytest.mark.long
 def test_a_release_left_only_a_folder_record_or_none(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     ada.do("import --yes")
@@ -244,6 +243,7 @@ def import_monorepo(user, folder, value):
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_two_monorepos_keep_their_apps_apart(ada, tmp_path):
     import_monorepo(ada, "one", MINE)
     import_monorepo(ada, "two", THEIRS)
@@ -327,7 +327,6 @@ def test_another_service_needs_allow(ada, case):
     assert ada.do(READ).strip() == MINE
 
 
-@pytest.mark.long
 def test_a_project_named_like_a_tools_entry_does_not_get_it(ada):
     entry = "git:https://example.com"
     ada.do("helper git store", f"protocol=https\nhost=example.com\nusername=ada\npassword={MINE}\n")
@@ -337,7 +336,6 @@ def test_a_project_named_like_a_tools_entry_does_not_get_it(ada):
     assert ada.do(READ).strip() == MINE
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "manifest",
     [

@@ -144,7 +144,6 @@ def test_relatives_keep_their_targets_and_strangers_get_none(ada, case, is_old):
     assert read_host(ada, "host") == NEW
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_clone_in_the_owners_place_gets_no_targets(ada, is_old):
     create_owner(ada)

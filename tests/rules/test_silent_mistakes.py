@@ -10,7 +10,7 @@ from .user import User
 
 __all__ = ["alice", "bob"]
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 DEV, LIVE = map(make_value, ("dev", "live"))
 DECLARE = "to the manifest for `fw run`? [Y/n]: "
@@ -40,6 +40,7 @@ def mistype(user, line, question, typed):
     return terminal.end(), " ".join(terminal.screen.split())
 
 
+@pytest.mark.long
 def test_a_mistyped_answer_is_asked_again(carol):
     assert mistype(carol, "set CLIENT_SECRET", DECLARE, "\x04")[0] != 0
     assert "Answer yes or no." in mistype(carol, "set CLIENT_SECRET", DECLARE, "y\n")[1]
@@ -50,11 +51,13 @@ def test_a_mistyped_answer_is_asked_again(carol):
     assert read_value(carol, "SESSION_SECRET") == NEW
 
 
+@pytest.mark.long
 def test_a_mistyped_answer_about_the_team_is_asked_again(alice, bob):
     assert "Answer yes, no or mine." in mistype(alice, "set API_KEY", REPLACE, "y\n")[1]
     assert alice.do("get API_KEY --store team").strip() == NEW
 
 
+@pytest.mark.long
 def test_declining_to_declare_says_how_to_change_that(carol):
     screen = answer(carol, "set CLIENT_SECRET", DECLARE, "n")
     assert screen.endswith(
@@ -65,6 +68,7 @@ def test_declining_to_declare_says_how_to_change_that(carol):
     assert read_value(carol, "CLIENT_SECRET") == NEW
 
 
+@pytest.mark.long
 def test_a_blank_secret_of_the_profile_has_a_row_in_the_plan(carol):
     for _ in range(2):
         assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(carol.do(PUSH).split())
@@ -74,6 +78,7 @@ def test_a_blank_secret_of_the_profile_has_a_row_in_the_plan(carol):
     assert read_value(carol, "SESSION_SECRET", PRODUCTION) == NEW
 
 
+@pytest.mark.long
 def test_push_warns_of_a_value_that_a_removed_member_knows(alice, bob):
     dry_run = PUSH.replace("--yes", "--dry-run")
     assert "warning" not in alice.fw(dry_run).err
@@ -133,6 +138,7 @@ def test_setup_names_the_placeholder_of_a_production_secret(carol):
     assert read_value(carol, "OAUTH_SECRET") == NEW
 
 
+@pytest.mark.long
 def test_an_outsider_s_delete_keeps_the_line_of_the_team_s_value(alice, bob):
     alice.do("team restrict production")
     alice.shell("git add -f .env.production")

@@ -55,7 +55,6 @@ def test_set_creates_the_profile_and_keeps_every_line(command: CommandLine, name
     assert "already allowed" in command("allow").err
 
 
-@pytest.mark.long
 def test_an_app_of_a_monorepo_gets_the_profile_itself(command: CommandLine, manifest) -> None:
     assert command.shell("git init -q").status == 0
     command.directory /= "web"

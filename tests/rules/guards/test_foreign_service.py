@@ -1,0 +1,166 @@
+"""Commands in a clone that names another repository's service get neither its secrets nor its records."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from contextlib import closing
+
+import pytest
+
+from factorywager.api import in_project
+from factorywager.flow.blocking import run
+from factorywager.operations import Operations
+from factorywager.project.service_owners import read_record
+from factorywager.stores.registry import open_store
+from harness.backups import KEY
+from harness.parts import require_from_conda
+from rules.test_service_owners import MANIFEST, MINE, THEIRS, clone_stranger, commit, create, enter, read_owners_value
+from rules.test_service_records import SYNCED, create_team, keep_apart, read_records
+
+pytestmark = pytest.mark.external
+
+DENIED = 4
+
+
+@pytest.fixture
+def owner(ada):
+    create(ada, "api")
+    ada.do("set API_KEY", MINE)
+    return ada
+
+
+def write_dotenv(user, value=THEIRS, name="API_KEY"):
+    (user.directory / ".env").write_text(f"{name}={value}\n")
+
+
+def is_shared():
+    return bool(read_record("local.api")["shared"])
+
+
+def test_only_a_service_that_the_user_has_typed_is_exempt(owner):
+    clone_stranger(owner)
+    for line in ("get API_KEY", "delete API_KEY --yes", "list", "status", "export --secrets", "check"):
+        assert owner.fw(line).status == DENIED, line
+    assert owner.fw("export --secrets", FACTORYWAGER_SERVICE="local.blog").status == DENIED
+    assert owner.do("get fw://local.api/api-key").strip() == read_owners_value(owner) == MINE
+    owner.do("secret history fw://local.api/api-key")
+    owner.do("status --all")
+
+
+def test_the_library_does_not_read_the_owners_secret(owner):
+    def read():
+        return run(in_project.get(operations, "api-key"))
+
+    with closing(Operations(open_store())) as operations:
+        assert read() == MINE
+        clone_stranger(owner)
+        assert read() is None
+
+
+def test_a_monorepos_root_does_not_reach_a_foreign_service_of_an_app(ada):
+    create(ada, "api", MANIFEST.replace("local.api", "local.web"))
+    ada.do("set API_KEY", MINE)
+    (enter(ada, "published/web") / "factorywager.toml").write_text(MANIFEST.replace("local.api", "local.web"))
+    clone_stranger(ada, '[project]\nname = "shop"\nservice = "local.shop"\nmembers = ["web"]\n')
+    for line in ("get API_KEY", "list --show", "export --secrets"):
+        assert MINE not in ada.fw(line).out.decode(), line
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_the_owners_syncs_and_rotation_are_out_of_reach(ada):
+    create(ada, "api", SYNCED)
+    ada.do("set API_KEY", MINE)
+    for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
+        ada.do(line)
+    before = read_records(ada, "syncs"), read_records(ada, "rotations"), read_owners_value(ada)
+    create_team(ada, "demo", THEIRS, SYNCED)
+    keep_apart(ada)
+    ada.do("allow")
+    assert "API_KEY" not in ada.do("rotate --status").upper().replace("-", "_")
+    for line in ("store sync --undo --dry-run", "store sync --status", "rotate --leaked --all", "team push --yes"):
+        assert ada.fw(line).status == DENIED, line
+    assert (read_records(ada, "syncs"), read_records(ada, "rotations"), read_owners_value(ada)) == before
+
+
+def test_a_clone_rotates_its_teams_value_and_not_the_owners(owner):
+    create_team(owner, "demo", MINE)
+    owner.do("rotate API_KEY --driver generated --store team")
+    assert owner.do("get API_KEY --store team").strip() != MINE
+    owner.do("rotate --undo --store team")
+    assert owner.do("get API_KEY --store team").strip() == read_owners_value(owner) == MINE
+
+
+@pytest.mark.parametrize("line", ["import --force --yes", "secret migrate .env --force"])
+def test_an_import_does_not_fill_another_repositorys_service(owner, line):
+    clone_stranger(owner)
+    write_dotenv(owner)
+    assert owner.fw(line).status == DENIED
+    owner.fw(f"{line} --service local.blog")
+    assert (is_shared(), read_owners_value(owner)) == (False, MINE)
+
+
+@pytest.mark.parametrize(("line", "shares"), [("import --yes", True), ("secret migrate .env", False)])
+def test_naming_the_service_shares_it_only_with_a_new_manifest(owner, line, shares):
+    enter(owner, "blog")
+    write_dotenv(owner, name="BLOG_TOKEN")
+    commit(owner)
+    owner.do(f"{line} --service local.api --dry-run")
+    assert not is_shared()
+    owner.do(f"{line} --service local.api")
+    assert is_shared() == (owner.directory / "factorywager.toml").exists() == shares
+
+
+def test_an_import_from_sops_claims_its_service_and_no_other(ada, monkeypatch):
+    def import_encrypted(value):
+        write_dotenv(ada, value)
+        ada.shell(f"sops encrypt --in-place --age {KEY.public} .env")
+        return ada.fw("import --yes --force").status
+
+    monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
+    monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
+    enter(ada, "api")
+    commit(ada)
+    assert import_encrypted(MINE) == 0
+    assert read_record("local.api")
+    clone_stranger(ada)
+    assert (import_encrypted(THEIRS), read_owners_value(ada)) == (DENIED, MINE)
+
+
+def test_an_import_chooses_a_service_that_has_no_owner(owner):
+    enter(owner, "work/api")
+    write_dotenv(owner)
+    commit(owner)
+    owner.do("import --yes")
+    assert (owner.do("get API_KEY").strip(), read_owners_value(owner)) == (THEIRS, MINE)
+
+
+@pytest.fixture
+def imported(ada):
+    enter(ada, "api")
+    write_dotenv(ada, MINE)
+    commit(ada)
+    ada.do("import --yes")
+    return ada
+
+
+@pytest.mark.parametrize("has_manifest", [True, False])
+def test_a_clone_in_the_owners_place_cannot_undo_the_import(imported, has_manifest):
+    shutil.move(imported.directory, imported.home / "moved")
+    clone_stranger(imported, folder="api")
+    if not has_manifest:
+        (imported.directory / "factorywager.toml").unlink()
+    for line in ("import --undo", "secret migrate --undo", "secret migrate --forget"):
+        assert imported.fw(f"{line} --force").status == DENIED, line
+    assert imported.fw("import --undo --force", FACTORYWAGER_SERVICE="local.blog").status != 0
+    assert (read_owners_value(imported), (imported.directory / ".env").exists()) == (MINE, False)
+    imported.fw("secret migrate --forget --force --service local.api")
+    assert not is_shared()
+
+
+@pytest.mark.parametrize("remaining", [None, "local.api", "local.api/production"])
+def test_an_undo_releases_only_a_service_that_it_leaves_empty(imported, remaining):
+    imported.do(f"set other --service {remaining or 'local.blog'}", MINE)
+    imported.do("import --undo")
+    assert bool(read_record("local.api")) == bool(remaining)

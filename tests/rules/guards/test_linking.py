@@ -1,0 +1,254 @@
+"""Which dotenv lines `set` and `setup` point at a stored value, and which they leave alone."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.project.dotenv.header import HEADER, remove_header
+from factorywager.project.dotenv.linking import is_fresh, plan_blanks, plan_copies
+from project.dotenv.checkout import NEXT, PRODUCTION, PYTHON
+from rules.test_changes import NEW, change
+
+pytestmark = pytest.mark.external
+
+DECLARED = {"KEY": "required = false"}
+LINK = "# KEY=fw://shop/key"
+REFERENCE = "KEY=${FW_KEY}"
+OTHER, OTHER_LINK = "A=a # comment", "# A=fw://shop/a"
+DISABLED = "KEY=dev # disabled"
+
+
+def read(shop, name=".env"):
+    """A file's lines, without the header and the random end of each reference."""
+    text = remove_header((shop.root / name).read_bytes()).decode()
+    return re.sub(r"_[0-9A-F]{8}\}", "}", text).strip()
+
+
+def list_files(shop, *names):
+    """Make these the imported files."""
+    path = shop.root / "factorywager.toml"
+    path.write_text(re.sub(r"files = .*", f"files = {list(names)}", path.read_text()))
+
+
+def track(user, *names):
+    user.shell(f"rm -rf .git; git init -q; git add {' '.join(names)}; git commit -qm Add")
+
+
+def move_outside(shop, name):
+    """Leave a link to a file outside the repository."""
+    path = shop.root / name
+    path.symlink_to(path.rename(shop.root.parent / name))
+
+
+@pytest.mark.parametrize(
+    ("before", "loaders", "after"),
+    [
+        ("KEY=", "", LINK),
+        ("KEY=your-key-here", "", LINK),
+        ("PORT=1", "", f"PORT=1\n{LINK}"),
+        ("KEY=", "dotenv-values", REFERENCE),
+        ("KEY=", f"{PYTHON} turbo", "KEY=${TURBO_FW_KEY}"),
+        ("URL=db/${KEY}", PYTHON, f"{REFERENCE}\nURL=db/${{KEY}}"),
+        ("KEY=dev # reference", PYTHON, REFERENCE),
+    ],
+)
+def test_set_links_a_blank_line_but_not_in_a_dry_run(ada, shop, before, loaders, after):
+    shop.add({".env": before}, loaders, declare=DECLARED)
+    raw = (shop.root / ".env").read_bytes()
+    change(ada, "set KEY --dry-run")
+    assert (shop.root / ".env").read_bytes() == raw
+    assert (change(ada, "set KEY"), read(shop)) == ([], after)
+
+
+def test_a_dry_run_does_not_link_the_value_that_is_stored(ada, shop):
+    shop.add({".env": "KEY="}, declare=DECLARED)
+    shop.store("shop/key", "old")
+    assert (change(ada, "set KEY --dry-run"), read(shop)) == ([], "KEY=")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {".env": "KEY=typed"},
+        {".env.example": "KEY=${A}", ".env": "KEY=${A}"},
+        {".env": DISABLED},
+        {".env": "KEY=dev # comment", ".env.local": "KEY=typed"},
+        {".env": "KEY=dev # comment", ".env.local": "KEY="},
+    ],
+    ids=["typed", "built", "disabled", "local", "blank local"],
+)
+def test_set_keeps_and_names_a_line_of_the_users(ada, shop, files):
+    shop.add(files, PYTHON, declare=DECLARED)
+    before = [read(shop, name) for name in files]
+    (warning,) = change(ada, "set KEY")
+    assert f"{list(files)[-1]}:" in warning
+    assert [read(shop, name) for name in files] == before
+
+
+@pytest.mark.parametrize("line", ["KEY=typed", DISABLED])
+def test_only_an_answer_of_yes_replaces_the_users_line(ada, shop, line):
+    shop.add({".env": line}, declare=DECLARED)
+    before = read(shop)
+    for answer, options in (("yes", "--yes"), ("no", "")):
+        ada.sit_at_terminal(answer)
+        ada.do(f"set KEY {options}", NEW)
+        assert read(shop) == before
+    ada.sit_at_terminal("yes")
+    assert (change(ada, "set KEY"), read(shop)) == ([], LINK)
+
+
+def test_set_leaves_a_checkout_that_was_not_set_up(ada, shop):
+    shop.add({".env": "KEY=\nA=changeme"}, declare=DECLARED, is_set_up=False)
+    change(ada, "set KEY")
+    assert read(shop) == "KEY=\nA=changeme"
+
+
+def test_a_secret_that_no_program_gets_has_no_line(ada, shop):
+    shop.add({".env": "PORT=1"}, "dotenv-values", declare={"KEY": 'deliver = "get"'})
+    assert (change(ada, "set KEY"), read(shop)) == ([], "PORT=1")
+
+
+def test_a_line_goes_only_to_the_file_of_its_profile(ada, shop):
+    shop.add({".env": "KEY=", ".env.production": OTHER}, declare=DECLARED, toml="[profiles.staging]")
+    change(ada, "set KEY --profile staging")
+    change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production")
+    assert read(shop, ".env.production") == "# A=fw://shop/production/a"
+    change(ada, "set KEY --profile production")
+    assert (read(shop), read(shop, ".env.production").split()[-1]) == ("KEY=", "KEY=fw://shop%2Fproduction/key")
+
+
+@pytest.mark.parametrize(("line", "after"), [("PORT=1", "KEY=\nPORT=1"), (OTHER, f"{LINK}\n{OTHER_LINK}")])
+def test_a_tracked_file_is_edited_only_if_it_has_links(ada, shop, line, after):
+    shop.add({".env": f"KEY=\n{line}"}, declare=DECLARED)
+    track(ada, ".env")
+    assert (bool(change(ada, "set KEY")), read(shop)) == (LINK not in after, after)
+
+
+@pytest.mark.parametrize("default", ["KEY=", "KEY=default"])
+def test_the_local_file_overrides_a_tracked_default(ada, shop, default):
+    shop.add({".env": default, ".env.local": OTHER}, declare=DECLARED)
+    track(ada, ".env")
+    assert (change(ada, "set KEY"), read(shop), read(shop, ".env.local")) == ([], default, f"{OTHER_LINK}\n{LINK}")
+
+
+def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
+    shop.add({".env": "KEY=", ".env.local": OTHER}, declare=DECLARED | {"B": "required = false"})
+    change(ada, "set KEY")
+    assert (read(shop), read(shop, ".env.local")) == (LINK, OTHER_LINK)
+    (shop.root / ".env.local").unlink()
+    change(ada, "set B")
+    assert (read(shop), (shop.root / ".env.local").exists()) == (f"{LINK}\n# B=fw://shop/b", False)
+
+
+def test_a_file_outside_the_repository_is_never_edited(ada, shop):
+    shop.add({".env": f"KEY=\n{OTHER}"}, declare=DECLARED)
+    move_outside(shop, ".env")
+    for line in ("set KEY", "setup KEY", "secret move A B", "delete B --undeclare"):
+        ada.fw(line, NEW)
+        assert read(shop) == f"KEY=\n{OTHER_LINK}", line
+
+
+def test_a_utf16_file_is_left_as_it_is_with_a_warning(ada, shop):
+    shop.add({".env": f"KEY=\n{OTHER}"}, declare=DECLARED)
+    path = shop.root / ".env"
+    path.write_text(path.read_text(), "utf-16")
+    before = path.read_bytes()
+    for line in ("set KEY", "delete A --undeclare"):
+        assert "UTF-8" in change(ada, line)[0]
+        assert path.read_bytes() == before
+
+
+def test_a_secret_with_a_compose_default_gets_a_guard(ada, shop):
+    shop.write({"compose.yaml": "services:\n  db:\n    environment:\n      KEY: ${KEY:-postgres}"})
+    shop.add({".env": "KEY="}, "compose", declare=DECLARED)
+    change(ada, "set KEY")
+    assert read(shop) == REFERENCE + "${FW_RUN?start with fw run}"
+
+
+def test_an_apps_secret_gets_a_reference_that_other_apps_lack(ada, shop):
+    shop.add({}, members=["web", "api"])
+    for folder in ("api", "web"):
+        shop.add({".env": "PORT=1"}, "dotenv", folder=folder, declare=DECLARED if folder == "web" else None)
+    ada.directory = shop.root / "web"
+    change(ada, "set KEY")
+    assert (read(shop, "web/.env"), read(shop, "api/.env")) == (f"PORT=1\n{REFERENCE}", "PORT=1")
+
+
+@pytest.mark.parametrize(
+    ("loader", "is_outside", "after"), [(NEXT, False, REFERENCE), (NEXT, True, LINK), (PYTHON, False, LINK)]
+)
+def test_a_base_comment_yields_to_a_profile_that_is_loaded(ada, shop, loader, is_outside, after):
+    shop.add({".env": "KEY=dev # comment", ".env.production": OTHER}, loader)
+    if is_outside:
+        move_outside(shop, ".env")
+    change(ada, "set KEY --profile production")
+    assert read(shop) == after
+
+
+@pytest.mark.parametrize(
+    ("before", "line", "after"),
+    [
+        ("KEY=\nB=changeme", "setup", f"{LINK}\n# B=fw://shop/b"),
+        ("KEY=typed\nB=", "setup", "KEY=typed\n# B=fw://shop/b"),
+        (f"KEY=\nB=\n{OTHER}", "setup", f"KEY=\nB=\n{OTHER_LINK}"),
+        (f"KEY=\nB=\n{OTHER}", "setup KEY", f"{LINK}\nB=\n{OTHER_LINK}"),
+        (f"{DISABLED}\nB=", "setup", f"# {LINK}\nB="),
+        (f"{DISABLED}\nB=", "setup KEY", f"{LINK}\nB="),
+        ("KEY=typed\nB=", "setup KEY", "KEY=typed\n# B=fw://shop/b"),
+    ],
+)
+def test_setup_links_samples_only_in_a_fresh_copy_or_by_name(ada, shop, before, line, after):
+    shop.add({".env": before}, declare=DECLARED | {"B": "required = false"}, is_set_up=False)
+    for entry in ("shop/key", "shop/b"):
+        shop.store(entry, NEW)
+    ada.do(line)
+    assert read(shop) == after
+
+
+def open_layout(shop):
+    return shop.open().dotenv.layouts[0]
+
+
+def test_any_trace_of_an_import_means_that_a_file_is_not_fresh(shop):
+    for text in ("KEY=", "KEY=dev # comment", "KEY=dev # reference", DISABLED, HEADER[0]):
+        shop.add({".env": text}, is_set_up=False)
+        assert is_fresh(open_layout(shop).imported[0]) == (text == "KEY="), text
+
+
+def test_an_example_is_copied_only_to_a_missing_file(shop):
+    def list_copies():
+        return [change.path.removeprefix(f"{shop.root}/") for _, change in plan_copies(open_layout(shop))]
+
+    shop.add({".env": "KEY=typed", ".env.example": "KEY="}, toml=PRODUCTION)
+    assert list_copies() == []
+    list_files(shop, ".env.local")
+    assert list_copies() == []  # the sample would override .env
+    (shop.root / ".env").unlink()
+    assert list_copies() == [".env.local"]
+    list_files(shop, ".env", ".env.local", ".env.production", "../.env")
+    shop.write({".env.production.example": "KEY="})
+    (shop.root.parent / ".env.example").symlink_to(shop.root / ".env.example")
+    assert list_copies() == [".env"]
+    move_outside(shop, ".env.production.example")
+    (shop.root / ".env.example").unlink()
+    (shop.root / ".env.example").symlink_to(shop.root.parent / ".env.production.example")
+    assert list_copies() == []
+
+
+def test_a_skipped_secret_gets_a_blank_line_that_hides_nothing(ada, shop):
+    def plan(*names):
+        planned = run(plan_blanks(open_layout(shop), names, Deadline(60)))
+        return planned and planned.after
+
+    shop.add({".env": ""}, declare=DECLARED | {"A": ""})
+    for before, after in ((b"A=typed", b"A=typed\nKEY=\n"), (b"A=typed\r\n", b"A=typed\r\nKEY=\r\n")):
+        (shop.root / ".env").write_bytes(before)
+        assert (plan("A", "KEY", "UNDECLARED"), plan("A")) == (after, None)
+    track(ada, ".env")
+    assert plan("KEY") is None
+    move_outside(shop, ".env")
+    assert plan("KEY") is None
