@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
+from factorywager.cli.secrets import after_change
 from factorywager.cli.terminal.pasted_values import warn_of_pasted_extras
+from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
-from factorywager.model import Secret
-from factorywager.project.dotenv.hiding import find_hidden_values
+from factorywager.model import Ref, Secret
+from factorywager.project.dotenv import dry_run
+from factorywager.project.dotenv.hiding import describe_broken_uses, find_hidden_values
+from factorywager.project.folder_services import plan_service_record
 from project.dotenv.checkout import COMMENT, NEXT, PRODUCTION, PYTHON
 from rules.test_changes import NEW, OLD, change
 
-from .test_linking import DECLARED, LINK, OTHER, OTHER_LINK, read
+from .test_linking import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
 
 pytestmark = pytest.mark.external
 
@@ -36,8 +41,6 @@ def read_manifest(shop):
     [
         ({}, "", 'chain = ["env"]', ["does not read"]),
         ({}, "", 'from = "fw://shop/other"', ["does not read"]),
-        ({}, "", 'type = "int"', ["will fail"]),
-        ({}, "", 'field = "/user"', ["will fail"]),
         (COMMENT | {".env.development": "KEY=typed"}, NEXT, "", [".env.development"]),
         (COMMENT | {".env.test": "KEY=typed"}, NEXT, "", []),
         (COMMENT | {"docs/.env.development": "KEY=typed"}, NEXT, "", []),
@@ -52,6 +55,30 @@ def test_set_warns_if_the_app_does_not_get_the_value(ada, shop, files, loaders, 
     assert_warns(change(ada, "set KEY"), *words)
 
 
+@pytest.mark.parametrize("keys", ['type = "int"', 'field = "/user"'])
+def test_a_copied_value_that_breaks_its_rule_is_named(ada, shop, keys):
+    shop.write({"factorywager.toml": f'[project]\nname = "shop"\nservice = "shop"\n[secrets.KEY]\n{keys}'})
+    for entry in ("blog/key", "shop/undeclared"):
+        assert change(ada, f"set fw://{entry}") == []
+    assert_warns(change(ada, "secret copy fw://blog/key fw://shop/key"), "will fail")
+
+
+def test_only_commands_that_check_or_just_move_values_are_exempt(monkeypatch):
+    checked = []
+    monkeypatch.setattr(after_change, "check_entries", lambda session, _: checked.append(session.command))
+    for command in ("import", "migrate", "setup", "run", "vault init", "set", "vault restore"):
+        after_change.check_changes(SimpleNamespace(command=command), {})
+    assert checked == ["set", "vault restore"]
+
+
+def test_the_check_wipes_the_values_that_it_has_read(ada, shop):
+    shop.add(COMMENT)
+    with patch.object(dry_run, "try_delivery", wraps=dry_run.try_delivery) as spy:
+        change(ada, "set KEY")
+    with pytest.raises(SecretReleasedError):
+        spy.call_args.args[1]["KEY"].value.reveal()
+
+
 def test_set_names_the_place_that_wins_over_the_store(ada, shop):
     shop.add(COMMENT, toml=PRODUCTION)
     assert_warns(change(ada, "set KEY", KEY=OLD), "from env")
@@ -59,12 +86,19 @@ def test_set_names_the_place_that_wins_over_the_store(ada, shop):
     assert_warns(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"), "shop/production/key")
 
 
+def test_a_variable_of_the_shell_that_loses_is_not_named(ada, shop):
+    shop.add(COMMENT, "env-cmd")
+    assert change(ada, "set KEY", KEY=OLD) == []
+
+
 def test_the_check_starts_no_program_of_a_source(ada, shop):
-    source = '[sources.tool]\nkind = "command"\nargv = ["touch", "started"]'
+    source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "started"]'
     shop.add(COMMENT, declare={"KEY": 'chain = ["tool", "store"]'}, toml=source)
     ada.do("allow")
     change(ada, "set KEY")
     assert not (shop.root / "started").exists()
+    ada.fw("get KEY")
+    assert (shop.root / "started").exists()
 
 
 def test_a_value_that_the_loader_alters_fails_set_and_check(ada, shop):
@@ -74,22 +108,55 @@ def test_a_value_that_the_loader_alters_fails_set_and_check(ada, shop):
 
 
 @pytest.mark.parametrize(
-    ("line", "loaders", "is_hidden"),
+    ("line", "keys"), [("KEY=pa$&word", ""), ("KEY=pa$&word # reference", 'deliver = "get"'), ("KEY= # reference", "")]
+)
+def test_check_accepts_a_value_that_no_loader_expands(ada, shop, line, keys):
+    shop.add({".env": line}, NEXT, declare={"KEY": f"required = false, {keys}".rstrip(", ")})
+    ada.do("check")
+
+
+@pytest.mark.parametrize(
+    ("files", "loaders", "options", "kind"),
     [
-        ("PORT=1", "dotenv-values", True),
-        ("PORT=1", f"{PYTHON} turbo", True),
-        ("KEY= # comment", "dotenv-parse", True),
-        ("KEY= # reference", "dotenv-values", False),
-        ("PORT=1", "python-dotenv-override", False),
-        ("PORT=1", "docker-env-file", False),
-        ("KEY=", PYTHON, True),
+        ({".env": "PORT=1"}, "dotenv-values", {}, "unlinked"),
+        ({".env": "PORT=1"}, f"{PYTHON} turbo", {}, "unlinked"),
+        ({".env": LINK}, "dotenv-parse", {}, "unlinked"),
+        ({".env": "KEY=changeme"}, "python-dotenv-override", {"is_set_up": False}, "unlinked"),
+        ({".env": "PORT=1", ".env.production": "KEY= # reference"}, "dotenv-values", {}, "unlinked"),
+        ({".env": "KEY=changeme"}, PYTHON, {"is_set_up": False}, None),
+        ({".env": "KEY= # reference"}, "dotenv-values", {}, None),
+        ({".env": "PORT=1"}, "python-dotenv-override", {}, None),
+        ({".env": "PORT=1"}, "docker-env-file", {}, None),
+        ({}, "dotenv-values", {}, None),
+        ({".env": "KEY="}, PYTHON, {}, "sample"),
+        ({".env": "KEY=typed"}, PYTHON, {}, "typed"),
+        ({".env": f"# {LINK}"}, PYTHON, {}, "disabled"),
+        ({".env": LINK, ".env.local": "KEY="}, PYTHON, {}, "typed"),
+        ({".env": LINK, ".env.local": "KEY=fw://shop/key"}, PYTHON, {}, None),
+        ({".env": LINK, ".env.local": "KEY=typed"}, PYTHON, {"toml": "hides = ['.env.local']"}, None),
     ],
 )
-def test_a_line_or_its_lack_may_hide_a_stored_value(shop, line, loaders, is_hidden):
-    shop.add({".env": line}, loaders, declare=DECLARED)
-    for is_stored in (False, True):
-        assert len(run(find_hidden_values(shop.open(), ["KEY"]))) == (is_stored and is_hidden)
-        shop.store("shop/key", NEW)
+def test_a_line_or_its_lack_may_hide_a_stored_value(shop, files, loaders, options, kind):
+    def find(*kinds):
+        return [line.kind for line in run(find_hidden_values(shop.open(), ["KEY"], kinds or None))]
+
+    shop.add(files, loaders, declare=DECLARED, **options)
+    assert find() == []
+    shop.store("shop/key", NEW)
+    assert (find(), find("sample")) == ([kind] * bool(kind), [kind] * (kind == "sample"))
+
+
+def test_a_url_is_named_if_its_part_is_set_only_further_down(shop):
+    reference, url = "KEY=dev # reference", "URL=db/${KEY}"
+    for lines, is_broken in (
+        ((reference, url, "KEY=typed"), True),
+        ((reference, "KEY=typed", url), False),
+        ((reference, "URL=db/${HOST}", "KEY=typed"), False),
+        ((reference, "KEY=first", url, "KEY=typed"), False),
+        ((reference, url), False),
+    ):
+        shop.add({".env": "\n".join(lines)}, PYTHON)
+        assert bool(describe_broken_uses(open_layout(shop), "KEY")) is is_broken, lines
 
 
 def test_a_change_in_another_store_links_no_line(ada, shop):
@@ -103,15 +170,28 @@ def test_a_change_in_another_store_links_no_line(ada, shop):
     assert read(shop) == LINK
 
 
-@pytest.mark.parametrize("line", ["team pull --yes", "store sync --yes"])
-def test_a_pull_of_everything_leaves_a_blank_line_blank(ada, shop, line):
-    shop.add({".env": "KEY="}, declare=DECLARED)
-    ada.do("team init ada")
-    ada.do("allow")
-    ada.do("set fw://shop/key --store team", NEW)
-    shop.write({".env": f"KEY=\n{OTHER_LINK}"})
+@pytest.mark.parametrize("line", ["team pull --yes", "store sync shared --yes", "store restore ../backup --key ../key"])
+def test_a_transfer_of_everything_leaves_a_blank_line_blank(ada, shop, line):
+    shop.add({".env": "KEY="}, declare=DECLARED, toml='[sync.shared]\nstore = "team"', is_set_up=False)
+    plan_service_record(str(shop.root), "shop").write()
+    shop.store("shop/key", NEW)
+    if "restore" in line:
+        (ada.home / "key").write_text(ada.do("store backup ../backup --sheet"))
+    run(shop.operations.delete(Ref("shop", "key")))
+    if "restore" not in line:
+        for each in ("team init ada", "allow", "set fw://shop/key --store team"):
+            ada.do(each, NEW)
+        shop.write({".env": "KEY="})
     assert_warns(change(ada, line), "KEY is empty")
-    assert read(shop) == f"KEY=\n{OTHER_LINK}"
+    assert read(shop) == "KEY="
+
+
+def test_a_pull_by_name_links_a_blank_line(ada, shop):
+    shop.add({".env": "KEY="}, declare=DECLARED)
+    for line in ("team init ada", "allow", "set fw://shop/key --store team"):
+        ada.do(line, NEW)
+    shop.write({".env": f"KEY=\n{OTHER_LINK}"})
+    assert (change(ada, "team pull KEY"), read(shop)) == ([], f"{LINK}\n{OTHER_LINK}")
 
 
 def test_a_piped_import_is_checked_too(ada, shop):
@@ -149,8 +229,30 @@ def test_the_root_asks_before_it_gets_an_apps_variable(ada, monorepo, line):
     assert ["at the root" in question for question in ada.questions] == [True]
 
 
+def test_the_root_asks_nothing_about_a_secret_that_it_has(ada, monorepo):
+    monorepo.add({".env": f"{OTHER}\nKEY=web # comment"}, PYTHON, folder="web")
+    monorepo.store("shop/a", NEW)
+    ada.sit_at_terminal("yes")
+    for name in ("KEY", "A", "B"):
+        ada.do(f"set {name}", NEW)
+    assert not any("at the root" in question for question in ada.questions)
+
+
+def test_a_removal_at_the_root_leaves_the_apps_own_line(ada, monorepo):
+    monorepo.add({".env": "KEY=web # comment\nB=b # comment"}, PYTHON, folder="web", declare={"B": None})
+    monorepo.store("shop/b", NEW)
+    before = read(monorepo, "web/.env")
+    ada.do("secret move KEY NEW_KEY")
+    assert not monorepo.open().manifest.declarations["KEY"].required
+    ada.directory = monorepo.root / "web"
+    ada.do("delete fw://shop/b")
+    assert (read(monorepo), read(monorepo, "web/.env")) == ("NEW_KEY=${FW_NEW_KEY}", before)
+
+
 def test_the_advice_for_an_app_repeats_no_value(ada, monorepo):
+    monorepo.add({".env": "KEY=dev # reference"}, PYTHON, members=["web"], toml=PRODUCTION)
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
+    assert "delete A --profile production" in ada.fw("delete A", FACTORYWAGER_PROFILE="production").err
     assert "cd web && fw delete A --dry-run" in ada.fw("delete A --dry-run").err
     done = ada.fw(f"secret move A fw://blog/{NEW}")
     assert ("belongs to web" in done.err, NEW in done.err) == (True, False)
@@ -179,12 +281,17 @@ def test_delete_removes_a_link_only_if_no_value_is_expected(ada, shop, files, ke
 
 
 def test_delete_keeps_the_undeclared_lines_of_other_entries(ada, shop):
-    shop.add({".env": f"KEY=dev # comment\n{OTHER}"}, declare={"KEY": None, "A": None}, toml=PRODUCTION)
-    for variables in ({}, {"FACTORYWAGER_PROFILE": "production"}):
-        shop.store("shop/production/key", NEW)
-        change(ada, "delete fw://shop%2Fproduction/key", **variables)
+    shop.add(PROFILES | {".env": f"KEY=dev # comment\n{OTHER}"}, declare={"KEY": None, "A": None})
     change(ada, "delete fw://shop/a")
     assert read(shop) == LINK
+    change(ada, "delete fw://shop/key", FACTORYWAGER_PROFILE="production")
+    assert read(shop, ".env.production") == PROFILE_LINK
+
+
+def test_delete_names_a_file_that_still_has_the_value(ada, shop):
+    source = '[sources.extra]\nkind = "file"\npath = "extra.env"'
+    shop.add(COMMENT | {"extra.env": f"KEY={OLD}"}, declare={"KEY": 'chain = ["store", "extra"]'}, toml=source)
+    assert_warns(change(ada, "delete KEY"), "still has a value")
 
 
 def test_delete_names_a_variable_of_the_shell_and_unlinks(ada, shop):
@@ -231,6 +338,12 @@ def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
     assert read(shop) == "# NEW_KEY=fw://shop/new-key"
     assert (declarations["NEW_KEY"].entry, declarations["NEW_KEY"].delivery) == ("new-key", "run")
     assert not declarations["KEY"].required
+
+
+def test_move_to_a_declared_variable_keeps_a_line_switched_off(ada, shop):
+    shop.add({".env": "KEY=dev # disabled\nURL=db/${HOST}"}, declare={"NEW_KEY": ""})
+    assert_warns(change(ada, "secret move KEY NEW_KEY"), "commented out")
+    assert read(shop) == "# # NEW_KEY=fw://shop/new-key\nURL=db/${HOST}"
 
 
 def test_move_at_a_terminal_removes_the_old_declaration(ada, shop):

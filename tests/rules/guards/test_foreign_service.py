@@ -9,12 +9,19 @@ from contextlib import closing
 import pytest
 
 from factorywager.api import in_project
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.output import Output
+from factorywager.cli.project import current
+from factorywager.cli.reader import parse_options
+from factorywager.cli.registry import load
+from factorywager.errors import AccessDeniedError
 from factorywager.flow.blocking import run
 from factorywager.operations import Operations
 from factorywager.project.service_owners import read_record
 from factorywager.stores.registry import open_store
 from harness.backups import KEY
 from harness.parts import require_from_conda
+from project.dotenv.checkout import PYTHON, Checkout
 from rules.test_service_owners import MANIFEST, MINE, THEIRS, clone_stranger, commit, create, enter, read_owners_value
 from rules.test_service_records import SYNCED, create_team, keep_apart, read_records
 
@@ -34,8 +41,20 @@ def write_dotenv(user, value=THEIRS, name="API_KEY"):
     (user.directory / ".env").write_text(f"{name}={value}\n")
 
 
+def commit_without_reflog(user):
+    """Then only a claim records the first commit."""
+    commit(user)
+    user.shell("rm -r .git/logs")
+
+
 def is_shared():
     return bool(read_record("local.api")["shared"])
+
+
+def open_session(options=""):
+    session = CommandSession("list", parse_options(load("list").Options, options.split(), "fw list", 0), Output())
+    current.project(session)
+    return closing(session)
 
 
 def test_only_a_service_that_the_user_has_typed_is_exempt(owner):
@@ -58,13 +77,42 @@ def test_the_library_does_not_read_the_owners_secret(owner):
         assert read() is None
 
 
-def test_a_monorepos_root_does_not_reach_a_foreign_service_of_an_app(ada):
-    create(ada, "api", MANIFEST.replace("local.api", "local.web"))
-    ada.do("set API_KEY", MINE)
-    (enter(ada, "published/web") / "factorywager.toml").write_text(MANIFEST.replace("local.api", "local.web"))
-    clone_stranger(ada, '[project]\nname = "shop"\nservice = "local.shop"\nmembers = ["web"]\n')
-    for line in ("get API_KEY", "list --show", "export --secrets"):
-        assert MINE not in ada.fw(line).out.decode(), line
+@pytest.mark.parametrize(
+    ("options", "service", "store", "is_foreign"),
+    [
+        ("", "local.api", None, True),
+        ("", "local.api", "team", False),
+        ("--store memory", "local.api", None, False),
+        ("--store memory", "local.api", "vault", True),
+        ("--service local.api", "local.api", None, False),
+        ("--service local.api", "local.api/production", None, True),
+        ("--service local.blog", "local.api", None, True),
+        ("", "local.blog", None, False),
+    ],
+)
+def test_a_service_is_foreign_in_the_users_store_unless_named(owner, options, service, store, is_foreign):
+    clone_stranger(owner)
+    with open_session(options) as session:
+        assert session.is_foreign(service, store) is is_foreign
+
+
+def test_a_shadowed_line_does_not_get_the_owners_value(owner):
+    owner.do("set api-key.base --service local.api", MINE)
+    files = {".env": "API_KEY= # shadowed reference", ".env.local": "API_KEY= # reference"}
+    clone_stranger(owner)
+    clone = Checkout(owner.directory)
+    owner.shell("cp ../published/.git/HEAD .git")  # which `Checkout` has emptied
+    clone.add(files, PYTHON, declare={"API_KEY": 'chain = ["env"], required = false'})
+    owner.shell("sed -i '/^service/s/shop/local.api/' factorywager.toml")
+    with closing(Operations(open_store())) as clone.operations, pytest.raises(AccessDeniedError):
+        clone.deliver()
+
+
+def test_a_monorepos_root_guards_the_service_of_each_app(owner):
+    (enter(owner, "published/web") / "factorywager.toml").write_text(MANIFEST)
+    clone_stranger(owner, '[project]\nname = "shop"\nservice = "local.shop"\nmembers = ["web"]\n')
+    with open_session() as session:
+        assert [session.is_foreign(service) for service in ("local.shop", "local.api")] == [False, True]
 
 
 @pytest.mark.long
@@ -101,7 +149,10 @@ def test_an_import_does_not_fill_another_repositorys_service(owner, line):
     assert (is_shared(), read_owners_value(owner)) == (False, MINE)
 
 
-@pytest.mark.parametrize(("line", "shares"), [("import --yes", True), ("secret migrate .env", False)])
+@pytest.mark.parametrize(
+    ("line", "shares"),
+    [("import --yes", True), ("secret migrate .env", False), ("secret migrate .env --declare", True)],
+)
 def test_naming_the_service_shares_it_only_with_a_new_manifest(owner, line, shares):
     enter(owner, "blog")
     write_dotenv(owner, name="BLOG_TOKEN")
@@ -113,19 +164,20 @@ def test_naming_the_service_shares_it_only_with_a_new_manifest(owner, line, shar
 
 
 def test_an_import_from_sops_claims_its_service_and_no_other(ada, monkeypatch):
-    def import_encrypted(value):
+    def import_encrypted(value, options=""):
         write_dotenv(ada, value)
         ada.shell(f"sops encrypt --in-place --age {KEY.public} .env")
-        return ada.fw("import --yes --force").status
+        return ada.fw(f"import --yes --force {options}").status
 
     monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
     monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
     enter(ada, "api")
-    commit(ada)
+    commit_without_reflog(ada)
     assert import_encrypted(MINE) == 0
-    assert read_record("local.api")
+    assert read_record("local.api")["commits"]
     clone_stranger(ada)
     assert (import_encrypted(THEIRS), read_owners_value(ada)) == (DENIED, MINE)
+    assert (import_encrypted(MINE, "--service local.api"), is_shared()) == (0, True)
 
 
 def test_an_import_chooses_a_service_that_has_no_owner(owner):
@@ -145,6 +197,16 @@ def imported(ada):
     return ada
 
 
+def test_an_import_owns_its_service_before_any_other_command(ada):
+    enter(ada, "api")
+    write_dotenv(ada, MINE)
+    commit_without_reflog(ada)
+    ada.do("import --yes")
+    ada.shell("rm -rf ../api")
+    clone_stranger(ada)
+    assert ada.fw("get API_KEY").status == DENIED
+
+
 @pytest.mark.parametrize("has_manifest", [True, False])
 def test_a_clone_in_the_owners_place_cannot_undo_the_import(imported, has_manifest):
     shutil.move(imported.directory, imported.home / "moved")
@@ -153,6 +215,7 @@ def test_a_clone_in_the_owners_place_cannot_undo_the_import(imported, has_manife
         (imported.directory / "factorywager.toml").unlink()
     for line in ("import --undo", "secret migrate --undo", "secret migrate --forget"):
         assert imported.fw(f"{line} --force").status == DENIED, line
+    assert imported.fw("secret migrate - --force", f"API_KEY={THEIRS}").status == DENIED
     assert imported.fw("import --undo --force", FACTORYWAGER_SERVICE="local.blog").status != 0
     assert (read_owners_value(imported), (imported.directory / ".env").exists()) == (MINE, False)
     imported.fw("secret migrate --forget --force --service local.api")

@@ -101,9 +101,26 @@ def test_only_an_answer_of_yes_replaces_the_users_line(ada, shop, line):
     assert (change(ada, "set KEY"), read(shop)) == ([], LINK)
 
 
+@pytest.mark.parametrize(
+    ("files", "line", "count"),
+    [
+        ({".env": "KEY=typed"}, "setup", 1),
+        ({".env": LINK, ".env.local": "KEY=typed"}, "set KEY", 0),
+        ({}, "set KEY", 0),
+    ],
+)
+def test_the_user_is_asked_only_about_a_line_that_can_be_replaced(ada, shop, files, line, count):
+    shop.add(files or {".env": "PORT=1"}, "dotenv-values", declare=DECLARED, is_set_up=line != "setup")
+    shop.store("shop/key", NEW)
+    ada.sit_at_terminal("no")
+    ada.do(line, NEW)
+    assert sum("KEY" in question for question in ada.questions) == count
+
+
 def test_set_leaves_a_checkout_that_was_not_set_up(ada, shop):
-    shop.add({".env": "KEY=\nA=changeme"}, declare=DECLARED, is_set_up=False)
-    change(ada, "set KEY")
+    shop.add({".env": "KEY=\nA=changeme"}, declare=DECLARED | {"B": ""}, is_set_up=False)
+    for name in ("KEY", "B"):
+        change(ada, f"set {name}")
     assert read(shop) == "KEY=\nA=changeme"
 
 
@@ -113,8 +130,10 @@ def test_a_secret_that_no_program_gets_has_no_line(ada, shop):
 
 
 def test_a_line_goes_only_to_the_file_of_its_profile(ada, shop):
-    shop.add({".env": "KEY=", ".env.production": OTHER}, declare=DECLARED, toml="[profiles.staging]")
-    change(ada, "set KEY --profile staging")
+    staging = PRODUCTION.replace("production", "staging")
+    shop.add({".env": "KEY=", ".env.production": OTHER}, declare=DECLARED | {"B": ""}, toml=staging)
+    for name in ("KEY", "B"):
+        change(ada, f"set {name} --profile staging")
     change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production")
     assert read(shop, ".env.production") == "# A=fw://shop/production/a"
     change(ada, "set KEY --profile production")
@@ -142,6 +161,25 @@ def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
     (shop.root / ".env.local").unlink()
     change(ada, "set B")
     assert (read(shop), (shop.root / ".env.local").exists()) == (f"{LINK}\n# B=fw://shop/b", False)
+
+
+def test_setup_adds_no_second_link_and_no_file_of_comments(ada, shop):
+    shop.add({".env": "KEY=dev # comment", ".env.local": "B= # deleted"})
+    track(ada, ".env")
+    shop.store("shop/b", NEW)
+    ada.do("setup")
+    assert read(shop, ".env.local") == "# B=fw://shop/b"
+    ada.shell("rm .env .env.local")
+    ada.do("setup")
+    assert list(shop.root.glob(".env*")) == []
+
+
+def test_an_app_gets_no_line_for_a_secret_of_the_root(ada, shop):
+    shop.add({".env": "PORT=1"}, members=["web"], declare=DECLARED)
+    shop.add({".env": "PORT=2"}, folder="web")
+    ada.directory = shop.root / "web"
+    change(ada, "set KEY")
+    assert (read(shop), read(shop, "web/.env")) == (f"PORT=1\n{LINK}", "PORT=2")
 
 
 def test_a_file_outside_the_repository_is_never_edited(ada, shop):
@@ -179,13 +217,33 @@ def test_an_apps_secret_gets_a_reference_that_other_apps_lack(ada, shop):
 
 
 @pytest.mark.parametrize(
-    ("loader", "is_outside", "after"), [(NEXT, False, REFERENCE), (NEXT, True, LINK), (PYTHON, False, LINK)]
+    ("loader", "value", "is_outside", "after"),
+    [
+        (NEXT, "dev", False, REFERENCE),
+        (f"{NEXT} turbo", "dev", False, "KEY=${TURBO_FW_KEY}"),
+        (NEXT, "pa$&word", False, LINK),
+        (NEXT, "dev", True, LINK),
+        (PYTHON, "dev", False, LINK),
+    ],
 )
-def test_a_base_comment_yields_to_a_profile_that_is_loaded(ada, shop, loader, is_outside, after):
-    shop.add({".env": "KEY=dev # comment", ".env.production": OTHER}, loader)
+def test_a_base_comment_yields_to_a_profile_that_is_loaded(ada, shop, loader, value, is_outside, after):
+    shop.add({".env": f"KEY={value} # comment", ".env.production": OTHER}, loader)
     if is_outside:
         move_outside(shop, ".env")
     change(ada, "set KEY --profile production")
+    assert read(shop) == after
+
+
+def test_a_profiles_new_link_keeps_the_value_in_the_base_file(ada, shop):
+    shop.add({".env": "KEY=typed", ".env.production": OTHER}, NEXT, declare=DECLARED)
+    change(ada, "set KEY --profile production")
+    assert read(shop) == "KEY=typed"
+
+
+@pytest.mark.parametrize(("value", "after"), [(NEW, REFERENCE), ("pa$&word", LINK)])
+def test_a_value_that_a_reference_would_alter_gets_a_comment(ada, shop, value, after):
+    shop.add({".env": "KEY=", ".env.test": "KEY=test"}, NEXT, declare=DECLARED)
+    change(ada, "set KEY", value)
     assert read(shop) == after
 
 

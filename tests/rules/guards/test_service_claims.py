@@ -22,8 +22,8 @@ from factorywager.project.folder_services import (
 )
 from factorywager.project.repository_identity import is_named_after, list_remotes
 from factorywager.project.service_guard import find_ownership
-from factorywager.project.service_owners import can_be_owned, find_checkout, locate_record, read_record
-from rules.test_service_owners import HELPERS, RELATIVES, REWRITE, clone_stranger, create, enter
+from factorywager.project.service_owners import Checkout, can_be_owned, find_checkout, locate_record, read_record
+from rules.test_service_owners import HELPERS, RELATIVES, REWRITE, clone_stranger, commit, create, enter
 
 pytestmark = pytest.mark.external
 
@@ -70,6 +70,8 @@ def owner(both):
 OWN = {
     **{case: script for case, script in RELATIVES.items() if case not in ("no commits", "no git")},
     "rewritten and cloned without a remote": f"{REWRITE}; git gc -q --prune=now; {DETACHED_CLONE}",
+    "only the first line of the reflog": f"cp .git/logs/HEAD ../log; {REWRITE}; git gc -q --prune=now; "
+    "mv ../log .git/logs/HEAD; mv ../api ../other",
     "only the owner as its remote": f"{UNRELATED}; git remote add origin ../api",
     "started anew without commits": "rm -rf .git; git init -q; ln -s api ../other",
 }
@@ -106,6 +108,15 @@ def test_an_owner_outside_git_keeps_its_service_while_it_exists(both):
     shutil.rmtree(both.home / "plain")
     assert relate(both, "demo") == "unowned"
     claim(both)
+    assert relate(both, "demo") == "foreign"
+
+
+def test_a_later_claim_records_the_owners_first_commit(both):
+    enter(both, "plain")
+    claim(both, "plain")
+    commit(both)
+    claim(both, "plain")
+    both.shell("rm -rf ../plain")
     assert relate(both, "demo") == "foreign"
 
 
@@ -187,6 +198,7 @@ def test_a_stranger_can_neither_claim_nor_release_a_service(owner):
 def test_sharing_is_for_one_checkout_until_it_is_withdrawn(owner):
     demo = locate(owner, "demo")
     claims.share_service(demo, SERVICE)
+    claim(owner)
     assert claims.unshare_services(locate(owner, "published")) == []
     assert claims.unshare_services(demo, dry_run=True) == [SERVICE]
     assert (relate(owner, "demo"), relate(owner, "published")) == ("shared", "foreign")
@@ -235,11 +247,14 @@ def test_remotes_are_compared_and_recorded_without_credentials(ada):
         "https://ada:pw@example.com:8443/acme/api/": "example.com/acme/api",
         "https://ada:pw@intranet/api.git": "https://intranet/api",
         "file:///srv/api/.git": "/srv/api",
+        "/srv/Api:2": "/srv/Api:2",
         "../api": str(ada.home.parent / "api"),
     }
     for url, expected in remotes.items():
         (ada.home / ".git/config").write_text(f'[remote "origin"]\nurl = {url}\n')
         assert list_remotes(find_checkout(str(ada.home))) == {expected}
+    ada.directory = ada.home / ".git"  # has a file named config
+    assert list_remotes(Checkout("/srv/plain")) == set()
     assert is_named_after("com.example.acme.my-api", ["other.org/a", "example.com/acme/my.api"])
 
 
@@ -321,10 +336,14 @@ def test_an_agents_folder_record_is_not_the_users_own(ada, monkeypatch, kind):
         agent.setenv(BROKER_ENV, "")
         record_folder(ada, "api", kind=kind)
     assert (find_folder_service(folder, kind=kind), list_own()) == (SERVICE, [])
+    assert list(list_folder_services(kind=kind)) == [(folder, SERVICE)]
     record_folder(ada, "api", kind=kind)
     assert list_own() == [(folder, SERVICE)]
     monkeypatch.setenv(BROKER_ENV, "")
     assert plan_service_record(folder, SERVICE, kind) is None
+    ada.shell("git init -q api")
+    record_folder(ada, "api/web", kind=kind)
+    assert list_own() == [(folder, SERVICE)]
     record_folder(ada, "api", "local.blog", kind)
     assert list_own() == []
 
