@@ -143,6 +143,7 @@ def test_every_form_of_storing_reaches_the_app(ann, line):
     assert start_app(ann)[0]["MAIL_PASSWORD"] == stored
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("line", ["rotate API_TOKEN --driver generated", "secret restore API_TOKEN"])
 def test_rotating_or_restoring_links_a_blank_line(ann, line):
     file = import_shop(ann)
@@ -186,6 +187,7 @@ def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
     assert (start_app(ann)[0].get("API_TOKEN") == OLD) == (answer == "y")
 
 
+@pytest.mark.long
 def test_yes_keeps_a_typed_value_without_a_question(ann):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
@@ -221,6 +223,8 @@ def test_a_secret_in_place_of_a_setting_is_declared(ann):
     assert start_app(ann)[0]["DATABASE_URL"] == url
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_url_above_an_overriding_line_is_named(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}SMTP_URL=smtp://app:${{MAIL_PASSWORD}}@mail\n")
@@ -241,6 +245,8 @@ def test_a_url_that_godotenv_cannot_build_is_named(ann):
     assert "godotenv builds DB_URL without" in warning
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_profiles_line_that_is_switched_off_is_named(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     file = ann.directory / ".env.production"
@@ -332,6 +338,7 @@ def test_deleting_an_optional_secret_unsets_it(ann):
     assert "MAIL_TOKEN" not in start_app(ann)[0]
 
 
+@pytest.mark.long
 @each_loader
 def test_moving_renames_the_variable_with_its_rules(ann, loader):
     import_shop(ann, loader)
@@ -372,6 +379,7 @@ def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):
     assert start_app(ann)[0]["API_URL"] == f"https://{NEW}@api"
 
 
+@pytest.mark.long
 @each_loader
 def test_a_script_may_still_declare_and_remove_after_moving(ann, loader):
     import_shop(ann, loader)

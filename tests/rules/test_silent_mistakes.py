@@ -104,12 +104,13 @@ def test_run_and_check_warn_of_a_missing_dotenv_file(carol, has_profile_file):
     assert "no problems found" in carol.fw("check").err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("value", "problem"),
     [
         (f"SESSION_SECRET={NEW} ", "starts with the secret's name and =, and starts or ends with whitespace;"),
         (f"export SESSION_SECRET={NEW}", "starts with the secret's name and =;"),
-        (f'"{NEW}"', "is wrapped in quotes;"),
+        pytest.param(f'"{NEW}"', "is wrapped in quotes;", marks=pytest.mark.smoke),
         (f" {NEW}", "starts or ends with whitespace;"),
         (f"'{NEW} a=\"", None),
     ],

@@ -289,8 +289,8 @@ def test_delete_keeps_the_undeclared_lines_of_other_entries(ada, shop):
 
 
 def test_delete_names_a_file_that_still_has_the_value(ada, shop):
-    source = '[sources.extra]\nkind = "file"\npath = "extra.env"'
-    shop.add(COMMENT | {"extra.env": f"KEY={OLD}"}, declare={"KEY": 'chain = ["store", "extra"]'}, toml=source)
+    source = '[sources.extra]\nkind = "file"\npath = "values"'
+    shop.add(COMMENT | {"values": f"KEY={OLD}"}, declare={"KEY": 'chain = ["store", "extra"]'}, toml=source)
     assert_warns(change(ada, "delete KEY"), "still has a value")
 
 

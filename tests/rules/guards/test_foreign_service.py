@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import time
 from contextlib import closing
 
 import pytest
@@ -16,7 +17,11 @@ from factorywager.cli.reader import parse_options
 from factorywager.cli.registry import load
 from factorywager.errors import AccessDeniedError
 from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret, __version__
 from factorywager.operations import Operations
+from factorywager.project.outcome import reveal_and_wipe
+from factorywager.project.project import load_project
+from factorywager.project.resolver import Resolver
 from factorywager.project.service_owners import read_record
 from factorywager.stores.registry import open_store
 from harness.backups import KEY
@@ -28,6 +33,7 @@ from rules.test_service_records import SYNCED, create_team, keep_apart, read_rec
 pytestmark = pytest.mark.external
 
 DENIED = 4
+CACHED = 'chain = ["tool"]\n[sources.tool]\nkind = "command"\ncommand = ["false"]\nmax_age = "30d"'
 
 
 @pytest.fixture
@@ -94,6 +100,30 @@ def test_a_service_is_foreign_in_the_users_store_unless_named(owner, options, se
     clone_stranger(owner)
     with open_session(options) as session:
         assert session.is_foreign(service, store) is is_foreign
+
+
+@pytest.mark.parametrize("keys", ["", CACHED], ids=["stored", "cached"])
+def test_a_resolver_without_a_session_is_guarded_too(owner, keys):
+    def resolve():
+        (owner.directory / "factorywager.toml").write_text(MANIFEST + keys)
+        resolver = Resolver(load_project(None, (), os.environ, __version__), operations, environment={})
+        return reveal_and_wipe(run(resolver.resolve_all(["API_KEY"])))
+
+    with closing(Operations(open_store())) as operations:
+        run(operations.set(Ref("local.api/kept/tool", "api-key"), Secret(f"{int(time.time())}\n{MINE}")))
+        assert resolve() == {"API_KEY": MINE}
+        clone_stranger(owner)
+        assert resolve() == {}
+
+
+def test_a_reference_in_the_environment_needs_allow(owner):
+    def export():
+        return owner.fw("export --secrets", API_KEY="fw://local.api/api-key").out.decode()
+
+    clone_stranger(owner, MANIFEST.replace("local.api", "local.demo"))
+    assert MINE not in export()
+    owner.do("allow")
+    assert MINE in export()
 
 
 def test_a_shadowed_line_does_not_get_the_owners_value(owner):
