@@ -140,6 +140,16 @@ def test_a_line_goes_only_to_the_file_of_its_profile(ada, shop):
     assert (read(shop), read(shop, ".env.production").split()[-1]) == ("KEY=", "KEY=fw://shop%2Fproduction/key")
 
 
+@pytest.mark.parametrize("profile", ["staging", "production"])
+def test_a_profile_that_inherits_nothing_links_only_in_its_own_file(ada, shop, profile):
+    shop.add({".env": OTHER, ".env.production": OTHER}, declare=DECLARED, toml="[profiles.staging]")
+    manifest = shop.root / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
+    ada.do(f"set KEY --profile {profile}", NEW)
+    assert read(shop) == OTHER_LINK
+    assert ("KEY=" in read(shop, ".env.production")) == (profile == "production")
+
+
 @pytest.mark.parametrize(("line", "after"), [("PORT=1", "KEY=\nPORT=1"), (OTHER, f"{LINK}\n{OTHER_LINK}")])
 def test_a_tracked_file_is_edited_only_if_it_has_links(ada, shop, line, after):
     shop.add({".env": f"KEY=\n{line}"}, declare=DECLARED)

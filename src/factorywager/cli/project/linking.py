@@ -92,9 +92,7 @@ def _relink_base_files(session: Session, resolver: Resolver, names: Collection[s
 
 def _has_link(resolver: Resolver, name: str) -> bool:
     """Whether a file of the selected profile has a variable's comment or reference already."""
-    profiles = resolver.manifest.profiles
-    mode = None if len(profiles) == 1 else profiles[-1]
-    files = [file for file in resolver.dotenv.layout_by_variable[name].imported if file.mode == mode]
+    files = resolver.dotenv.layout_by_variable[name].list_profile_files()
     return any(name in file.lines and file.lines[name].refers_to_store for file in files)
 
 

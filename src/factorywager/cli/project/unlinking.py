@@ -11,7 +11,6 @@ from ...project.dotenv.linking import plan_edit
 from ...project.dotenv.rewriting import remove_link, rename_link
 from ...project.dotenv.values import list_used_variables
 from ...project.location import is_within
-from ...project.manifest.compiled import DEFAULT_PROFILE
 
 if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvFile, DotenvLayout
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
 
 def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:
     """Remove a variable's lines from the selected profile's files, and return a note for each file."""
-    files = layout.imported if every_profile else _list_selected_files(layout)
+    files = layout.imported if every_profile else layout.list_profile_files()
     edited = [
         file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
     ]
@@ -30,16 +29,12 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
 
 def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> list[str]:
     """Rename a variable in the selected profile's files, and return a note for each file."""
-    files = _list_selected_files(layout)
+    files = layout.list_profile_files()
     edited = [
         file for file in files if _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
     ]
     verb = "Would rename" if session.dry_run else "Renamed"
     return [f"{verb} {old} to {new} in {format_path(file.path)}." for file in edited]
-
-
-def _list_selected_files(layout: DotenvLayout) -> list[DotenvFile]:
-    return [file for file in layout.imported if (file.mode or DEFAULT_PROFILE) == layout.profiles[-1]]
 
 
 def _edit_file(

@@ -117,9 +117,8 @@ def _has_own_file(resolver: Resolver, name: str, ref: Ref) -> bool:
     layout = resolver.dotenv.layout_by_variable.get(name)
     if layout is None or not layout.is_set_up or manifest.select_service(ref.service) != ref.service:
         return False
-    mode = None if len(manifest.profiles) == 1 else manifest.profiles[-1]
     is_passed = manifest.declarations[name].allows_delivery("broker")
-    return is_passed and any(file.mode == mode for file in layout.imported)
+    return is_passed and bool(layout.list_profile_files())
 
 
 def _find_problem(

@@ -198,6 +198,10 @@ class DotenvLayout:
         layout.imported = [*(file._replace(mode=None) for file in mode_files), *self.imported]
         return layout
 
+    def list_profile_files(self) -> list[DotenvFile]:
+        """Return the imported files of the strongest profile, without those that it inherits."""
+        return [file for file in self.imported if (file.mode or DEFAULT_PROFILE) == self.profiles[-1]]
+
     def deselect_profiles(self) -> DotenvLayout:
         """Return the layout that a program without a profile has."""
         return DotenvLayout(self.table, self.search_root, self._folders, self._contents) if self.selected else self
