@@ -1,0 +1,173 @@
+"""Each place outside the team file where an exposed value may be in use. test_stray_values.py has the journeys."""
+
+from __future__ import annotations
+
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.errors import PlatformError
+from factorywager.stores.vault.store import VaultStore
+from harness.colleagues import LIVE
+from rules.local_team import IN_TEAM, NEW, OTHER, PRODUCTION, load_team, remove_bob
+
+pytestmark = pytest.mark.external
+
+PAY = "pay8Kd2Wq5Zr7Tn"
+TOKEN = "production/pay-token"
+
+
+def deploy_token(team) -> None:
+    team.declare("[secrets.PAY_TOKEN]\nrequired = false")
+    team.alice.share(PAY, name="PAY_TOKEN")
+    team.alice.push()
+
+
+def deploy_token_on_branch(team) -> None:
+    with team.on_branch():
+        deploy_token(team)
+    remove_bob(team)
+
+
+def abandon_branch(team) -> None:
+    team.alice.do("team trust --yes")
+
+
+def replace_copy(team) -> None:
+    team.alice.do(f"set pay-token {PRODUCTION}", NEW)
+
+
+def forget_host(team) -> None:
+    team.alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+
+
+def replace_in_team(team) -> None:
+    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+
+
+@pytest.fixture
+def load(tmp_path_factory):
+    return lambda *steps: load_team(tmp_path_factory, *steps)
+
+
+def test_a_value_on_another_branch_is_listed_until_it_is_revoked(load):
+    alice = load(deploy_token_on_branch, replace_copy, forget_host).alice
+    assert alice.read_checklist()[0][TOKEN] == "replace"
+    alice.do(f"secret revoke pay-token {PRODUCTION} --done")
+    assert TOKEN not in alice.read_checklist()[0]
+
+
+def test_a_value_in_the_user_s_store_is_listed(load):
+    alice = load(deploy_token_on_branch, abandon_branch).alice
+    assert alice.read_checklist()[0][TOKEN] == alice.read_checklist("--store team")[0][TOKEN] == "replace"
+    assert b"pay-token" in alice.fw("status").out
+
+
+def test_copies_are_listed_when_the_team_has_no_entry_left(load):
+    alice = load(remove_bob).alice
+    for options in ("--store team", IN_TEAM):
+        alice.do(f"delete API_KEY {options} --yes")
+    assert alice.read_checklist()[0] == {"api-key": "replace", "production/api-key": "replace"}
+
+
+def test_a_store_that_cannot_list_its_services_is_searched_too(load):
+    alice = load(deploy_token_on_branch, abandon_branch, forget_host).alice
+    list_entries = VaultStore.list
+
+    def list_one_service(store, service, terms):
+        if service is None:
+            raise PlatformError("specify a service")
+        return list_entries(store, service, terms)
+
+    with patch.object(VaultStore, "list", list_one_service):
+        assert TOKEN in alice.read_checklist()[0]
+
+
+def test_a_previous_version_that_a_host_has_is_listed(load):
+    alice = load(deploy_token_on_branch, abandon_branch, replace_copy).alice
+    assert alice.read_checklist()[0][TOKEN] == "deploy"
+    assert b"is deployed" in alice.fw("status").out
+
+
+def test_a_deployed_value_that_cannot_be_judged_is_named(load):
+    alice = load(deploy_token_on_branch, abandon_branch).alice
+    alice.do(f"delete pay-token {PRODUCTION} --yes")
+    assert "PAY_TOKEN" in alice.read_checklist(PRODUCTION)[1]
+
+
+def test_a_secret_that_the_team_has_deleted_counts_while_deployed(load):
+    team = load()
+    team.declare('[secrets.PAY_TOKEN]\nname = "payments"\nrequired = false')
+    team.alice.do(f"set PAY_TOKEN {IN_TEAM}", PAY)
+    team.carol.push()
+    team.alice.do(f"delete PAY_TOKEN {IN_TEAM} --yes")
+    remove_bob(team)
+    assert team.carol.read_checklist()[0]["production/payments"] == "deploy"
+
+
+def test_a_deployed_value_that_was_never_shared_is_not_listed(load):
+    team = load(remove_bob)
+    team.declare("[secrets.PAY_TOKEN]")
+    team.alice.do(f"set PAY_TOKEN {PRODUCTION}", PAY)
+    team.alice.push()
+    replace_copy(team)
+    assert team.alice.read_checklist() == ({"api-key": "replace", "production/api-key": "replace"}, "")
+
+
+@pytest.mark.parametrize("is_outdated", [True, False])
+def test_an_exposed_copy_is_listed_unless_the_team_s_value_wins(load, is_outdated):
+    alice = load(remove_bob, replace_in_team).alice
+    if not is_outdated:
+        alice.forget_copies()
+    assert ("production/api-key" in alice.read_checklist()[0]) != is_outdated
+
+
+def test_an_undeclared_copy_is_listed_if_it_counts_as_the_user_s(load):
+    team = load()
+    team.alice.share(PAY, name="pay-token")
+    remove_bob(team)
+    team.carol.do(f"set pay-token {IN_TEAM}", OTHER)
+    assert TOKEN not in team.alice.read_checklist()[0]
+    team.alice.forget_copies()
+    assert TOKEN in team.alice.read_checklist()[0]
+
+
+def test_a_restriction_alone_exposes_a_copy(load):
+    team = load()
+    team.alice.do("team restrict production carol")
+    replace_in_team(team)
+    team.alice.forget_copies()
+    steps, problems = team.alice.read_checklist()
+    assert (steps, "tee" in problems) == ({"production/api-key": "replace"}, True)
+
+
+def test_a_copy_in_a_profile_that_only_another_branch_has_is_listed(load):
+    team = load()
+    with team.on_branch():
+        team.declare("[profiles.staging]")
+        team.alice.share(PAY, "--profile staging")
+    remove_bob(team)
+    abandon_branch(team)
+    assert "staging/api-key" in team.alice.read_checklist()[0]
+
+
+@pytest.mark.parametrize(("store", "value"), [("vault", LIVE), ("team", LIVE), ("vault", OTHER)])
+def test_storing_an_exposed_value_warns(load, store, value):
+    alice = load(remove_bob, replace_in_team).alice
+    alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    said = alice.fw(f"set API_KEY {PRODUCTION} --store {store}", value).err
+    assert ("--exposed" in said, "`fw push" in said) == (value == LIVE, value != LIVE)
+
+
+def test_sharing_an_exposed_value_warns(load):
+    alice = load(remove_bob, replace_in_team).alice
+    assert "--exposed" in alice.fw(f"team push API_KEY {PRODUCTION} --force --dry-run").err
+
+
+def test_deploying_an_exposed_value_warns(load):
+    team = load(remove_bob)
+    (team.root / "second").mkdir()
+    assert "--exposed" in team.alice.push(host="second").err
+    assert "--exposed" in team.carol.push().err
+    replace_in_team(team)
+    assert "--exposed" not in team.carol.push().err

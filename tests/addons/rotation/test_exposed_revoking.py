@@ -1,0 +1,367 @@
+"""`rotate --exposed` revokes an old value only when nothing uses it, and reports success only when nothing is left."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.addons.rotation.commands import exposed_hosts, revoking
+from factorywager.errors import CanceledError, UnavailableError
+from factorywager.operations import Operations
+from harness.colleagues import DEVELOPMENT, LIVE
+from harness.team import SOMEBODY
+from rules.local_team import (
+    CONFLICT,
+    FINISH,
+    IN_TEAM,
+    NEEDS_ATTENTION,
+    NEW,
+    OTHER,
+    PRODUCTION,
+    declare_drivers,
+    load_team,
+    remove_bob,
+    replace_values,
+)
+
+pytestmark = pytest.mark.external
+
+EXPOSED = "rotate --exposed"
+KEY = "production/api-key"
+
+
+def enter_value(team) -> None:
+    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEW)
+
+
+def decline_push(team) -> None:
+    team.alice.answer(EXPOSED, "r", "r", "n", "y")
+
+
+def finish(team) -> None:
+    team.alice.do(FINISH)
+
+
+def finish_as_carol(team) -> None:
+    team.carol.do(FINISH)
+
+
+def edit_push_record(team, **fields) -> None:
+    (path,) = team.alice.home.rglob("pushes/*/*.json")
+    document = json.loads(path.read_text())
+    document["targets"][0] |= fields
+    path.write_text(json.dumps(document))
+
+
+def lose_host_folder(team) -> None:
+    edit_push_record(team, folder="gone")
+
+
+@pytest.fixture
+def load(tmp_path_factory):
+    return lambda *steps: load_team(tmp_path_factory, remove_bob, declare_drivers, *steps)
+
+
+# --- the question before revoking -------------------------------------------------------------------
+
+
+def test_yes_replaces_and_pushes_and_no_wait_revokes(load):
+    team = load(replace_values)
+    assert team.valid == {LIVE, team.deployed} != {LIVE}
+    assert team.alice.read_checklist() == ({KEY: "revoke"}, "")
+    assert team.alice.fw(FINISH).status == 0
+    assert team.valid == {team.deployed} == {team.alice.read_own()}
+
+
+@pytest.mark.parametrize("answer", ["y", "n"])
+def test_at_a_terminal_the_answer_decides_on_revoking(load, answer):
+    team = load(replace_values)
+    team.alice.answer(f"{EXPOSED} --yes", answer)
+    assert (LIVE in team.valid) == (answer == "n")
+
+
+def test_a_generated_value_is_done_only_when_the_user_says_so(load):
+    alice = load().alice
+    assert alice.answer(f"{EXPOSED} API_KEY", "r", "n").status == NEEDS_ATTENTION
+
+
+def test_what_changes_during_the_question_is_not_revoked(load):
+    team = load(replace_values)
+    team.alice.answer(EXPOSED, lambda: team.carol.do(f"set second {IN_TEAM}", LIVE), "y")
+    assert LIVE in team.valid
+
+
+def test_what_became_ready_during_the_question_is_not_revoked(load):
+    team = load(decline_push)
+    team.alice.do("set API_KEY --store team", DEVELOPMENT)
+    team.alice.answer(EXPOSED, "r", "n", team.alice.push, "y")
+    assert LIVE in team.valid
+
+
+@pytest.mark.parametrize("answer", ["y", "n"], ids=["pushed", "not pushed"])
+def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
+    team = load()
+    team.alice.answer(f"{EXPOSED} {PRODUCTION}", "r", answer, *["n"] * (answer == "y"))
+    deployed = team.deployed
+    team.alice.do(f"{FINISH} API_KEY")
+    assert (team.deployed, LIVE in team.valid) == (deployed, True)
+
+
+def test_an_entered_value_is_done_when_the_user_has_revoked_it(tmp_path_factory):
+    alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
+    assert alice.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
+    with patch.object(revoking, "revoke_at_issuer", wraps=revoking.revoke_at_issuer) as revoke:
+        assert alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "n").status == NEEDS_ATTENTION
+    assert revoke.call_args.kwargs == {"yes": False}
+    assert alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y").status == 0
+
+
+def test_a_revocation_that_the_user_has_recorded_counts(tmp_path_factory):
+    alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
+    alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
+    assert alice.fw(f"{FINISH} {PRODUCTION}").status == 0
+
+
+# --- other holders of the old value -----------------------------------------------------------------
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_an_old_value_that_another_entry_has_stays_valid(load, store):
+    team = load(replace_values)
+    team.alice.do(f"set second {PRODUCTION} --store {store}", f"https://app:{LIVE}@example.test")
+    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+
+
+def test_an_old_value_that_another_entry_s_host_has_stays_valid(load):
+    team = load(replace_values)
+    team.alice.share(LIVE, "")
+    (team.root / "second").mkdir()
+    assert team.alice.push("--profile default", "second").status == 0
+    shutil.rmtree(team.root / "second")
+    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+
+
+# --- the hosts --------------------------------------------------------------------------------------
+
+
+def test_a_declined_push_keeps_the_old_value_valid(load):
+    team = load(decline_push)
+    steps, problems = team.alice.read_checklist()
+    assert (team.deployed, LIVE in team.valid, steps, "fw push" in problems) == (LIVE, True, {KEY: "deploy"}, True)
+
+
+def test_the_host_still_counts_when_the_removed_member_is_back(load):
+    alice = load(decline_push).alice
+    alice.do(f"team add bob {SOMEBODY}")
+    assert alice.read_checklist()[0] == {KEY: "deploy"}
+
+
+def test_the_hosts_of_another_app_are_updated_too(load):
+    team = load()
+    manifest = team.directory / "web/factorywager.toml"
+    manifest.parent.mkdir()
+    manifest.write_text(team.manifest.read_text().replace("shop", "web").replace("API_KEY", "WEB_KEY"))
+    team.manifest.write_text(team.manifest.read_text().replace("[project]", '[project]\nmembers = ["web"]'))
+    team.alice.directory = manifest.parent
+    team.alice.share(DEVELOPMENT, "", "WEB_KEY")
+    team.alice.push("--profile default --only WEB_KEY")
+    team.alice.directory = team.directory
+    team.alice.fw(f"{FINISH} --profile default")
+    assert (team.root / "host/WEB_KEY").read_text() != DEVELOPMENT
+
+
+def test_nothing_is_revoked_if_the_comparison_is_canceled(load):
+    team = load(replace_values)
+    with patch.object(exposed_hosts, "find_deployed_values", side_effect=CanceledError("canceled")):
+        assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (CanceledError.exit_status, True)
+
+
+def test_nothing_is_revoked_if_the_store_of_a_host_is_unavailable(load):
+    team = load(decline_push)
+    serve = Operations.serving
+
+    def serve_team(operations, *arguments):
+        if operations.name != "team" and operations.caller.command == "rotate":
+            raise UnavailableError("unavailable")
+        return serve(operations, *arguments)
+
+    with patch.object(Operations, "serving", serve_team):
+        assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (UnavailableError.exit_status, True)
+
+
+@pytest.mark.parametrize("force", [False, True])
+def test_a_push_sends_only_the_replaced_values_and_deletes_none(load, force):
+    alice = load(decline_push).alice
+    with patch.object(exposed_hosts, "update_target") as update:
+        alice.fw(f"{FINISH} {'--force' * force}")
+    request = update.call_args.args[3]
+    assert (list(request.only), request.force, request.prune) == (["API_KEY"], force, False)
+
+
+def test_a_host_without_the_secret_is_not_pushed_to(load):
+    team = load(decline_push)
+    (team.root / "second").mkdir()
+    team.alice.push("--profile default", "second")
+    team.alice.share(OTHER, "")
+    team.alice.fw(FINISH)
+    assert team.deployed != LIVE
+    assert (team.root / "second/API_KEY").read_text() != OTHER
+
+
+def test_a_failed_push_keeps_the_old_value_valid_and_is_reported(load):
+    team = load(decline_push)
+    shutil.rmtree(team.root / "host")
+    done = team.alice.fw(FINISH)
+    assert (done.status, "error" in done.err, LIVE in team.valid) == (NEEDS_ATTENTION, True, True)
+
+
+def test_a_host_that_cannot_be_compared_keeps_the_old_value_valid(load):
+    team = load(replace_values, lose_host_folder)
+    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+
+
+@pytest.mark.parametrize("options", ["", "--store team"])
+def test_the_hosts_of_both_stores_count(load, options):
+    team = load(decline_push)
+    assert team.alice.read_checklist(options)[0] == {KEY: "deploy"}
+
+
+def test_a_host_that_got_the_value_from_the_team_file_is_updated(load):
+    team = load()
+    (team.root / "second").mkdir()
+    team.carol.push(IN_TEAM, "second")
+    team.carol.do(f"{FINISH} {PRODUCTION}")
+    assert team.valid == {(team.root / "second/API_KEY").read_text()} != {LIVE}
+
+
+def test_a_value_of_the_user_s_own_is_not_deployed(load):
+    team = load()
+    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}")
+    assert (team.alice.read_own(), team.deployed, LIVE in team.valid) == (NEW, LIVE, True)
+    assert "your own value" in done.err
+
+
+def test_a_variable_that_a_push_has_skipped_is_not_overwritten(load):
+    team = load(decline_push)
+    edit_push_record(team, skipped={"API_KEY": "profile"})
+    with patch.object(exposed_hosts, "update_target"):
+        done = team.alice.fw(FINISH)
+    assert (b"--force" in done.out, LIVE in team.valid) == (True, True)
+
+
+def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
+    team = load(replace_values)
+    team.declare("[secrets.SECOND_KEY]")
+    team.alice.do(f"set SECOND_KEY {PRODUCTION}", LIVE)
+    team.alice.push()
+    team.alice.do(f"set SECOND_KEY {PRODUCTION}", OTHER)
+    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+
+
+def test_a_value_that_is_built_from_a_development_one_is_not_pushed(load):
+    team = load()
+    team.declare('[secrets.LOGIN]\n[secrets.API_URL]\ncompose = "https://${LOGIN}:${API_KEY}@example.test"')
+    for options, value in (("", NEW), (PRODUCTION, OTHER)):
+        team.alice.do(f"set LOGIN {options}", value)
+    team.alice.push()
+    team.alice.do(f"delete LOGIN {PRODUCTION}")
+    team.alice.fw(f"{FINISH} {PRODUCTION}")
+    assert (OTHER in (team.root / "host/API_URL").read_text(), LIVE in team.valid) == (True, True)
+
+
+def test_a_host_whose_variable_is_no_longer_declared_counts(load):
+    team = load()
+    manifest = team.manifest.read_text()
+    team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
+    team.alice.push()
+    team.manifest.write_text(manifest)
+    team.alice.do(f"allow {PRODUCTION}")
+    team.alice.fw(f"{FINISH} {PRODUCTION}")
+    assert team.valid == {LIVE, team.deployed} != {LIVE}
+
+
+# --- what else keeps it from reporting success ------------------------------------------------------
+
+
+def test_an_older_checkout_is_rejected(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    with team.on_branch():
+        remove_bob(team)
+    assert team.alice.fw(FINISH).status == CONFLICT
+
+
+@pytest.mark.parametrize("is_hidden", [False, True], ids=["outdated copy", "copy that counts as her own"])
+def test_a_host_that_lacks_a_teammate_s_rotation_is_named(load, is_hidden):
+    team = load(finish_as_carol)
+    if is_hidden:
+        team.alice.forget_copies()
+    assert "tee" in team.alice.read_checklist()[1]
+
+
+def test_a_host_that_cannot_be_compared_is_named_at_the_end(load):
+    assert load(finish, lose_host_folder).alice.fw(FINISH).status == NEEDS_ATTENTION
+
+
+@pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
+def test_a_plain_rotation_that_has_not_revoked_yet_is_named(load, name):
+    team = load()
+    user = getattr(team, name)
+    user.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
+    done = user.fw(f"{FINISH} {PRODUCTION}")
+    assert (done.status, "--resume" in done.err, LIVE in team.valid) == (NEEDS_ATTENTION, True, True)
+
+
+def test_a_conflict_of_an_entry_that_is_not_exposed_is_named(load):
+    team = load(finish)
+    team.make_conflict()
+    assert "team resolve" in team.alice.read_checklist()[1]
+
+
+def test_a_damaged_line_is_named_for_every_profile(load):
+    team = load(finish)
+    team.file.write_text(f"{team.file.read_text()}junk\n")
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}")
+    assert (done.status, "team repair" in done.err) == (NEEDS_ATTENTION, True)
+
+
+def test_a_profile_that_the_user_cannot_read_is_named(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    team.alice.do("team restrict production")
+    assert team.carol.fw(FINISH).status == team.carol.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
+    (team.directory / "factorywager.production.team").write_text("junk\n")
+    assert team.alice.fw(FINISH).status != 0
+
+
+def test_a_profile_that_a_removed_member_can_still_read_is_named(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    team.alice.do("team restrict production bob")
+    team.carol.fw("team remove bob")
+    assert "team remove bob" in team.alice.read_checklist()[1]
+
+
+def test_a_rotation_in_a_profile_that_the_user_has_lost_is_named(load):
+    team = load()
+    team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes")
+    team.alice.do("team restrict production")
+    for line in ("status", FINISH):
+        assert b"may still be valid" in team.carol.fw(line).out
+    assert LIVE in team.valid
+
+
+@pytest.mark.parametrize(("steps", "is_listed"), [((), True), ((replace_values,), True), ((finish,), False)])
+def test_status_lists_a_secret_until_its_old_value_is_revoked(load, steps, is_listed):
+    assert (b"--exposed" in load(*steps).alice.fw("status").out) == is_listed
+
+
+@pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
+def test_status_names_a_rotation_that_waits_for_a_host(load, name):
+    team = load()
+    user = getattr(team, name)
+    user.push()
+    assert user.fw(f"rotate API_KEY {PRODUCTION}").status == NEEDS_ATTENTION
+    done = user.fw("status")
+    assert "--resume" in done.err

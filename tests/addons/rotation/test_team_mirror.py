@@ -1,0 +1,233 @@
+"""A rotation changes both the team file and the user's copy, and an undo picks the rotation that the user means."""
+
+from __future__ import annotations
+
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.addons.rotation.copies import Copies, find_password_copies
+from factorywager.cli.session import Session
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.stores.vault.store import VaultStore
+from harness.colleagues import DEVELOPMENT, LIVE
+from rules.local_team import (
+    CONFLICT,
+    FINISH,
+    IN_TEAM,
+    NEW,
+    OTHER,
+    PRODUCTION,
+    declare_drivers,
+    load_team,
+    remove_bob,
+    replace_values,
+)
+
+pytestmark = pytest.mark.external
+
+ROTATE = f"rotate API_KEY {PRODUCTION} --yes"
+UNDO = f"rotate --undo {PRODUCTION} --yes"
+
+
+def rotate_both(team) -> None:
+    team.alice.do("rotate API_KEY")
+    team.alice.do(ROTATE)
+
+
+def change_in_team(team) -> None:
+    team.carol.do("set API_KEY --store team", NEW)
+
+
+def rotate_as_carol(team) -> None:
+    team.carol.do(ROTATE)
+
+
+@pytest.fixture
+def load(tmp_path_factory):
+    return lambda *steps: load_team(tmp_path_factory, remove_bob, declare_drivers, *steps)
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_a_rotation_and_its_undo_change_both_stores(load, store):
+    team = load()
+    team.alice.do(f"{ROTATE} --store {store}")
+    assert team.valid == {team.alice.read(), team.alice.read_own()} != {LIVE}
+    team.alice.do(f"{UNDO} --store {store}")
+    assert team.valid == {team.alice.read(), team.alice.read_own()} == {LIVE}
+
+
+def test_a_copy_that_was_rotated_follows_the_team_s_next_change(load):
+    team = load()
+    team.alice.protect()
+    team.alice.do(f"{FINISH} {PRODUCTION}")
+    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+    assert (team.alice.read_own(), team.alice.read(PRODUCTION)) == (team.deployed, NEW)
+
+
+def test_a_personal_value_and_the_team_s_do_not_replace_each_other(load):
+    alice = load().alice
+    alice.do("set API_KEY", NEW)
+    alice.do("rotate API_KEY")
+    assert alice.read("--store team") == DEVELOPMENT
+    own = alice.read_own("")
+    alice.do("rotate API_KEY --store team")
+    assert alice.read_own("") == own
+
+
+def test_a_member_without_a_copy_gets_none(load):
+    assert load(rotate_as_carol).carol.fw("get api-key --service local.shop/production").status == 3
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_a_rotation_starts_from_the_team_s_value_not_an_old_copy(load, store):
+    team = load(rotate_as_carol)
+    team.alice.do(f"{ROTATE} --store {store}")
+    assert team.valid == {team.alice.read()} == {team.alice.read_own()}
+
+
+def test_a_dry_run_does_not_update_an_outdated_copy(load):
+    alice = load(rotate_as_carol).alice
+    done = alice.fw(f"{ROTATE} --dry-run")
+    assert (done.status, "Updated" in done.err, alice.read_own()) == (0, False, LIVE)
+
+
+@pytest.mark.parametrize(("line", "is_replaced"), [(FINISH, True), ("rotate --store team", False)])
+def test_a_copy_of_an_earlier_value_is_replaced_if_it_is_exposed(tmp_path_factory, line, is_replaced):
+    alice = load_team(tmp_path_factory, declare_drivers, change_in_team, remove_bob).alice
+    alice.forget_copies()
+    alice.do(f"{line} API_KEY")
+    assert alice.read_own("") == (alice.read("--store team") if is_replaced else DEVELOPMENT)
+
+
+def test_a_locked_copy_is_compared_at_a_terminal_and_then_replaced(load):
+    alice = load().alice
+    alice.protect()
+    alice.forget_copies()
+    alice.answer(f"{ROTATE} --store team")
+    assert alice.read_own() == alice.read() != LIVE
+
+
+def test_a_personal_variable_s_rotation_does_not_reach_the_team(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    team.declare('chain = ["store"]')
+    before = team.file.read_bytes()
+    team.alice.do("rotate API_KEY --driver generated")
+    assert team.file.read_bytes() == before
+
+
+def test_an_entry_that_another_repository_owns_is_no_copy(load):
+    alice = load().alice
+    with patch.object(Session, "is_foreign", lambda session, service, store=None: store == "vault"):
+        alice.do("rotate API_KEY --store team")
+    assert alice.read_own("") == DEVELOPMENT != alice.read("--store team")
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_no_rotation_starts_in_an_older_checkout(load, store):
+    team = load()
+    with team.on_branch():
+        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
+    assert (team.alice.fw(f"{ROTATE} --store {store}").status, team.valid) == (CONFLICT, {LIVE})
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_no_rotation_starts_if_the_team_file_takes_no_write(tmp_path_factory, store):
+    team = load_team(tmp_path_factory, declare_drivers)
+    team.alice.do("team restrict production bob")
+    team.carol.fw("team remove bob")
+    team.alice.do(f"allow {PRODUCTION}")
+    assert (team.alice.fw(f"{ROTATE} --store {store}").status, team.valid) == (CONFLICT, {LIVE})
+
+
+@pytest.mark.parametrize(("first", "second"), [("vault", "team"), ("team", "vault")])
+def test_the_other_store_s_unfinished_rotation_blocks_a_new_one(load, first, second):
+    team = load()
+    team.alice.do(f"{ROTATE} --overlap 12h --store {first}")
+    valid = team.valid
+    assert (team.alice.fw(f"{ROTATE} --store {second}").status, team.valid) == (CONFLICT, valid)
+
+
+def test_the_team_file_s_rotation_is_undone_without_naming_it(load):
+    team = load(rotate_as_carol)
+    assert team.carol.fw(f"{UNDO} --store vault").status == 3
+    team.carol.do(UNDO)
+    assert {team.carol.read()} == team.valid == {LIVE}
+
+
+def test_an_undo_takes_the_latest_rotation_of_both_stores(load):
+    team = load()
+    team.alice.do(f"{ROTATE} --store team")
+    between = team.alice.read()
+    team.alice.do(ROTATE)
+    team.alice.do(UNDO)
+    assert team.valid == {team.alice.read()} == {between}
+
+
+def test_an_undo_does_not_pass_over_another_profile_s_rotation(load):
+    alice = load(rotate_both).alice
+    assert alice.answer("rotate --undo").status == CONFLICT
+    assert PRODUCTION in alice.fw("rotate --undo").err
+    assert (alice.read_own(""), alice.read() == LIVE) == (DEVELOPMENT, False)
+
+
+@pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
+def test_an_undo_changes_only_the_selected_profile(load, selection):
+    alice = load(rotate_both).alice
+    alice.answer(f"rotate --undo {selection}")
+    assert (alice.read_own(""), alice.read() == LIVE) == (DEVELOPMENT, False)
+
+
+def test_an_undo_changes_no_inherited_or_other_secret(load):
+    alice = load().alice
+    alice.do("rotate API_KEY")
+    assert [alice.fw(line).status for line in (UNDO, "rotate other --undo")] == [3, 3]
+
+
+@pytest.mark.parametrize("verb", ["--undo", "--resume --no-wait"])
+def test_a_dry_run_of_undo_or_resume_changes_nothing(load, verb):
+    team = load()
+    team.alice.do(f"{ROTATE} --overlap 12h")
+    valid = team.valid
+    team.alice.do(f"rotate {verb} {PRODUCTION} --yes --dry-run")
+    assert team.valid == valid
+
+
+def test_resume_keeps_the_overlap_and_the_host_s_value(load):
+    team = load()
+    team.alice.do(f"{ROTATE} --overlap 12h --store team")
+    for options in ("--yes", "--no-wait"):
+        team.alice.fw(f"rotate --resume {PRODUCTION} {options}")
+        assert LIVE in team.valid
+    assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run").err
+    assert PRODUCTION in team.alice.fw("rotate --resume").err
+
+
+def test_an_undo_keeps_a_later_value_unless_it_is_forced(load):
+    alice = load(rotate_both).alice
+    alice.share(OTHER, "")
+    assert [alice.fw(f"rotate API_KEY --undo {options}").status for options in ("--dry-run", "")] == [CONFLICT] * 2
+    assert alice.read_own("") == OTHER
+
+
+def test_undoing_to_an_exposed_value_names_the_host(load):
+    assert "undone value" in load(replace_values).alice.fw(UNDO).err
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_copies_of_a_password_are_found_in_every_service(tmp_path, is_replaced):
+    rotated, old_copy, new_copy = Ref("a.shop", "url"), Ref("a.blog", "old"), Ref("a.shop", "new")
+    url = "postgresql://app:{}@db.test/shop".format
+    operations = Operations(VaultStore(tmp_path / "vault"))
+    try:
+        for ref, value in {rotated: url(NEW), old_copy: LIVE, new_copy: NEW, Ref("a.shop", "other"): OTHER}.items():
+            run(operations.set(ref, Secret(value)))
+        old = {rotated: Secret(url(LIVE))}
+        found = run(find_password_copies([operations], [rotated], old, is_replaced=is_replaced))
+        unchanged = run(find_password_copies([operations], [rotated], {rotated: Secret(url(NEW))}, is_replaced=True))
+    finally:
+        operations.close()
+    assert found == (Copies({old_copy}, {new_copy}) if is_replaced else Copies({new_copy}, set()))
+    assert unchanged == Copies(set(), set())

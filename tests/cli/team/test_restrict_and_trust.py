@@ -1,0 +1,154 @@
+"""Each check of `fw team restrict` and `fw team trust`. test_restrict.py and test_members.py have the journeys."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.errors import AccessDeniedError
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.project import Project
+from rules.local_team import CONFLICT, IN_TEAM, NEW, load_team
+
+pytestmark = pytest.mark.external
+
+RESTRICT = "team restrict production"
+SHARED = '[secrets.SENTRY]\nchain = ["company"]\n[sources.company]\nkind = "team"\nservice = "company"\n'
+LIVE_SERVICE = '[secrets.LIVE.profile.production]\nchain = ["live"]\n[sources.live]\nkind = "team"\nservice = "live"\n'
+
+
+def remove_bob_on_branch(team):
+    with team.on_branch():
+        team.alice.do("team remove bob")
+
+
+def restrict_on_branch(team):
+    with team.on_branch():
+        team.alice.do(RESTRICT)
+
+
+def change_on_branch(team):
+    with team.on_branch():
+        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
+
+
+def replace_file(team):
+    key = team.alice.do("team key")
+    team.file.unlink()
+    team.carol.do("team init mallory --force")
+    team.carol.do(f"team add alice {key}")
+
+
+def damage_record(team):
+    for path in team.alice.home.rglob("team-seen/*/*"):
+        if path.name not in ("lock", "paths"):
+            path.write_text("junk")
+
+
+@pytest.fixture
+def shop(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    subprocess.run(["git", "init", "-q", team.directory], check=True, timeout=60)
+    return team
+
+
+def read_files(team) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in team.directory.rglob("factorywager.*")}
+
+
+def add_project(team, folder: str, text: str) -> Path:
+    path = team.directory / folder / "factorywager.toml"
+    path.parent.mkdir(parents=True)
+    path.write_text(text.replace("[project]", "[project]\nroot = true").replace("shop", path.parent.name))
+    return path
+
+
+@pytest.mark.parametrize(
+    ("words", "old", "new", "status"),
+    [
+        pytest.param("default", "", "", 2, id="default profile"),
+        pytest.param("prodution", "", "", 2, id="unknown profile"),
+        pytest.param("production dave", "", "", 3, id="unknown member"),
+        pytest.param("production --dry-run", "", "", 0, id="dry run"),
+        pytest.param("production", '"local.shop"', '"shop/production"', 2, id="the project's service"),
+        pytest.param("production", '"team"\n', '"team"\nservice = "company"\n', 2, id="one service"),
+        pytest.param("production", "[secrets.", f"{LIVE_SERVICE}[secrets.", 2, id="a service for production"),
+    ],
+)
+def test_a_restriction_that_would_not_work_changes_no_file(shop, words, old, new, status):
+    shop.manifest.write_text(shop.manifest.read_text().replace(old, new))
+    before = read_files(shop)
+    assert (shop.alice.fw(f"team restrict {words}").status, read_files(shop)) == (status, before)
+
+
+def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):
+    (shop.directory / ".gitignore").write_text("*.production.*\n")
+    before = read_files(shop)
+    assert (shop.alice.fw(RESTRICT).status, read_files(shop)) == (CONFLICT, before)
+
+
+@pytest.mark.parametrize(
+    ("owner", "check", "options"),
+    [(ManifestChange, "write", ""), (ManifestChange, "write", "--dry-run"), (Project, "require_checked_out", "")],
+)
+def test_no_secret_moves_if_the_manifest_cannot_be_written(shop, owner, check, options):
+    before = read_files(shop)
+    with patch.object(owner, check, side_effect=AccessDeniedError("read-only")):
+        assert (shop.alice.fw(f"{RESTRICT} {options}").status, read_files(shop)) == (4, before)
+
+
+def test_another_project_s_entries_must_be_restricted_too(shop):
+    add_project(shop, "web", shop.manifest.read_text() + LIVE_SERVICE)
+    assert shop.alice.fw(RESTRICT).status == 2
+
+
+def test_only_the_projects_of_this_team_get_the_requirement(shop):
+    text = shop.manifest.read_text()
+    texts = {"web": text, "other": text, "plain": '[project]\nname = "plain"\n', "broken": "["}
+    texts["newer"] = text.replace("[project]", '[project]\nrequires = ">= 1.6.0"')
+    paths = [shop.manifest, *(add_project(shop, *each) for each in texts.items())]
+    (shop.directory / "other/factorywager.team").touch()
+    said = shop.alice.fw(RESTRICT).err
+    assert [path.parent.name for path in paths if '">=1.6"' in path.read_text()] == ["shop", "web"]
+    assert "broken" in said
+
+
+def test_only_the_listed_members_read_and_the_rest_is_named(shop):
+    shop.declare(f'{SHARED}[profiles.europe]\ninherits = ["production"]')
+    said = shop.alice.fw(f"{RESTRICT} bob").err
+    assert [word for word in ("SENTRY", "europe", "--exposed") if word not in said] == []
+    assert shop.carol.fw(f"get API_KEY {IN_TEAM}").status == 4
+
+
+@pytest.mark.parametrize(
+    ("step", "named"),
+    [
+        (remove_bob_on_branch, "bob can read"),
+        (remove_bob_on_branch, "alice"),
+        (restrict_on_branch, "production"),
+        (change_on_branch, "API_KEY"),
+        (replace_file, "mallory can read"),
+        (damage_record, "carol"),
+    ],
+)
+def test_trust_shows_each_difference_before_it_asks(tmp_path_factory, step, named):
+    alice = load_team(tmp_path_factory, step).alice
+    done = alice.answer("team trust --quiet", "n")
+    assert (done.status, named in done.err) == (6, True)
+
+
+def test_a_checkout_is_trusted_only_after_a_yes(tmp_path_factory):
+    alice = load_team(tmp_path_factory, remove_bob_on_branch).alice
+    done = [alice.fw("team trust"), alice.fw("team trust --dry-run"), alice.answer("team trust", "n")]
+    assert [(each.status, "bob" in each.err) for each in done] == [(2, True), (0, True), (6, True)]
+    assert alice.fw(f"set API_KEY {IN_TEAM}", NEW).status == CONFLICT
+    alice.answer("team trust", "y")
+    assert alice.fw(f"set API_KEY {IN_TEAM}", NEW).status == 0
+
+
+def test_a_file_that_changes_during_the_question_is_not_trusted(tmp_path_factory):
+    team = load_team(tmp_path_factory, remove_bob_on_branch)
+    assert team.alice.answer("team trust", lambda: replace_file(team), "y").status == CONFLICT

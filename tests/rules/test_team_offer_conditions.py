@@ -1,0 +1,194 @@
+"""Each condition under which `fw set` and `fw secret edit` change the team's value. See also test_team_offer.py."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE
+
+from .local_team import CONFLICT, NEW, OTHER, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+SET = "set API_KEY"
+EDIT = "secret edit API_KEY"
+IN_TEAM = "--store team"
+
+
+def change_in_team(team):
+    team.carol.do(f"{SET} {IN_TEAM}", OTHER)
+
+
+def change_copy(team):
+    team.alice.do(SET, LIVE)
+
+
+def add_line_in_team(team):
+    team.carol.do(f"{SET} {IN_TEAM}", f"{OTHER}\nlogin: shop")
+
+
+def change_on_branch(team):
+    with team.on_branch():
+        team.alice.do(f"{SET} {IN_TEAM}", OTHER)
+
+
+def delete_in_team(team):
+    team.carol.do(f"delete API_KEY {IN_TEAM}")
+
+
+def keep_personal(team):
+    team.declare('chain = ["store"]')
+
+
+def use_one_service(team):
+    team.manifest.write_text(team.manifest.read_text().replace('"team"\n', '"team"\nservice = "local.shop"\n'))
+    team.alice.do(f"{SET} {PRODUCTION}", DEVELOPMENT)
+
+
+def protect_copy(team):
+    team.alice.protect()
+    team.carol.do(f"{SET} {PRODUCTION} {IN_TEAM}", OTHER)
+
+
+def forget_copies(team):
+    team.alice.forget_copies()
+
+
+def forget_overrides(team):
+    next(team.alice.home.rglob("*.override")).unlink()
+
+
+def keep_new_variables_personal(team):
+    (team.directory / "factorywager.local.toml").write_text('[defaults]\nchain = ["store"]\n')
+
+
+def act_as_agent(team):
+    team.alice.env["FACTORYWAGER_BROKER_ENV"] = ""
+
+
+@pytest.fixture
+def load(tmp_path_factory, tmp_path):
+    editor = tmp_path / "editor"
+    editor.write_text(f'#!/bin/sh\nfor file; do :; done; printf {NEW} > "$file"\n')
+    editor.chmod(0o755)
+
+    def load(*steps):
+        team = load_team(tmp_path_factory)
+        for step in steps:
+            step(team)
+        for member in (team.alice, team.carol):
+            member.env["EDITOR"] = str(editor)
+        return team
+
+    return load
+
+
+@pytest.mark.parametrize(
+    ("answer", "own", "shared"),
+    [("y", NEW, NEW), ("mine", NEW, DEVELOPMENT), ("n", DEVELOPMENT, DEVELOPMENT), ("", DEVELOPMENT, DEVELOPMENT)],
+)
+def test_the_answer_decides_which_values_change(load, answer, own, shared):
+    alice = load().alice
+    alice.answer(SET, NEW, answer)
+    assert (alice.read_own(""), alice.read(IN_TEAM)) == (own, shared)
+
+
+@pytest.mark.parametrize(("answer", "is_shared"), [("y", True), ("", False)])
+def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
+    alice = load().alice
+    alice.answer("set NEW_KEY", NEW, answer)
+    assert (alice.read("", "NEW_KEY"), alice.fw(f"get NEW_KEY {IN_TEAM}").status == 0) == (NEW, is_shared)
+
+
+@pytest.mark.parametrize(("answer", "shared"), [("y", NEW), ("mine", DEVELOPMENT)])
+def test_an_edit_without_a_copy_reaches_the_team_only_after_a_yes(load, answer, shared):
+    carol = load().carol
+    assert carol.answer(EDIT, answer).status == 0
+    assert (carol.read(""), carol.read(IN_TEAM)) == (NEW, shared)
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [(change_copy, forget_overrides), (forget_copies, change_copy), (change_in_team,), (add_line_in_team,)],
+    ids=["copy", "override", "team", "team's lines"],
+)
+def test_it_is_offered_if_only_one_side_has_changed(load, steps):
+    alice = load(*steps).alice
+    alice.answer(SET, NEW, "y")
+    assert alice.read(IN_TEAM) == NEW
+
+
+@pytest.mark.parametrize(
+    ("steps", "line", "answers"),
+    [
+        pytest.param((change_copy, change_in_team), SET, (NEW, "y"), id="both have changed"),
+        pytest.param((change_in_team,), EDIT, (), id="edit of an outdated copy"),
+        pytest.param((add_line_in_team,), f"{SET} --generate", ("y",), id="the team's other lines"),
+        pytest.param((change_on_branch,), SET, (NEW, "y"), id="older checkout"),
+        pytest.param((delete_in_team,), SET, (NEW, "y"), id="kept to oneself so far"),
+        pytest.param((keep_personal,), SET, (NEW, "y"), id="personal variable"),
+        pytest.param((keep_new_variables_personal,), "set NEW_KEY", (NEW, "y"), id="new personal variable"),
+        pytest.param((use_one_service,), f"{SET} {PRODUCTION}", (NEW, "y"), id="one entry for all profiles"),
+        pytest.param((protect_copy,), f"{SET} {PRODUCTION}", (NEW, "y"), id="protected"),
+        pytest.param((act_as_agent,), SET, (NEW, "y"), id="agent"),
+        pytest.param((), "set fw://local.shop/scratch", (NEW,), id="undeclared"),
+        pytest.param((), SET, (DEVELOPMENT,), id="same value"),
+        pytest.param((), f"{SET} --yes", (NEW,), id="yes"),
+        pytest.param((), f"{SET} --dry-run", (NEW,), id="dry run"),
+        pytest.param((), f"{SET} --json", (NEW, "y"), id="json"),
+        pytest.param((), f"{SET} --quiet", (NEW, "y"), id="quiet"),
+    ],
+)
+def test_the_team_s_value_is_not_offered(load, steps, line, answers):
+    team = load(*steps)
+    before = team.file.read_bytes()
+    assert (team.alice.answer(line, *answers).status, team.file.read_bytes()) == (0, before)
+
+
+def test_generating_without_a_copy_keeps_the_team_s_other_lines(load):
+    team = load(add_line_in_team)
+    before = team.file.read_bytes()
+    assert (team.carol.answer(f"{SET} --generate").status, team.file.read_bytes()) == (0, before)
+
+
+def test_an_edit_in_a_script_changes_only_the_copy(load):
+    alice = load().alice
+    alice.do(EDIT)
+    assert (alice.read_own(""), alice.read(IN_TEAM)) == (NEW, DEVELOPMENT)
+
+
+def test_a_value_for_another_store_is_not_offered(load):
+    alice = load().alice
+    assert alice.answer(f"{SET} --store memory", NEW).status == 0
+    assert alice.read(IN_TEAM) == DEVELOPMENT
+
+
+def test_the_question_names_a_profile_from_the_environment(load):
+    alice = load().alice
+    alice.env["FACTORYWAGER_PROFILE"] = "production"
+    assert "profile production" in alice.answer(SET, NEW, "n").err
+
+
+@pytest.mark.parametrize(
+    ("line", "shared"), [(f"{SET} {IN_TEAM}", OTHER), ("team remove bob", DEVELOPMENT)], ids=["value", "readers"]
+)
+def test_a_change_during_the_question_keeps_the_team_s_value(load, line, shared):
+    team = load()
+    done = team.alice.answer(SET, NEW, lambda: team.carol.do(line, OTHER), "y")
+    assert (done.status, team.alice.read(IN_TEAM)) == (CONFLICT, shared)
+
+
+def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):
+    alice = load().alice
+
+    def read_expiry():
+        return json.loads(alice.do(f"list api-key --json {IN_TEAM}"))[0]["expires"]
+
+    alice.answer(f"{SET} --expires 90d", NEW, "y")
+    expires = read_expiry()
+    alice.answer(SET, OTHER, "y")
+    assert read_expiry() == expires is not None
+    alice.answer(f"{SET} --expires 30d", NEW, "y")
+    assert read_expiry() < expires

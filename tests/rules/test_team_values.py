@@ -1,0 +1,287 @@
+"""A value that the team has replaced is not deployed or synced, and a development value never stands in for one."""
+
+from __future__ import annotations
+
+import subprocess
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.addons.sync import older_checkout
+from factorywager.addons.sync.merging import EntryChange, SyncAction, SyncConsent
+from factorywager.addons.sync.side import ABSENT
+from factorywager.flow.blocking import run
+from factorywager.project import newer_declarations
+from harness.colleagues import DEVELOPMENT, LIVE
+
+from .local_team import CONFLICT, IN_TEAM, NEW, OTHER, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+PRESENT = ABSENT._replace(fingerprint="made-up")
+
+
+def deploy_new_value(team):
+    team.alice.share(NEW)
+    team.alice.push()
+
+
+def deploy_on_branch(team):
+    with team.on_branch():
+        deploy_new_value(team)
+
+
+def give_carol_a_copy(team):
+    team.carol.do("team pull API_KEY")
+
+
+def remove_carol(team):
+    team.alice.do("team remove carol")
+
+
+def exclude_carol(team):
+    team.alice.do("team restrict production")
+
+
+def damage_file(team):
+    team.file.write_text(team.file.read_text().replace('/production",', "/produc"))
+
+
+def replace_file(team):
+    """With that of a new, empty team, of which Carol is a member too."""
+    key = team.carol.do("team key")
+    team.file.unlink()
+    team.alice.do("team init alice --force")
+    team.alice.do(f"team add carol {key}")
+
+
+def read_shell_first(team):
+    team.declare('chain = ["env", "store", "team"]')
+
+
+@pytest.fixture
+def load(tmp_path_factory):
+    return lambda *steps: load_team(tmp_path_factory, *steps)
+
+
+# --- push -------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("value", "deployed"), [(LIVE, NEW), (OTHER, OTHER)], ids=["replaced", "never shared"])
+def test_a_copy_is_pushed_unless_the_team_has_replaced_it(load, value, deployed):
+    team = load(deploy_new_value)
+    team.alice.do(f"set API_KEY {PRODUCTION}", value)
+    team.alice.push()
+    assert team.deployed == deployed
+
+
+@pytest.mark.parametrize("options", [PRODUCTION, IN_TEAM])
+def test_an_older_checkout_does_not_deploy_its_value(load, options):
+    team = load(deploy_on_branch)
+    team.alice.do(f"delete API_KEY {PRODUCTION}")
+    team.alice.push(options)
+    assert team.deployed == NEW
+
+
+def test_a_branch_from_before_the_team_deploys_no_replaced_value(load):
+    team = load(deploy_new_value)
+    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    commit = "git -c user.name=Ada -c user.email=ada@example.com commit -q --allow-empty -m"
+    script = f"git init -q; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
+    manifest = team.manifest.read_text().partition("[sources")[0]
+    subprocess.run(["sh", "-ec", script], cwd=team.directory, check=True, timeout=60)
+    team.manifest.write_text(f"{manifest}[secrets.API_KEY]\n")
+    team.alice.push()
+    assert team.deployed == NEW
+
+
+def test_a_value_that_is_built_from_a_replaced_one_is_not_pushed(load):
+    team = load(deploy_new_value)
+    team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
+    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    team.alice.push()
+    assert not (team.root / "host/API_URL").exists()
+
+
+def test_a_locked_copy_of_a_replaced_value_is_not_pushed(load):
+    team = load()
+    team.alice.protect()
+    with team.on_branch():
+        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
+    (team.root / "second").mkdir()
+    assert b"older" in team.alice.push(f"{PRODUCTION} --dry-run", "second").out  # this does not unlock it
+    team.alice.push(host="second")
+    assert not (team.root / "second/API_KEY").exists()
+
+
+@pytest.mark.parametrize(("value", "deployed"), [(LIVE, NEW), (OTHER, OTHER)], ids=["replaced", "never shared"])
+def test_the_shell_s_value_is_pushed_unless_it_was_replaced(load, value, deployed):
+    team = load(deploy_new_value, read_shell_first)
+    for line in (f"delete API_KEY {options}" for options in (PRODUCTION, IN_TEAM)):
+        team.alice.do(line)
+    team.alice.push(f"{PRODUCTION} --only API_KEY", API_KEY=value)
+    assert team.deployed == deployed
+
+
+@pytest.mark.parametrize("is_inherited", [False, True])
+def test_a_value_that_only_a_newer_checkout_has_stays_on_the_host(load, is_inherited):
+    team = load()
+    team.declare("[secrets.PAY_TOKEN]\nrequired = false")
+    if is_inherited:
+        team.alice.share(OTHER, "", "PAY_TOKEN")
+    with team.on_branch():
+        team.alice.do(f"set PAY_TOKEN {IN_TEAM}", NEW)
+        team.alice.push()
+    done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
+    assert ((team.root / "host/PAY_TOKEN").read_text(), "older" in done.out.decode() + done.err) == (NEW, True)
+
+
+def test_a_replaced_development_value_is_not_pushed_by_name(load):
+    team = load()
+    team.declare("[secrets.PAY_TOKEN]")
+    team.alice.share(OTHER, "", "PAY_TOKEN")
+    team.alice.share(NEW, "", "PAY_TOKEN")
+    team.alice.do("set PAY_TOKEN", OTHER)
+    team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
+    assert not (team.root / "host/PAY_TOKEN").exists()
+
+
+# --- sync -------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("store", ["vault", "team"])
+def test_an_older_checkout_s_value_is_not_synced(load, store):
+    team = load(deploy_on_branch)
+    team.declare(f'[sync.company]\nstore = "{"team" if store == "vault" else "vault"}"')
+    team.alice.fw(f"sync apply {PRODUCTION} --store {store}")
+    assert team.alice.read_own() == NEW
+
+
+def test_a_sync_in_an_older_checkout_deletes_no_copy(load):
+    team = load()
+    team.declare('[sync.company]\nstore = "team"')
+    with team.on_branch():
+        team.alice.share(NEW, "", "pay-token")
+    team.alice.fw("sync apply --prune")
+    assert team.alice.read_own("", "pay-token") == NEW
+
+
+@pytest.mark.parametrize(
+    ("name", "held", "consent", "expected"),
+    [
+        ("key", None, SyncConsent(), (SyncAction.PULL, "merge")),
+        ("key", None, SyncConsent(here=["key"]), (SyncAction.CONFLICT, None)),
+        ("key", None, SyncConsent(there=["key"]), (SyncAction.CONFLICT, None)),
+        ("key", None, SyncConsent(newer=["key"]), (SyncAction.PULL, "merge")),
+        ("key", "protected", SyncConsent(here=["key"]), (SyncAction.PULL, "protected")),
+        ("other", None, SyncConsent(), (SyncAction.PULL, None)),
+    ],
+)
+def test_an_older_change_is_held_unless_a_side_is_chosen(name, held, consent, expected):
+    (change,) = older_checkout.hold_older(
+        [EntryChange(name, SyncAction.PULL, ABSENT, ABSENT, held)], {"key": "merge"}, consent
+    )
+    assert (change.action, change.held) == expected
+
+
+@pytest.mark.parametrize(
+    ("store", "action", "held", "there", "advice"),
+    [
+        ("team", SyncAction.PULL, None, PRESENT, "older entry"),
+        ("team", SyncAction.NONE, "protected", PRESENT, "older entry"),
+        ("team", SyncAction.NONE, None, PRESENT, None),
+        ("team", SyncAction.DELETE_HERE, None, ABSENT, "older entry"),
+        ("vault", SyncAction.DELETE_HERE, None, ABSENT, "older manifest"),
+        ("vault", SyncAction.CONFLICT, None, ABSENT, "older manifest"),
+        ("vault", SyncAction.CONFLICT, None, PRESENT, None),
+        ("vault", SyncAction.PUSH, None, ABSENT, None),
+    ],
+)
+def test_changes_are_compared_with_newer_checkouts(monkeypatch, store, action, held, there, advice):
+    def find_entries(team, refs):
+        yield from ()
+        return dict.fromkeys(refs, "older entry")
+
+    monkeypatch.setattr(older_checkout, "find_older_entries", find_entries)
+    monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: {names[0]: "older manifest"})
+    side = SimpleNamespace(store=store, ref=str, operations=None)
+    changes = [EntryChange("key", action, PRESENT, there, held)]
+    assert run(older_checkout.find_older_changes(changes, [side], project=object())).get("key") == advice
+
+
+# --- reading ----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("lose_access", [remove_carol, exclude_carol, damage_file, replace_file])
+def test_a_development_copy_does_not_replace_an_unreadable_value(load, lose_access):
+    carol = load(give_carol_a_copy, lose_access).carol
+    done = carol.fw(f"get API_KEY {PRODUCTION}")
+    assert (done.status != 0, done.out, carol.read("")) == (True, b"", DEVELOPMENT)
+
+
+def test_a_member_gets_the_profile_s_value_not_the_development_copy(load):
+    assert load(give_carol_a_copy).carol.read(PRODUCTION) == LIVE
+
+
+def test_an_outdated_copy_gives_way_to_the_team_s_value(load):
+    team = load()
+    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+    assert team.alice.read(PRODUCTION) == NEW
+
+
+def test_the_environment_stands_in_only_for_an_unreadable_value(load):
+    team = load(give_carol_a_copy)
+    team.declare('chain = ["store", "env", "team"]')
+    assert team.carol.do(f"get API_KEY {PRODUCTION}", API_KEY=OTHER) == LIVE
+    remove_carol(team)
+    assert team.carol.do(f"get API_KEY {PRODUCTION}", API_KEY=OTHER) == OTHER
+
+
+def test_an_outsider_gets_their_own_value_for_the_profile(load):
+    carol = load(give_carol_a_copy, remove_carol).carol
+    carol.do(f"set API_KEY {PRODUCTION}", OTHER)
+    assert carol.read(PRODUCTION) == OTHER
+
+
+def test_an_outsider_inherits_what_the_members_inherit(load):
+    team = load(give_carol_a_copy)
+    team.alice.do(f"delete API_KEY {IN_TEAM}")
+    remove_carol(team)
+    assert team.carol.read(PRODUCTION) == DEVELOPMENT
+
+
+def test_an_outsider_s_optional_variable_is_an_error_too(load):
+    team = load(exclude_carol)
+    team.declare("required = false")
+    assert team.carol.fw(f"export --secrets {PRODUCTION}").status == 4
+
+
+def test_an_outsider_is_not_advised_to_push_over_the_team_s_value(load):
+    team = load()
+    team.carol.push()
+    exclude_carol(team)
+    assert "`fw push" not in team.carol.fw(f"set API_KEY {PRODUCTION}", OTHER).err
+
+
+@pytest.mark.parametrize("name", ["alice", "carol"], ids=["with a copy", "without"])
+def test_a_conflict_is_to_be_resolved_in_its_own_profile(load, name):
+    team = load()
+    team.make_conflict()
+    done = getattr(team, name).fw(f"get API_KEY {PRODUCTION}")
+    assert (done.status, done.out, f"team resolve API_KEY MEMBER {PRODUCTION}" in done.err) == (CONFLICT, b"", True)
+
+
+def test_a_conflict_that_a_newer_checkout_resolved_is_to_be_merged(load):
+    team = load()
+    team.make_conflict()
+    with team.on_branch():
+        team.carol.do(f"team resolve API_KEY alice {PRODUCTION}")
+    done = team.carol.fw(f"get API_KEY {PRODUCTION}")
+    assert (done.status, "team resolve" in done.err) == (CONFLICT, False)
+
+
+def test_a_newer_copy_is_used_with_a_warning_of_the_conflict(load):
+    team = load()
+    team.make_conflict()
+    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    assert "team resolve" in team.alice.fw("status").err
