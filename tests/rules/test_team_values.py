@@ -136,6 +136,8 @@ def test_a_value_that_only_a_newer_checkout_has_stays_on_the_host(load, is_inher
     assert ((team.root / "host/PAY_TOKEN").read_text(), "older" in done.out.decode() + done.err) == (NEW, True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_replaced_development_value_is_not_pushed_by_name(load):
     team = load()
     team.declare("[secrets.PAY_TOKEN]")

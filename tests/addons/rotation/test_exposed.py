@@ -14,7 +14,7 @@ from harness.colleagues import DEVELOPMENT, LIVE
 from harness.command_line import CommandLine
 from harness.team import begin
 
-pytestmark = [pytest.mark.long, pytest.mark.external]
+pytestmark = pytest.mark.external
 
 NEW = "next3Bv7Xc1Zq9Wd"
 FINISHED = "Nothing is left to rotate."
@@ -45,6 +45,7 @@ def is_in_status(user) -> bool:
 
 
 @pytest.mark.parametrize("name", [pytest.param("alice", marks=pytest.mark.smoke), "carol"])
+@pytest.mark.long
 def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, name: str) -> None:
     user = getattr(team, name)
     team.push(user)
@@ -60,6 +61,7 @@ def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, na
     assert (read_value(user), is_in_status(user), user.fw("run -- true").err) == (new, False, "")
 
 
+@pytest.mark.long
 def test_without_a_terminal_or_yes_it_only_lists(team: Offboarding) -> None:
     files = team.alice.read_files()
     for options, status in (("", 22), ("--no-wait", 22), ("--dry-run", 0), ("--dry-run --yes --no-wait", 0)):
@@ -68,6 +70,7 @@ def test_without_a_terminal_or_yes_it_only_lists(team: Offboarding) -> None:
     assert (team.alice.read_files(), team.valid) == (files, {LIVE})
 
 
+@pytest.mark.long
 def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
     (team.root / "down").touch()
     assert read_steps(team.alice, "--yes --no-wait") == {"default": "done", "production": "deploy"}
@@ -80,6 +83,7 @@ def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
 
 
 @pytest.mark.parametrize("value", [NEW, LIVE], ids=["another", "exposed"])
+@pytest.mark.long
 def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}chain = ["env", "store", "team"]\n')
@@ -89,6 +93,7 @@ def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> 
     assert team.deployed not in (NEW, LIVE)
 
 
+@pytest.mark.long
 def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> None:
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     assert b"gets your own value" in team.alice.fw(FINISH).out
@@ -97,12 +102,14 @@ def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> 
     team.alice.do(FINISH)
 
 
+@pytest.mark.long
 def test_a_value_that_another_secret_has_is_not_revoked(team: Offboarding) -> None:
     team.alice.do(f"set SECOND_KEY {IN_TEAM}", LIVE)
     assert b"has the old value too" in team.alice.fw(FINISH).out
     assert LIVE in team.valid
 
 
+@pytest.mark.long
 def test_a_user_enters_values_and_declines_the_push_at_first(manual: Offboarding) -> None:
     first = [("[1/2] API_KEY:", "g"), ("session key?", "y")]
     first += [("[2/2]", "e"), ("New value for API_KEY (", NEW), ("Make 1 change", "n")]
@@ -117,6 +124,7 @@ def test_a_user_enters_values_and_declines_the_push_at_first(manual: Offboarding
     assert (status, FINISHED in screen, is_in_status(manual.alice)) == (0, True, False)
 
 
+@pytest.mark.long
 def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> None:
     line = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
     for value in (LIVE, DEVELOPMENT):
@@ -129,12 +137,14 @@ def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> Non
     assert (done.status, FINISHED in done.err) == (0, False), done
 
 
+@pytest.mark.long
 def test_only_the_option_selects_a_profile(team: Offboarding) -> None:
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert (done.status, FINISHED in done.err, read_steps(team.alice)) == (0, False, {"default": "replace"})
     assert FINISHED in team.alice.fw(FINISH, FACTORYWAGER_PROFILE="production").err
 
 
+@pytest.mark.long
 def test_it_asks_before_a_password_is_changed_in_place(team: Offboarding) -> None:
     (team.root / "single").touch()
     assert "cannot be rotated without downtime" in team.alice.fw(FINISH).err
@@ -144,6 +154,7 @@ def test_it_asks_before_a_password_is_changed_in_place(team: Offboarding) -> Non
     assert team.valid == {team.deployed} != {LIVE}
 
 
+@pytest.mark.long
 def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> None:
     team.alice.prepare_protection()
     team.alice.do(f"protect API_KEY {PRODUCTION}")
@@ -154,6 +165,7 @@ def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> N
     assert b"your copy only" in team.alice.fw(f"list {PRODUCTION}").out
 
 
+@pytest.mark.long
 def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.do(f"rotate --undo --yes {PRODUCTION}")
@@ -161,6 +173,7 @@ def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
     assert read_steps(team.alice) == {"production": "replace"}
 
 
+@pytest.mark.long
 def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.git("checkout factorywager.team")
@@ -171,6 +184,7 @@ def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> No
     assert team.valid == {team.deployed} == {read_value(team.alice, IN_TEAM)}
 
 
+@pytest.mark.long
 def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.share()
@@ -183,6 +197,7 @@ def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> No
 
 
 @pytest.mark.parametrize("is_hidden", [False, True])
+@pytest.mark.long
 def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: bool) -> None:
     if is_hidden:  # her copy then counts as a value of her own, which wins over the team's
         shutil.rmtree(next(team.alice.home.rglob("team-copies")))
@@ -193,6 +208,7 @@ def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: boo
     assert (done.status, FINISHED in done.err, "(profile production" in done.err) == (22, False, True)
 
 
+@pytest.mark.long
 def test_a_plain_rotation_that_is_waiting_is_named(team: Offboarding) -> None:
     team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
     team.push(team.alice)
@@ -200,6 +216,7 @@ def test_a_plain_rotation_that_is_waiting_is_named(team: Offboarding) -> None:
     assert (done.status, f"`fw rotate API_KEY --resume {PRODUCTION}`" in done.err) == (22, True), done
 
 
+@pytest.mark.long
 def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}[secrets.API_URL]\ncompose = "https://app:${{API_KEY}}@example.com"\n')
@@ -209,12 +226,14 @@ def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) 
     assert (team.root / "host/API_URL").read_text() == f"https://app:{team.deployed}@example.com"
 
 
+@pytest.mark.long
 def test_an_older_branch_is_not_called_finished(team: Offboarding) -> None:
     team.alice.git("checkout -qb old HEAD~1")
     done = team.alice.fw(FINISH)
     assert (done.status, FINISHED in done.err, "git merge" in done.err, team.valid) == (12, False, True, {LIVE})
 
 
+@pytest.mark.long
 def test_a_conflict_is_named_and_stays_listed_when_resolved(team: Offboarding) -> None:
     team.carol.do("set API_KEY --store team", DEVELOPMENT)
     team.carol.share()
@@ -226,12 +245,14 @@ def test_a_conflict_is_named_and_stays_listed_when_resolved(team: Offboarding) -
     assert read_steps(team.alice) == {"default": "replace"}
 
 
+@pytest.mark.long
 def test_a_copy_of_an_exposed_value_is_listed(team: Offboarding) -> None:
     team.alice.do(f"secret copy API_KEY SECOND_KEY {IN_TEAM}")
     names = [each["name"] for each in json.loads(team.alice.do(f"{EXPOSED} --dry-run --json"))["checklist"]]
     assert sorted(names) == ["api-key", "api-key", "second-key"]
 
 
+@pytest.mark.long
 def test_an_outsider_is_told_who_must_do_a_profile(team: Offboarding) -> None:
     team.alice.do("team restrict production")
     team.alice.share()
@@ -247,6 +268,7 @@ def test_an_outsider_is_told_who_must_do_a_profile(team: Offboarding) -> None:
     assert team.valid == {team.deployed} != {LIVE}
 
 
+@pytest.mark.long
 def test_a_rotation_that_a_restriction_interrupts_can_be_finished(team: Offboarding) -> None:
     team.carol.fw(f"{EXPOSED} --yes")
     team.carol.share()
@@ -268,6 +290,7 @@ def test_a_rotation_that_a_restriction_interrupts_can_be_finished(team: Offboard
     assert team.valid == {read_value(team.carol)}
 
 
+@pytest.mark.long
 def test_an_unfinished_removal_is_named(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     team.alice.do("team restrict production bob")
@@ -281,6 +304,7 @@ def test_an_unfinished_removal_is_named(tmp_path: Path) -> None:
     assert "`fw team remove bob`" in team.alice.fw(FINISH).err
 
 
+@pytest.mark.long
 def test_every_app_of_a_monorepo_is_covered_from_any_folder(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     alice = team.alice
@@ -305,6 +329,7 @@ def test_every_app_of_a_monorepo_is_covered_from_any_folder(tmp_path: Path) -> N
 
 
 @pytest.mark.release
+@pytest.mark.long
 def test_it_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
     saved = shutil.copytree(team.root, tmp_path_factory.mktemp("saved") / "root", symlinks=True)
     for writes in itertools.count(1):
@@ -325,6 +350,7 @@ def test_options_that_do_not_fit_are_rejected(command: CommandLine, options: str
     assert command("rotate", "--exposed", *options.split()).status == 2
 
 
+@pytest.mark.long
 def test_a_team_file_without_a_project_is_covered(command: CommandLine) -> None:
     begin(command)
     assert command("team", "remove", "bob").status == 0

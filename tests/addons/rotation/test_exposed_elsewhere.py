@@ -50,6 +50,8 @@ def load(tmp_path_factory):
     return lambda *steps: load_team(tmp_path_factory, *steps)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_value_on_another_branch_is_listed_until_it_is_revoked(load):
     alice = load(deploy_token_on_branch, replace_copy, forget_host).alice
     assert alice.read_checklist()[0][TOKEN] == "replace"

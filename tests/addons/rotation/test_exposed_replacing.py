@@ -75,6 +75,8 @@ def test_a_script_without_yes_and_a_dry_run_only_list(team, options, status):
         (PRODUCTION, ["api-key"]),
     ],
 )
+@pytest.mark.long
+@pytest.mark.smoke
 def test_only_the_selected_secrets_are_replaced(team, options, left):
     assert team.alice.fw(f"{FINISH} {options}").status == 0
     assert list(team.alice.read_checklist()[0]) == left
@@ -113,6 +115,8 @@ def test_a_value_is_generated_only_if_it_has_no_issuer(manual):
     assert manual.alice.read("--store team") != DEVELOPMENT
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_issuer_s_token_is_replaced_only_by_another_token(tmp_path_factory):
     alice = load_team(tmp_path_factory, share_token, remove_bob).alice
     alice.answer(REPLACE, "g", "s")  # the first is no valid answer
@@ -134,6 +138,8 @@ def test_an_exposed_value_that_no_entry_has_any_more_is_rejected(manual):
     assert manual.alice.read() == LIVE
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_value_that_contains_an_unrevoked_one_is_rejected(manual):
     manual.alice.fw(REPLACE, NEW)
     manual.alice.fw(f"{EXPOSED} API_KEY --yes", make_url(LIVE))
@@ -185,8 +191,9 @@ def test_other_drivers_change_only_their_own_entry(urls):
     assert (urls.alice.read() != LIVE, urls.alice.read(name="main-url")) == (True, make_url(LIVE))
 
 
-def test_alternating_accounts_are_not_shared_with_another_secret(urls):
-    urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --with roles=a --with roles=b")
+@pytest.mark.parametrize(("driver", "option"), [("postgresql", "roles"), ("rabbitmq", "users")])
+def test_alternating_accounts_are_not_shared_with_another_secret(urls, driver, option):
+    urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b")
     assert (urls.alice.read(name="main-url"), urls.valid) == (make_url(LIVE), {LIVE})
 
 

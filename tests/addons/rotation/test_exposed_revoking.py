@@ -49,6 +49,15 @@ def finish_as_carol(team) -> None:
     team.carol.do(FINISH)
 
 
+def deploy_built_value(team) -> None:
+    """Production has since lost its own value of one part, and inherits that of development."""
+    team.declare('[secrets.LOGIN]\n[secrets.API_URL]\ncompose = "https://${LOGIN}:${API_KEY}@example.test"')
+    for options, value in (("", NEW), (PRODUCTION, OTHER)):
+        team.alice.do(f"set LOGIN {options}", value)
+    team.alice.push()
+    team.alice.do(f"delete LOGIN {PRODUCTION}")
+
+
 def edit_push_record(team, **fields) -> None:
     (path,) = team.alice.home.rglob("pushes/*/*.json")
     document = json.loads(path.read_text())
@@ -94,6 +103,8 @@ def test_what_changes_during_the_question_is_not_revoked(load):
     assert LIVE in team.valid
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_what_became_ready_during_the_question_is_not_revoked(load):
     team = load(decline_push)
     team.alice.do("set API_KEY --store team", DEVELOPMENT)
@@ -102,6 +113,8 @@ def test_what_became_ready_during_the_question_is_not_revoked(load):
 
 
 @pytest.mark.parametrize("answer", ["y", "n"], ids=["pushed", "not pushed"])
+@pytest.mark.long
+@pytest.mark.smoke
 def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
     team = load()
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "r", answer, *["n"] * (answer == "y"))
@@ -110,6 +123,8 @@ def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
     assert (team.deployed, LIVE in team.valid) == (deployed, True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_entered_value_is_done_when_the_user_has_revoked_it(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
     assert alice.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
@@ -135,6 +150,8 @@ def test_an_old_value_that_another_entry_has_stays_valid(load, store):
     assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_old_value_that_another_entry_s_host_has_stays_valid(load):
     team = load(replace_values)
     team.alice.share(LIVE, "")
@@ -159,6 +176,8 @@ def test_the_host_still_counts_when_the_removed_member_is_back(load):
     assert alice.read_checklist()[0] == {KEY: "deploy"}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_the_hosts_of_another_app_are_updated_too(load):
     team = load()
     manifest = team.directory / "web/factorywager.toml"
@@ -201,6 +220,8 @@ def test_a_push_sends_only_the_replaced_values_and_deletes_none(load, force):
     assert (list(request.only), request.force, request.prune) == (["API_KEY"], force, False)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_host_without_the_secret_is_not_pushed_to(load):
     team = load(decline_push)
     (team.root / "second").mkdir()
@@ -237,6 +258,8 @@ def test_a_host_that_got_the_value_from_the_team_file_is_updated(load):
     assert team.valid == {(team.root / "second/API_KEY").read_text()} != {LIVE}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_value_of_the_user_s_own_is_not_deployed(load):
     team = load()
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
@@ -253,6 +276,17 @@ def test_a_variable_that_a_push_has_skipped_is_not_overwritten(load):
     assert (b"--force" in done.out, LIVE in team.valid) == (True, True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_skipped_variable_is_not_sent_from_development(load):
+    team = load(deploy_built_value)
+    edit_push_record(team, skipped={"API_URL": "profile"})
+    team.alice.fw(f"{FINISH} {PRODUCTION} --force")
+    assert (OTHER in (team.root / "host/API_URL").read_text(), LIVE in team.valid) == (True, True)
+
+
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
     team = load(replace_values)
     team.declare("[secrets.SECOND_KEY]")
@@ -263,16 +297,13 @@ def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
 
 
 def test_a_value_that_is_built_from_a_development_one_is_not_pushed(load):
-    team = load()
-    team.declare('[secrets.LOGIN]\n[secrets.API_URL]\ncompose = "https://${LOGIN}:${API_KEY}@example.test"')
-    for options, value in (("", NEW), (PRODUCTION, OTHER)):
-        team.alice.do(f"set LOGIN {options}", value)
-    team.alice.push()
-    team.alice.do(f"delete LOGIN {PRODUCTION}")
+    team = load(deploy_built_value)
     team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert (OTHER in (team.root / "host/API_URL").read_text(), LIVE in team.valid) == (True, True)
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_host_whose_variable_is_no_longer_declared_counts(load):
     team = load()
     manifest = team.manifest.read_text()
@@ -343,6 +374,8 @@ def test_a_profile_that_a_removed_member_can_still_read_is_named(tmp_path_factor
     assert "team remove bob" in team.alice.read_checklist()[1]
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_rotation_in_a_profile_that_the_user_has_lost_is_named(load):
     team = load()
     team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes")

@@ -59,6 +59,8 @@ def test_a_rotation_and_its_undo_change_both_stores(load, store):
     assert team.valid == {team.alice.read(), team.alice.read_own()} == {LIVE}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_copy_that_was_rotated_follows_the_team_s_next_change(load):
     team = load()
     team.alice.protect()
@@ -78,7 +80,9 @@ def test_a_personal_value_and_the_team_s_do_not_replace_each_other(load):
 
 
 def test_a_member_without_a_copy_gets_none(load):
-    assert load(rotate_as_carol).carol.fw("get api-key --service local.shop/production").status == 3
+    carol = load().carol
+    carol.do(ROTATE)
+    assert carol.fw("get api-key --service local.shop/production").status == 3
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
@@ -102,11 +106,14 @@ def test_a_copy_of_an_earlier_value_is_replaced_if_it_is_exposed(tmp_path_factor
     assert alice.read_own("") == (alice.read("--store team") if is_replaced else DEVELOPMENT)
 
 
-def test_a_locked_copy_is_compared_at_a_terminal_and_then_replaced(load):
+@pytest.mark.parametrize("line", [f"{ROTATE} --store team", f"{FINISH} {PRODUCTION}"], ids=["plain", "exposed"])
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_locked_copy_is_compared_at_a_terminal_and_then_replaced(load, line):
     alice = load().alice
     alice.protect()
     alice.forget_copies()
-    alice.answer(f"{ROTATE} --store team")
+    alice.answer(line)
     assert alice.read_own() == alice.read() != LIVE
 
 
@@ -157,6 +164,8 @@ def test_the_team_file_s_rotation_is_undone_without_naming_it(load):
     assert {team.carol.read()} == team.valid == {LIVE}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_undo_takes_the_latest_rotation_of_both_stores(load):
     team = load()
     team.alice.do(f"{ROTATE} --store team")
@@ -166,6 +175,8 @@ def test_an_undo_takes_the_latest_rotation_of_both_stores(load):
     assert team.valid == {team.alice.read()} == {between}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_undo_does_not_pass_over_another_profile_s_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT

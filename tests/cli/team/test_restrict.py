@@ -11,7 +11,7 @@ import pytest
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague
 from harness.team import SOMEBODY
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 RUN = "run --profile production -- printenv API_KEY"
 MANIFEST = """[project]
@@ -46,6 +46,7 @@ def create_team(root, files):
 
 
 @pytest.mark.smoke
+@pytest.mark.long
 def test_only_the_listed_members_read_the_profile(team):
     alice, bob, carol = team
     alice.do("allow")
@@ -69,6 +70,7 @@ def test_only_the_listed_members_read_the_profile(team):
     assert "API_KEY" not in carol.do("team list")
 
 
+@pytest.mark.long
 def test_a_dry_run_reports_the_same_and_writes_nothing(team):
     alice, _, _ = team
     before = alice.read_files()
@@ -78,6 +80,7 @@ def test_a_dry_run_reports_the_same_and_writes_nothing(team):
     assert (planned["members"], len(planned["moved"])) == (["alice", "bob"], 1)
 
 
+@pytest.mark.long
 def test_a_rejected_restriction_changes_no_file(team):
     alice, _, _ = team
     before = alice.read_files()
@@ -92,6 +95,7 @@ def test_a_rejected_restriction_changes_no_file(team):
         assert message in done.err
 
 
+@pytest.mark.long
 def test_a_file_that_git_ignores_is_rejected(team):
     alice, _, _ = team
     ignored = alice.directory / ".gitignore"
@@ -103,6 +107,7 @@ def test_a_file_that_git_ignores_is_rejected(team):
     alice.do("team restrict production")
 
 
+@pytest.mark.long
 def test_running_it_again_does_not_change_the_members(restricted):
     alice, _, carol = restricted
     before = alice.read_files()
@@ -125,6 +130,7 @@ def test_the_requirement_is_raised_and_never_lowered(tmp_path, before, after):
     assert document["tool"]["factorywager"]["project"]["requires"] == after
 
 
+@pytest.mark.long
 def test_the_root_manages_a_profile_that_only_an_app_has(tmp_path):
     alice = create_team(tmp_path, {"web/factorywager.toml": format_manifest("web")})
     alice.do("team restrict production")
