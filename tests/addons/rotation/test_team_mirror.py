@@ -81,7 +81,8 @@ def test_a_personal_value_and_the_team_s_do_not_replace_each_other(load):
 
 def test_a_member_without_a_copy_gets_none(load):
     carol = load().carol
-    carol.do(ROTATE)
+    assert "own value" not in carol.fw(f"{FINISH} {PRODUCTION}").err
+    assert carol.read() != LIVE
     assert carol.fw("get api-key --service local.shop/production").status == 3
 
 
