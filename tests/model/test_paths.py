@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import ntpath
 import os
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from factorywager.model import paths
 from factorywager.model.paths import format_path, identify_path
 from factorywager.records.journal import HomeRelocation
 
@@ -48,3 +51,64 @@ def test_a_path_is_shown_without_a_current_directory(tmp_path: Path, monkeypatch
     assert format_path(tmp_path / ".env") == os.path.join("..", ".env")
     (tmp_path / "gone").rmdir()
     assert format_path(tmp_path / ".env") == str(tmp_path / ".env")
+
+
+def test_a_link_has_the_identity_of_its_target(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "link").symlink_to("shop")
+    monkeypatch.chdir(tmp_path)
+    assert identify_path("link/.env") == str(tmp_path / "shop" / ".env")
+
+
+@pytest.mark.parametrize(("platform", "expected"), [("darwin", "Shop"), ("linux", "shop")])
+def test_the_case_of_the_disk_counts_on_macos_and_not_on_linux(
+    shop: Path, monkeypatch: pytest.MonkeyPatch, platform: str, expected: str
+) -> None:
+    monkeypatch.setattr(paths, "is_wsl", lambda: False)
+    monkeypatch.setattr(paths, "sys", SimpleNamespace(platform=platform))
+    assert identify_path(shop.with_name("shop")) == str(shop.with_name(expected))
+
+
+def test_a_name_that_the_folder_lists_keeps_its_case(shop: Path) -> None:
+    names = ("Shop", "SHOP", "shop")
+    for name in names[1:]:
+        shop.with_name(name).mkdir()
+    assert [Path(identify_path(shop.with_name(name))).name for name in names] == list(names)
+
+
+def test_an_accent_has_the_encoding_of_the_disk(shop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os.path, "lexists", lambda _: True)
+    assert identify_path(shop / "cafe\u0301") == str(shop / "Café")
+
+
+@pytest.fixture
+def windows(monkeypatch: pytest.MonkeyPatch) -> None:
+    r"""A mock of Windows in ``C:\link``, which is a junction to ``C:\work\shop``."""
+
+    def resolve(path: str) -> str:
+        return ntpath.normpath(ntpath.join(r"C:\link", path)).replace(r"C:\link", r"C:\work\shop")
+
+    functions = SimpleNamespace(**vars(ntpath) | {"realpath": resolve, "abspath": ntpath.normpath})
+    monkeypatch.setattr(paths, "os", SimpleNamespace(path=functions, getcwd=lambda: r"C:\link", fspath=os.fspath))
+    monkeypatch.setattr(paths, "sys", SimpleNamespace(platform="win32"))
+
+
+@pytest.mark.usefixtures("windows")
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        (r"\\?\C:\shop", r"C:\shop"),
+        (r"\\?\UNC\server\share\shop", r"\\server\share\shop"),
+        (r"\\?\C:\shop\..", None),
+        ("\\\\?\\C:\\" + "a" * 257, None),
+    ],
+    ids=["drive", "share", "another meaning", "long"],
+)
+def test_windows_drops_the_verbatim_prefix_if_it_means_the_same(path: str, expected: str | None) -> None:
+    assert paths.respell_path(path) == (expected or path)
+
+
+@pytest.mark.usefixtures("windows")
+def test_a_shown_path_leads_to_the_same_file_from_a_junction() -> None:
+    assert paths.get_current_directory() == r"C:\work\shop"
+    shown = [format_path(path) for path in (r"C:\work\shop\.env", r"C:\work\other", r"D:\.env")]
+    assert shown == [".env", r"..\work\other", r"D:\.env"]

@@ -11,7 +11,7 @@ import pytest
 from addons.rotation.offboarding import EXPOSED, PRODUCTION, Offboarding, answer, read_steps, read_value
 from harness.colleagues import LIVE, Colleague, found_team, import_project
 
-pytestmark = [pytest.mark.long, pytest.mark.external]
+pytestmark = pytest.mark.external
 
 NEW = "next3Bv7Xc1Zq9Wd"
 NEWEST = "last8Kd2Pw6Ym4Hr"
@@ -21,6 +21,7 @@ UNQUOTABLE = "a'b\"c`d$e\\ #${X}\nz\r"
 IN_TEAM = f"{PRODUCTION} --store team"
 
 
+@pytest.mark.long
 def test_a_member_who_left_and_came_back_gets_the_team_s_changes(tmp_path):
     alice, bob, _ = found_team(tmp_path)
     alice.do("team restrict production alice bob")
@@ -37,6 +38,7 @@ def test_a_member_who_left_and_came_back_gets_the_team_s_changes(tmp_path):
     assert alice.do(f"run {PRODUCTION} -- printenv API_KEY").strip() == NEW
 
 
+@pytest.mark.long
 def test_leaving_says_what_stays_in_the_store_and_how_to_delete_it(tmp_path):
     alice = import_project(tmp_path)
     alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
@@ -59,6 +61,7 @@ def test_leaving_gives_no_advice_to_delete_an_only_copy(tmp_path):
     assert "fw delete" not in alice.do(LEAVE)
 
 
+@pytest.mark.long
 def test_leaving_names_the_node_hook_although_a_reference_stays(tmp_path):
     alice = import_project(tmp_path)
     (alice.directory / "package.json").write_text("{}")
@@ -78,6 +81,7 @@ def has_hook(user):
     return any(user.directory.rglob("factorywager_start.pth"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("keeps_header", [True, False])
 def test_leaving_in_two_attempts_does_not_forget_the_hook(tmp_path, keeps_header):
     alice = import_project(tmp_path)
@@ -101,6 +105,7 @@ def test_a_project_without_dotenv_files_keeps_the_hook(tmp_path):
     assert (done.status, has_hook(alice), HOOK_ADVICE in done.err) == (3, True, True), done
 
 
+@pytest.mark.long
 def test_a_removed_member_can_finish_leaving(team):
     bob = team.bob
     turn_on_hook(bob)
@@ -114,6 +119,7 @@ def test_a_removed_member_can_finish_leaving(team):
     assert (again.status, has_hook(bob)) == (0, False), again
 
 
+@pytest.mark.long
 def test_an_outsider_of_a_profile_is_told_to_leave_its_lines(tmp_path):
     alice, _, carol = found_team(tmp_path)
     alice.do("team restrict production alice bob")
@@ -124,6 +130,7 @@ def test_an_outsider_of_a_profile_is_told_to_leave_its_lines(tmp_path):
     assert (done.status, b"leave its lines" in done.out, b"one of your own" in done.out) == (20, True, False), done
 
 
+@pytest.mark.long
 def test_a_copy_that_leaving_removed_is_not_called_deleted(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.do(LEAVE)
@@ -133,6 +140,8 @@ def test_a_copy_that_leaving_removed_is_not_called_deleted(tmp_path):
     assert "skipped" not in alice.fw("team push").err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_outdated_copy_is_not_called_an_only_copy(tmp_path):
     alice, bob, _ = found_team(tmp_path)
     for options in ("", PRODUCTION):
@@ -148,6 +157,7 @@ def test_an_outdated_copy_is_not_called_an_only_copy(tmp_path):
     assert re.findall("Stored, but|.env keeps .*API_KEY", bob.do(LEAVE)) == [".env keeps another value of API_KEY"]
 
 
+@pytest.mark.long
 def test_cleaning_up_gives_no_advice_to_delete_other_copies(tmp_path):
     team = Offboarding(tmp_path)
     alice = team.alice
@@ -174,6 +184,7 @@ def team(tmp_path):
     return team
 
 
+@pytest.mark.long
 def test_no_advice_shares_an_exposed_value(team):
     alice = team.alice
     push = f"push command {PRODUCTION} --yes -- {team.root}/deploy {{name}}"
@@ -188,6 +199,7 @@ def test_no_advice_shares_an_exposed_value(team):
         assert ("fw team pull" in text, "fw team push" in text) == (True, False), text
 
 
+@pytest.mark.long
 def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
     alice = team.alice
     push = f"team push API_KEY {PRODUCTION} --force"
@@ -201,11 +213,13 @@ def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
     assert warning not in alice.fw(push).err
 
 
+@pytest.mark.long
 def test_rotating_replaces_an_exposed_value_of_the_user_s_own(team):
     team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEWEST)
     assert read_value(team.alice) == read_value(team.alice, IN_TEAM) == team.deployed == NEWEST
 
 
+@pytest.mark.long
 def test_rotating_says_that_it_keeps_a_personal_value(team):
     alice = team.alice
     alice.do(f"set API_KEY {PRODUCTION} --yes", "mine4Fg7Tq2Ns8Lb")
@@ -216,6 +230,7 @@ def test_rotating_says_that_it_keeps_a_personal_value(team):
     assert read_value(alice) == read_value(alice, IN_TEAM)
 
 
+@pytest.mark.long
 def test_generating_is_explained_before_a_value_is_stored(tmp_path):
     team = Offboarding(tmp_path)
     team.remove_bob()
@@ -224,6 +239,7 @@ def test_generating_is_explained_before_a_value_is_stored(tmp_path):
     assert (status, read_value(team.alice), read_steps(team.alice)["production"]) == (22, LIVE, "replace"), screen
 
 
+@pytest.mark.long
 def test_an_issuer_s_token_cannot_be_generated(tmp_path):
     team = Offboarding(tmp_path)
     team.alice.push_value("MTA5ODc2NTQzMjEwOTg3NjU0Mw" + ".Gx7Kq2." + "Zt4p7Rw2nXc9Lk4Hs8Dq1FzB6vJ3mY5aE0uWgT")

@@ -10,7 +10,7 @@ from harness.command_line import CommandLine
 from harness.terminal import Terminal
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _FW = (sys.executable, "-m", "factorywager")
 _POSIX = pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")

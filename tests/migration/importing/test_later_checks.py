@@ -11,7 +11,7 @@ from harness.terminal import Terminal
 from migration.importing.workshop import OTHER, SECRET
 from rules.user import User, parse_environment
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
 COMPOSE = {"compose.yaml": "services:\n  app:\n    image: shop\n    env_file: .env\n"}
@@ -72,6 +72,7 @@ def run_env(user):
     return parse_environment(done.out.decode())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_path):
     assert read_warnings(import_project(tmp_path, files | EXAMPLE | {".env": DOTENV})) == []
@@ -79,6 +80,7 @@ def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_pa
     assert (done.status, done.err) == (0, "shop: 1 variable, no problems found.\n")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("change", "words"),
     [
@@ -98,6 +100,7 @@ def test_a_later_change_is_a_warning(change, words, tmp_path):
     assert all(word in warning for word in words), warning
 
 
+@pytest.mark.long
 def test_the_root_of_a_monorepo_warns_about_its_apps_also_offline(tmp_path):
     files = {f"apps/{app}/{name}": text for app in ("api", "web") for name, text in (PYTHON | {".env": DOTENV}).items()}
     user = import_project(tmp_path, files)
@@ -107,6 +110,7 @@ def test_the_root_of_a_monorepo_warns_about_its_apps_also_offline(tmp_path):
     assert "::warning::apps/web/.env" in user.do("check --offline", GITHUB_ACTIONS="true")
 
 
+@pytest.mark.long
 def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
     dotenv = f"DB_PASSWORD={SECRET}\nDATABASE_URL=postgres://app:${{DB_PASSWORD}}@localhost/shop\n"
     user = import_project(tmp_path, PYTHON | {".env": dotenv})
@@ -122,6 +126,7 @@ def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     assert run.status != 0
 
 
+@pytest.mark.long
 def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     user.shell("echo API_TOKEN=dummy > .env.test")
@@ -132,6 +137,7 @@ def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
     assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning.\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 def test_check_unlocks_no_protected_secret(files, tmp_path):
     user = import_project(tmp_path, files | {".env": DOTENV + "URL=https://${API_TOKEN}@localhost\n"})
@@ -152,6 +158,7 @@ def test_explain_names_the_line_that_decides(line, tmp_path):
     assert "PORT comes from .env:1." in user.do("explain PORT")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 @pytest.mark.parametrize("example", [None, "PORT=3000", "API_TOKEN=\r\nMAIL_KEY=\r\n"], ids=["none", "other", "both"])
 @pytest.mark.parametrize("answer", ["", OTHER], ids=["skips both", "skips one"])

@@ -12,7 +12,7 @@ from rules.user import User, parse_environment
 
 from .workshop import NEXT, OTHER, SECRET, read, write
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
 ENV = f"API_TOKEN={SECRET}\nDB_PASSWORD={SECRET}2\nPORT=3000\n"
@@ -42,6 +42,7 @@ def _edit(user, name, make):
     write(user, {".env": "".join(f"{make(line) if f'{name}=' in line else line}\n" for line in lines)})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("project", [PYTHON, {}], ids=["python-dotenv", "no loader"])
 def test_written_values_mean_the_same_to_a_shell(user, project):
     values = [f"postgres://app:{SECRET}@db/shop?sslmode=require&application_name=x", "p;touch MARK;8Hq", "a b", "a#b"]

@@ -13,7 +13,7 @@ from rules.user import User
 
 from .workshop import OTHER, SECRET, read, write
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 THIRD = "Hs5Vb8Nq1Kx4Zt7Lc2Wm"
 PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
@@ -73,6 +73,7 @@ def _add_profile(user, name, parent="default"):
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_record", [True, False])
 @pytest.mark.parametrize("has_line", [True, False])
 def test_each_profile_gets_its_own_values_and_not_the_inherited_ones(user, has_line, has_record):
@@ -144,6 +145,8 @@ def test_a_committed_manifest_stays(user):
     assert user.shell("git status --porcelain") == ""
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_replaced_key_stays_replaced_for_another_worktree(user):
     user.shell(f"{COMMIT}; git worktree add -q ../other; cp .env ../other")
     _edit(user, "API_TOKEN", f"API_TOKEN={OTHER}\n")
@@ -203,6 +206,8 @@ def test_a_line_that_is_switched_off_does_not_get_an_old_value(user):
     assert f"'{SECRET}'" not in read(user, ".env")
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_protected_and_rotated_values(user):
     _set(user, "MAIL_TOKEN", OTHER, has_line=False)
     user.do("rotate DB_PASSWORD --driver generated")

@@ -12,7 +12,7 @@ from dotenv import dotenv_values
 from harness.command_line import CommandLine
 from harness.parts import require
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 _ENV = "# the shop\nPORT=80\nexport API_TOKEN='made-up-token-1'  # ours\nDB_PASSWORD=made-up-password-1\n"
 _LATER = "SESSION_SECRET=made-up-session-1\n"
@@ -92,6 +92,7 @@ def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
     assert "no import to undo" in _fw(shop, "import", "--undo", status=3)
 
 
+@pytest.mark.long
 def test_all_undoes_every_import_as_its_dry_run_says(shop: Path) -> None:
     before = _read(shop)
     _fw(shop, "import")
@@ -277,6 +278,7 @@ def test_values_that_cannot_be_written_are_named(shop: Path) -> None:
     assert dotenv_values(shop / ".env")["OTHER_KEY"] == "made-up-other-1"
 
 
+@pytest.mark.long
 def test_a_thousand_secrets_take_a_few_lines(shop: Path) -> None:
     text = "".join(f"KEY_{number}_TOKEN=made-up-token-{number}\n" for number in range(1000))
     _write(shop, {".env": text})

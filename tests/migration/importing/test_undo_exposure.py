@@ -8,7 +8,7 @@ from harness.terminal import at_terminal
 
 from .workshop import SECRET, commit, import_files, read
 
-pytestmark = [pytest.mark.long, pytest.mark.external, pytest.mark.parametrize("options", [(), ("--all",)])]
+pytestmark = [pytest.mark.external, pytest.mark.parametrize("options", [(), ("--all",)])]
 
 ENV = f"API_TOKEN={SECRET} # copied from op://shop/api/token\nPORT=3000\n"
 WARNING = "git tracks .env, which gets plaintext secrets"
@@ -28,6 +28,7 @@ def test_a_dry_run_warns_and_a_script_is_not_stopped(command, options):
     assert (done.status, WARNING in done.err, read(command, ".env")) == (0, True, ENV)
 
 
+@pytest.mark.long
 def test_a_script_at_a_terminal_gets_no_question(command, options):
     _commit_imported(command)
     assert at_terminal(command, "import", "--undo", *options).end() == 0

@@ -1,0 +1,46 @@
+"""Only a value that everybody knows is a default password, and only a real token of an issuer counts as issued."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.detection.samples import has_issued_token, is_default_password
+
+RANDOM = "u8Kq2Zr7Lx9Vb3Nc6Kd1Wm5Tg4Hs0Jp2Ye7A"
+JWT = f"eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJyb2xlIjoiYW5vbiIsImlzcyI6InNob3AifQ.{RANDOM}k3Jd8sL"
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (f"ghp_{RANDOM}", True),
+        (f"{JWT} ghp_{RANDOM}", True),
+        (f"ghp_{'x' * 36}", False),
+        (f"ghp_{RANDOM[:29]}EXAMPLE", False),
+        (JWT, False),
+        (f"postgres://app:{RANDOM}@db.internal/shop", False),
+        (RANDOM, False),
+    ],
+)
+def test_only_a_real_token_of_an_issuer_counts_as_issued(text: str, expected: bool) -> None:
+    assert has_issued_token(text) == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("minioadmin", True),
+        ("SuperSecret123", True),
+        ("postgres://app:postgres@db:5432/shop", True),
+        ("redis://:redis@127.0.0.1", True),
+        (f"admin{RANDOM}", False),
+        (f"{RANDOM}password", False),
+        ("password8675309", False),
+        (f"postgres://postgres:{RANDOM}@localhost/shop", False),
+        ("postgres://app:postgres@db.example.com/shop", False),
+        ("postgres://app:postgres@10.1.2.3/shop", False),
+        (f"postgres://app:postgres@db/shop?token={RANDOM}", False),
+    ],
+)
+def test_a_default_password_is_the_whole_value_or_of_a_local_url(text: str, expected: bool) -> None:
+    assert is_default_password(text) == expected

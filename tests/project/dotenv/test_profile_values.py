@@ -1,0 +1,103 @@
+"""A program gets the values of the selected profile, or the user is told which ones it may miss."""
+
+from __future__ import annotations
+
+from fnmatch import fnmatchcase
+
+import pytest
+
+from factorywager.project.dotenv.profiles import list_missing_files
+
+from .checkout import COMMENT, NEXT, PRODUCTION, PYTHON, REFERENCE, TEST_FILE, Checkout
+
+Files = dict[str, str]
+
+SETTING = {".env": "KEY=dev", ".env.production": "KEY=live"}
+OVERRIDE = "python-dotenv-override"
+PASSED = {"compose.yaml": "services:\n  app:\n    environment:\n      - KEY"}
+LOST = "warning: *the profile's KEY"
+
+
+@pytest.mark.parametrize(
+    ("files", "name", "expected"),
+    [
+        ({".env": "KEY=typed"}, "KEY", "live"),
+        ({".env": "KEY=dev # disabled"}, "KEY", "live"),
+        ({**COMMENT, ".env.production": "KEY="}, "KEY", "live"),
+        ({**COMMENT, **TEST_FILE}, "KEY", "live"),
+        ({".env": "KEY=dev # comment\nURL=db/${KEY}"}, "URL", "db/live"),
+        ({".env": "KEY=dev # comment\nURL=db/$KEY"}, "URL", "db/live"),
+    ],
+)
+def test_an_entry_of_the_profile_wins_wherever_a_line_competes(
+    shop: Checkout, files: Files, name: str, expected: str
+) -> None:
+    shop.add(files, NEXT, declare={"KEY": ""}, toml=PRODUCTION)
+    shop.store("shop/production/key", "live")
+    assert shop.deliver("jest", profiles="production").variables.get(name) == expected
+
+
+@pytest.mark.parametrize(
+    ("files", "loaders", "line", "message"),
+    [
+        (SETTING, PYTHON, "python", None),
+        (SETTING, OVERRIDE, "python", LOST),
+        ({**SETTING, ".env": "PORT=80"}, OVERRIDE, "python", None),
+        ({**SETTING, ".env": "KEY=live"}, OVERRIDE, "python", None),
+        (SETTING, "dotenv-values", "python", f"{LOST}*environment"),
+        (SETTING, "wrangler", "wrangler", "*KEY*"),
+        (SETTING, "compose-env-file", "docker compose up", LOST),
+        (SETTING | PASSED, "compose-env-file", "docker compose up", None),
+        (SETTING, f"{PYTHON} compose-env-file", "python", None),
+        ({".env": "", ".env.production": "NODE_OPTIONS=--inspect"}, PYTHON, "python", "warning: *NODE_OPTIONS*shell"),
+        ({**SETTING, ".env.production": "KEY=${UNSET}"}, NEXT, "next", "note: *KEY"),
+    ],
+)
+def test_a_setting_of_the_profile_that_may_not_arrive_is_named(
+    shop: Checkout, files: Files, loaders: str, line: str, message: str | None
+) -> None:
+    shop.add(files, loaders, toml=PRODUCTION)
+    shop.deliver(line, profiles="production").assert_messages(message)
+
+
+@pytest.mark.parametrize(
+    ("files", "loaders", "service", "message"),
+    [
+        ({".env": "KEY=typed"}, OVERRIDE, "shop/production", LOST),
+        ({".env": "KEY=typed"}, NEXT, "shop/production", LOST),
+        ({".env": ""}, "dotenv-values", "shop/production", LOST),
+        ({".env": "KEY=typed"}, "dotenv-values", "shop/production", f"{LOST}*export"),
+        ({".env": "KEY=typed"}, PYTHON, "shop/production", None),
+        (COMMENT | TEST_FILE, NEXT, "shop/production", None),
+        (COMMENT | TEST_FILE, OVERRIDE, "shop/production", None),
+        (REFERENCE, "dotenv-values", "shop/production", None),
+        ({".env": "KEY=typed"}, OVERRIDE, "shop", None),
+    ],
+)
+def test_an_entry_of_the_profile_that_may_not_arrive_is_named(
+    shop: Checkout, files: Files, loaders: str, service: str, message: str | None
+) -> None:
+    shop.add(files, loaders, declare={"KEY": ""}, toml=PRODUCTION)
+    shop.store(f"{service}/key", "li$ve")
+    messages = [each for each in shop.deliver("app", profiles="production").messages if "the profile's" in each]
+    assert [fnmatchcase(each, f"{message}*") for each in messages] == [True] * (message is not None)
+
+
+@pytest.mark.parametrize(
+    ("files", "profile", "missing", "is_named"),
+    [
+        ({".env": "PORT=80"}, "production", True, True),
+        ({".env": "PORT=80"}, "production", False, False),
+        ({".env": "PORT=80"}, "", True, False),
+        ({".env": "PORT=80", ".env.production.local": "PORT=81"}, "production", True, False),
+        ({**COMMENT, ".env.test": "PORT=80", "web/.env": "PORT=80"}, "production", True, False),
+    ],
+)
+def test_a_profiles_missing_file_is_named_if_other_settings_apply(
+    shop: Checkout, files: Files, profile: str, missing: bool, is_named: bool
+) -> None:
+    shop.add({**files, ".env.production": "KEY=live # comment"})
+    if missing:
+        (shop.root / ".env.production").unlink()
+    paths = [path for path, _ in list_missing_files(shop.open(profiles=profile).dotenv.layouts[0])]
+    assert paths == [str(shop.root / ".env.production")] * is_named

@@ -1,0 +1,89 @@
+"""A key is read from a private file, through a link, or from an inherited pipe."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import AccessDeniedError, ArgumentValueError, TooLongError
+from factorywager.system.files import key_files
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.key_files import is_descriptor_path, read_key_file
+
+KEY = b"an example key"
+
+
+def read(path: str | Path, size: int = 64) -> tuple[int | None, bytes]:
+    buffer = bytearray(size)
+    return read_key_file(str(path), memoryview(buffer), FileErrors()), bytes(buffer).rstrip(b"\0")
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    path = tmp_path / "key"
+    path.touch(0o600)
+    path.write_bytes(KEY)
+    return path
+
+
+@pytest.fixture
+def make_pipe(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[bytes], str]]:
+    """Returns the path of a pipe with these bytes, as ``<(…)`` does."""
+    monkeypatch.setattr(key_files, "_pipe_contents", {})
+    descriptors = []
+
+    def make(content: bytes) -> str:
+        reading, writing = os.pipe()
+        descriptors.append(reading)
+        os.write(writing, content)
+        os.close(writing)
+        return f"/dev/fd/{reading}"
+
+    yield make
+    for descriptor in descriptors:
+        os.close(descriptor)
+
+
+def test_a_key_is_read_through_a_link_with_its_full_size(file: Path) -> None:
+    file.with_name("link").symlink_to(file)
+    assert read(file.with_name("link")) == (len(KEY), KEY)
+    assert read(file, 2) == (len(KEY), KEY[:2])
+
+
+def test_a_key_that_does_not_exist_has_no_size(tmp_path: Path) -> None:
+    assert read(tmp_path / "missing") == read("/dev/fd/987654") == (None, b"")
+
+
+def test_a_key_that_others_can_read_is_rejected_also_by_descriptor(file: Path) -> None:
+    file.chmod(0o644)
+    with file.open() as opened:
+        for path in (file, f"/dev/fd/{opened.fileno()}"):
+            with pytest.raises(AccessDeniedError):
+                read(path)
+
+
+def test_each_pipe_gives_its_own_key_every_time(make_pipe: Callable[[bytes], str]) -> None:
+    first, second = make_pipe(KEY), make_pipe(b"other")
+    assert [read(path) for path in (first, second, first)] == [(len(KEY), KEY), (5, b"other"), (len(KEY), KEY)]
+    assert read(first, 2) == (len(KEY), KEY[:2])
+
+
+@pytest.mark.parametrize(("content", "error"), [(b"", ArgumentValueError), (b"x" * 65, TooLongError)])
+def test_a_pipe_that_is_empty_or_too_long_gives_no_key(
+    make_pipe: Callable[[bytes], str], content: bytes, error: type[Exception]
+) -> None:
+    with pytest.raises(error):
+        read(make_pipe(content))
+
+
+def test_a_pipe_by_another_name_is_not_read(make_pipe: Callable[[bytes], str], tmp_path: Path) -> None:
+    (tmp_path / "link").symlink_to(make_pipe(KEY))
+    assert read(tmp_path / "link") == (None, b"")
+
+
+@pytest.mark.parametrize("path", ["/dev/fd/63", "/proc/self/fd/11", "/dev/stdin"])
+def test_the_path_of_a_descriptor_is_recognized(path: str) -> None:
+    assert (is_descriptor_path(path), is_descriptor_path(f"/home{path}")) == (True, False)
