@@ -78,6 +78,7 @@ def test_a_name_that_the_folder_lists_keeps_its_case(shop: Path) -> None:
 def test_an_accent_has_the_encoding_of_the_disk(shop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os.path, "lexists", lambda _: True)
     assert identify_path(shop / "cafe\u0301") == str(shop / "Café")
+    assert identify_path(shop / "other") == str(shop / "other")
 
 
 @pytest.fixture

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 
 import pytest
 
@@ -130,3 +131,50 @@ def test_a_key_that_only_the_example_has_is_named_unless_it_is_ignored(project):
     project.write(".fwignore", ".env.example\n")
     assert project.commit().status == 0
     assert "APP_SECRET" not in project.command("scan", ".").err
+
+
+@pytest.mark.parametrize(
+    ("first", "name", "value", "status"),
+    [
+        (None, ".env.example", URL, 0),
+        ("", ".env.example", "minioadmin", 0),
+        (None, "compose.yaml", "minioadmin", 20),
+    ],
+    ids=["first version", "default password", "no example"],
+)
+def test_a_sample_is_pushed_only_with_an_example_that_has_it(project, first, name, value, status):
+    if first is not None:
+        commit_example(project, first)
+    store(project, value)
+    project.write(name, f"DB_SECRET={value}\n")
+    assert project.commit().status == 0
+    assert check_push(project).status == status
+
+
+def test_an_example_makes_a_value_public_only_in_its_own_repository(project, keep, search, tmp_path, monkeypatch):
+    commit_example(project, f"DB_SECRET={URL}\n")
+    keep(url=URL)
+    (tmp_path / "copy").write_text(URL)
+    monkeypatch.chdir(project.directory)
+    assert len(search(tmp_path / "copy", allow_samples=True).findings) == 1
+
+
+def test_dropping_a_sample_keeps_an_unknown_secret(project, keep, search):
+    project.write("app.py", f"token = '{GITHUB_TOKEN}'\n")
+    commit_example(project, f"DB_SECRET={URL}\n")
+    keep(url=URL)
+    findings = search(project.directory, allow_samples=True, unknown=True).findings
+    assert {finding.refs for finding in findings} == {()}
+
+
+def test_a_key_in_an_example_is_named_only_if_the_scan_covers_it(project, keep, search, monkeypatch):
+    for name, text in {".fwignore": ".env.example\n", "src/a.py": "", "src/.env.sample": "PORT=80\n"}.items():
+        project.write(name, text)
+    commit_example(project, f"APP_SECRET={RANDOM}\n")
+    keep(other=VALUE)
+    monkeypatch.chdir(project.directory)
+    scan = partial(search, allow_samples=True, fwignore=False)
+    assert scan(".").keys_in_examples == {".env.example": ["APP_SECRET"]}
+    assert scan("src").keys_in_examples == scan(".", exclude=["*.example"]).keys_in_examples == {}
+    keep(key=RANDOM)  # so that it is a finding instead
+    assert scan(".").keys_in_examples == {}

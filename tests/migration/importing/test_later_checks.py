@@ -118,6 +118,7 @@ def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
     assert json.loads(user.do("status --json"))["missing"] == []
 
 
+@pytest.mark.long
 def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
     user.do("set API_TOKEN", "a$b${c}'\"#")

@@ -65,6 +65,7 @@ def test_a_value_that_a_shell_would_misread_is_named(user):
     assert dotenv_values(user.directory / ".env")["API_TOKEN"] == "it's $5"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_recorded", [True, False])
 @pytest.mark.parametrize("text", [ENV, "\ufeff" + ENV.replace("\n", "\r\n")], ids=["plain", "Notepad"])
 def test_the_explaining_comment_goes_with_the_last_stand_in(user, text, is_recorded):
@@ -80,6 +81,7 @@ def test_the_explaining_comment_goes_with_the_last_stand_in(user, text, is_recor
     assert read(user, ".env") == text + "HOST=db"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("options", ["", "--all"])
 @pytest.mark.parametrize("start", ["", "\ufeff# caf\u00e9\n"])
 def test_importing_a_typed_value_leaves_one_comment_for_it(user, start, options):

@@ -150,11 +150,11 @@ def test_only_the_service_that_is_named_is_written(shop, service, expected):
     assert read(shop, ".env") == expected
 
 
-@pytest.mark.parametrize(("files", "expected"), [({}, []), ({".env": COMMENT}, [".env"])])
-def test_a_project_that_has_no_dotenv_file_gets_none(shop, files, expected):
+@pytest.mark.parametrize(("files", "expected"), [({".env": "PORT=80\n"}, []), ({".env": COMMENT}, [".env"])])
+def test_without_a_dotenv_table_only_an_imported_file_gets_secrets(shop, files, expected):
     set_up(shop, files)
     write(shop, {"factorywager.toml": f"{PROJECT}[secrets]\nKEY = {{}}\n"})
-    shop.fw(LEAVE, 0 if files else NotFoundError.exit_status)
+    shop.fw(LEAVE, 0 if expected else NotFoundError.exit_status)
     assert find_secret(shop) == expected
 
 
@@ -185,9 +185,9 @@ def test_an_undeclared_line_is_dropped_only_if_its_secret_is_gone(shop, name, va
     assert read(shop, name) == LINE + (line if expected is None else expected)
 
 
-def set_up_app(shop, line):
+def set_up_app(shop, line, shared=""):
     """``KEY`` is shared with an app, whose `.env` has this line. It does not count if it has a real value."""
-    files = {".git/HEAD": "", ".env": "\n".join([*HEADER, COMMENT]), "web/.env": line}
+    files = {".git/HEAD": "", ".env": "\n".join([*HEADER, COMMENT + shared]), "web/.env": line}
     set_up(shop, files, toml="hides = ['web/.env']" if "typed" in line else "")
     root = read(shop, "factorywager.toml").replace("[dotenv]", 'members = ["web"]\n[dotenv]')
     app = f'[project]\nname = "shop"\nservice = "{SERVICE}.web"\n[dotenv]\nfiles = [".env"]\n'
@@ -201,9 +201,10 @@ def test_a_typed_value_of_an_app_is_not_overwritten_by_its_entry(shop):
     assert read(shop, "web/.env") == "KEY=typed\n"
 
 
+@pytest.mark.parametrize("shared", ["", f"# KEY=fw://{SERVICE}/key\n"], ids=["no line", "comment"])
 @pytest.mark.parametrize("line", ["", "KEY=changeme\n", "KEY=typed\n"])
-def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line):
-    set_up_app(shop, line)
+def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line, shared):
+    set_up_app(shop, line, shared)
     output = shop.fw(LEAVE)
     assert (read(shop, "web/.env"), LINE in read(shop, ".env")) == (line.replace("changeme", SECRET), True)
     assert ("KEY" in output) == ("changeme" not in line)  # the app will not get it without `fw run`

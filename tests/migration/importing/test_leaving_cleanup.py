@@ -39,6 +39,7 @@ def test_a_dry_run_changes_nothing_and_predicts_the_outcome(shop):
     planned = shop.read_json(f"{LEAVE} --dry-run")
     assert (shop.read_files(), shop.read_store()) == before
     assert shop.read_json(LEAVE)["undone"] == planned["undone"]
+    assert "kept" not in [each["outcome"] for each in planned["undone"]]
     assert (shop.read_files(), shop.read_store()) == (PROFILES, {})
     shop.fw("import --undo", NotFoundError.exit_status)  # the records are gone, with their copies of the files
 

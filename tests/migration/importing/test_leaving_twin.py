@@ -160,6 +160,8 @@ def test_a_replaced_key_stays_replaced_for_another_worktree(user):
     assert _load(user) == {"PORT": "3000", "API_TOKEN": OTHER, "DB_PASSWORD": f"{SECRET}2"}
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_key_that_was_imported_twice_leaves_the_store(user):
     _edit(user, "API_TOKEN", f"API_TOKEN={OTHER}\n")
     user.do("import --force")
@@ -237,6 +239,7 @@ def test_a_clone_that_never_imported(user, example, is_set_up):
     assert (_list_stored(user), user.shell("git status --porcelain")) == (stored, "")
 
 
+@pytest.mark.long
 def test_each_app_of_a_monorepo_gets_its_own_additions(tmp_path):
     user = User(tmp_path)
     root = user.directory = tmp_path / "mono"
@@ -256,6 +259,7 @@ def test_each_app_of_a_monorepo_gets_its_own_additions(tmp_path):
     assert _load(user, "apps/web/.env") == {"API_TOKEN": f"{SECRET}web", "MAIL_TOKEN": OTHER}
 
 
+@pytest.mark.long
 def test_node_s_dotenv_reads_the_added_lines(tmp_path):
     user = User(tmp_path)
     user.directory = tmp_path / "shop"

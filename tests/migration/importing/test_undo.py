@@ -77,6 +77,8 @@ def monorepo(tmp_path: Path) -> Path:
     return root
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
     before = _read(shop)
     _fw(shop, "import")
@@ -110,6 +112,7 @@ def test_all_undoes_every_import_as_its_dry_run_says(shop: Path) -> None:
     assert (_read(shop), _list_stored(shop)) == (before, [])
 
 
+@pytest.mark.long
 def test_undoing_a_local_override_gives_the_entry_its_value_back(shop: Path) -> None:
     _fw(shop, "import")
     _write(shop, {".env.local": "API_TOKEN=made-up-token-2\n"})
@@ -159,6 +162,7 @@ def test_a_monorepo_is_undone_from_its_root_entirely_or_not_at_all(monorepo: Pat
     assert (_read(monorepo), _list_stored(monorepo)) == (before, [])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("moved", [False, True])
 @pytest.mark.parametrize(("first", "other"), [("api", "web"), ("web", "api")])
 def test_one_app_is_undone_and_the_other_still_runs(monorepo: Path, first: str, other: str, moved: bool) -> None:
@@ -233,6 +237,7 @@ def test_an_invalid_manifest_does_not_prevent_it(shop: Path) -> None:
 # --- without a record -----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("importing", [("import",), ("migrate", "--secrets", "--replace", "--declare")])
 def test_all_writes_the_stored_values_in_place(shop: Path, importing: tuple[str, ...]) -> None:
     _fw(shop, *importing)
@@ -248,6 +253,7 @@ def test_all_writes_the_stored_values_in_place(shop: Path, importing: tuple[str,
     assert _list_stored(shop) == ["api-token", "db-password"]
 
 
+@pytest.mark.long
 def test_each_file_gets_its_own_value(monorepo: Path) -> None:
     web = monorepo / "apps/web"
     files = {".env.local": "API_TOKEN=made-up-local-1\n", ".env.production": "API_TOKEN=made-up-production-1\n"}
@@ -296,6 +302,7 @@ def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
     assert ".env" in _fw(monorepo / "apps/web", "delete", "API_TOKEN", "--yes")
 
 
+@pytest.mark.long
 def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
     said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
@@ -307,6 +314,7 @@ def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     assert _list_stored(folder) == ["other-token"]
 
 
+@pytest.mark.long
 def test_delete_suggests_the_command_that_restores_an_imported_file(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
     assert "undo its import with `fw import --undo`" in _fw(folder, "delete", "API_TOKEN")

@@ -245,6 +245,14 @@ def test_an_interrupted_import_whose_file_is_gone_needs_force(shop):
     assert shop.read_files() == FILES
 
 
+def test_importing_again_does_not_undo_a_finished_import(shop):
+    shop.import_files({".env": ENV})
+    shop.store("api-token", OTHER)
+    shop.append(".env", f"MAIL_TOKEN={SECRET}2\n")
+    shop.fw("import .env")
+    assert shop.read_store() == {"api-token": OTHER, "mail-token": f"{SECRET}2"}
+
+
 def test_importing_again_does_not_resume_an_interrupted_undo(shop):
     shop.import_files(FILES)
     shop.interrupt(UNDO, at=".env.local")

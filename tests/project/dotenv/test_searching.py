@@ -63,8 +63,9 @@ def test_other_mentions_do_not_make_a_profiles_file_a_loaded_one(shop: Checkout,
     assert not is_loaded(shop, files)
 
 
-def test_likely_files_are_read_first_in_a_large_project(shop: Checkout) -> None:
-    assert is_loaded(shop, {**{f"lib/{number}.py": "" for number in range(300)}, "src/settings.py": LOAD})
+@pytest.mark.parametrize(("folder", "name"), [("lib", "src/settings.py"), ("config", "a.py")])
+def test_likely_files_are_read_first_in_a_large_project(shop: Checkout, folder: str, name: str) -> None:
+    assert is_loaded(shop, {**{f"{folder}/{number}.py": "" for number in range(300)}, name: LOAD})
 
 
 def test_each_kind_of_code_and_script_is_searched_for_defaults() -> None:
