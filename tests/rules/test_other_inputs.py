@@ -10,7 +10,7 @@ from .situations import write_project
 from .test_changes import NEW, OLD, OTHER, each_loader, import_shop, share_with_bob, start_app
 from .user import User
 
-pytestmark = pytest.mark.long
+pytestmark = pytest.mark.external
 
 PEM = "-----BEGIN PRIVATE KEY-----\nTWFkZSB1cCBmb3IgYSB0ZXN0LCBhbmQgbm90IGEga2V5\n-----END PRIVATE KEY-----"
 
@@ -47,6 +47,7 @@ def test_an_export_is_imported_without_its_record(ann):
 
 
 @each_loader
+@pytest.mark.long
 def test_a_pipe_adds_to_an_imported_project(ann, loader):
     import_shop(ann, loader)
     ann.shell(f"""fw import <(echo '{{"MAIL_PASSWORD": "{NEW}", "NEW_TOKEN": "{OTHER}"}}')""")
@@ -68,6 +69,7 @@ def test_a_variable_in_a_config_file_is_declared(ann, file, text):
     assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
 
 
+@pytest.mark.long
 def test_the_advice_for_an_escaped_key_keeps_its_line_breaks(ann):
     line = 'PRIVATE_KEY="{}"\n'.format(PEM.replace("\n", "\\n"))
     write_project(ann, ann.home / "shop", {".gitignore": ".env\n", "Gemfile": 'gem "dotenv"\n', ".env": line})
@@ -81,6 +83,7 @@ def test_the_advice_for_an_escaped_key_keeps_its_line_breaks(ann):
     assert ann.do("run -- printenv PRIVATE_KEY") == f"{PEM}\n"
 
 
+@pytest.mark.long
 def test_a_profile_in_a_dotenv_file_is_named_as_ignored(ann):
     file = import_shop(ann, staging=f"API_TOKEN={NEW}\n")
     file.write_text(f"{file.read_text()}FACTORYWAGER_PROFILE=staging\n")
@@ -91,6 +94,7 @@ def test_a_profile_in_a_dotenv_file_is_named_as_ignored(ann):
     assert "ignores" not in ann.fw("run -- true", FACTORYWAGER_PROFILE="staging").err
 
 
+@pytest.mark.long
 def test_a_team_key_comes_from_a_pipe_or_a_link(ann):
     import_shop(ann)
     job = share_with_bob(ann)
@@ -108,6 +112,7 @@ def test_a_team_key_comes_from_a_pipe_or_a_link(ann):
     assert "`fw run` does not pass it on" in nested.err
 
 
+@pytest.mark.long
 def test_a_vaults_passphrase_comes_from_a_pipe(ann):
     fw = "FACTORYWAGER_VAULT_PASSPHRASE_FILE=<(echo correct horse {} staple) fw"
     ann.shell(f"{fw.format('battery')} store init --mode passphrase; fw store lock")

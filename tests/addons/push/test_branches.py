@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from factorywager.model import __version__
+from factorywager.project import newer_declarations
 from factorywager.project.newer_declarations import find_newer_declarations
 from factorywager.project.project import load_project
 
@@ -94,7 +95,28 @@ def test_a_shallow_clone_compares_the_branches_that_it_has(repository, monkeypat
     assert not find(repository.with_name("shallow"))
 
 
+def test_a_declaration_that_is_not_committed_yet_is_not_newer(repository):
+    commit(repository, HEAD)
+    git(repository, "branch old")
+    commit(repository, f"{HEAD}[secrets.ADDED]\n[secrets.ENTRY]\n[secrets.OTHER]\n")
+    git(repository, "switch old")
+    (repository / "factorywager.toml").write_text(f'{HEAD}[secrets.ADDED]\nname = "entry"\n')
+    assert list(find(repository, "ADDED", "ENTRY", "OTHER")) == ["OTHER"]
+
+
+def test_a_local_manifest_or_a_planted_repository_does_not_count(repository, monkeypatch):
+    commit(repository, HEAD)
+    git(repository, "worktree add ../second")
+    commit(repository.with_name("second"), "[secrets.ADDED]\n", "factorywager.local.toml")
+    assert not find(repository)
+    commit(repository.with_name("second"), f"{HEAD}[secrets.ADDED]\n")
+    assert find(repository)
+    monkeypatch.setattr(newer_declarations, "may_be_planted", lambda *_: True)
+    assert not find(repository)
+
+
 @pytest.mark.long
+@pytest.mark.smoke
 def test_an_older_branch_prunes_nothing(shop):
     git(shop.root, "init -b main")
     commit(shop.root, HEAD)

@@ -2,108 +2,20 @@
 
 from __future__ import annotations
 
-import json
-from contextlib import closing
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
-from factorywager.addons.push import pushing, values
-from factorywager.addons.push.hosts import HOSTS
-from factorywager.addons.push.hosts.host import Call, Host
-from factorywager.cli.main import main
-from factorywager.cli.session import Session
+from factorywager.addons.push import values
 from factorywager.errors import SecretReleasedError
-from factorywager.flow.blocking import run
-from factorywager.model import Ref, Secret
-from factorywager.operations import Operations
-from factorywager.records.pushes import Destination
-from factorywager.stores.vault.store import VaultStore
-from harness.protection import make_unlocker, protect
+from factorywager.model import Secret
 
-PRODUCTION, DEVELOPMENT = "local.shop/production", "local.shop"
-HEAD = '[project]\nname = "shop"\nservice = "local.shop"\n[profiles.production]\ninherits = ["default"]\n'
-DOTENV = '[dotenv]\nfiles = [".env", ".env.production"]\nloaders = ["next"]\n'
-
-
-def answer(result=None):
-    yield from ()
-    return result
-
-
-class MemoryHost(Host):
-    title, programs, tokens, max_bytes = "Example", ("example",), ("HOST_TOKEN",), 1000
-
-    def find_destination(self, client, project):
-        return answer(Destination("Example", {}))
-
-    def build_calls(self, changes):
-        return (Call([name], []) for name in changes)
-
-
-class Shop:
-    """A project in the current folder.
-
-    Attributes:
-        host: the host's secrets.
-        tokens: what the host's CLI got from the project at the last push.
-        prompts: the entries that each prompt for the passphrase named.
-        details, messages: each row's explanation, and stderr, of the last push.
-    """
-
-    def __init__(self, capfd):
-        self.host, self.tokens, self.prompts = {}, {}, []
-        self._capfd = capfd
-
-    def declare(self, secrets, tables=""):
-        Path("factorywager.toml").write_text(f"{HEAD}{tables}[secrets]\n{secrets}")
-
-    def store(self, service=PRODUCTION, **entries):
-        with closing(VaultStore()) as store:
-            run(Operations(store).set_many(service, {name: Secret(text) for name, text in entries.items()}))
-
-    def protect(self, **entries):
-        with closing(VaultStore()) as store:
-            for name, text in entries.items():
-                protect(store, PRODUCTION, name, text)
-
-    def push(self, line="", status=0):
-        """Return each secret's action, or the reason for skipping it."""
-        actual = main(["push", "github", "--profile", "production", "--yes", "--json", *line.split()])
-        output, self.messages = self._capfd.readouterr()
-        assert actual == status, self.messages
-        rows = json.loads(output)["targets"][0]["secrets"]
-        self.details = {row["name"]: row["detail"] for row in rows}
-        assert len(rows) == len(self.details)
-        return {row["name"]: row["reason"] or row["action"] for row in rows}
-
-    def open_client(self, host, root, tokens, timeout, warn):
-        self.tokens = tokens
-        return SimpleNamespace(check_version=answer, list_secrets=lambda: answer(dict(self.host)), send=self._send)
-
-    def unlock_key(self, program, record, refs):
-        self.prompts.append(sorted(ref.name for ref in refs))
-        return make_unlocker().ask(record, refs)
-
-    def _send(self, call, changes):
-        (name,) = call.names
-        if changes[name] is None:
-            del self.host[name]
-        else:
-            self.host[name] = changes[name].decode()
-        return answer()
+from .memory_host import DEVELOPMENT, DOTENV, MemoryHost, MemoryShop, answer
 
 
 @pytest.fixture
 def shop(tmp_path, monkeypatch, capfd):
-    shop = Shop(capfd)
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
-    monkeypatch.setitem(HOSTS, "github", MemoryHost)
-    monkeypatch.setattr(pushing, "HostClient", shop.open_client)
-    monkeypatch.setattr(Session, "unlock_key", shop.unlock_key)
-    return shop
+    return MemoryShop(tmp_path, monkeypatch, capfd)
 
 
 def test_withheld_secrets_and_the_token_are_sent_only_if_named(shop):
@@ -237,14 +149,10 @@ def test_a_protected_value_is_validated_once_it_is_unlocked(shop):
 
 
 def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeypatch):
-    def delete_key(*arguments):
-        with closing(VaultStore()) as store:
-            run(Operations(store).delete(Ref(PRODUCTION, "key")))
-
     shop.declare("PLAIN = {}\nKEY = {}")
     shop.store(plain="p")
     shop.protect(key="k")
-    monkeypatch.setattr(MemoryHost, "check_arguments", delete_key)
+    monkeypatch.setattr(MemoryHost, "check_arguments", lambda *_: shop.delete("key"))
     shop.push("", 12)
     assert ("KEY was deleted" in shop.messages, shop.host) == (True, {})
 

@@ -12,7 +12,7 @@ import pytest
 from addons.push.project import LIVE, MAIL, VERCEL, Shop
 from addons.rotation.offboarding import DOOR, PRODUCTION
 
-pytestmark = [pytest.mark.external, pytest.mark.long]
+pytestmark = pytest.mark.external
 
 RESUME = f"rotate --resume {PRODUCTION}"
 URL = "smtp://app:{}@mail.example.com"
@@ -49,6 +49,7 @@ def add_url(shop: Shop) -> Path:
 
 
 @pytest.mark.parametrize("change", ["no file", "renamed", "rewritten by 1.5.0"])
+@pytest.mark.long
 def test_a_built_value_counts_without_its_line(shop: Shop, change: str) -> None:
     path = add_url(shop)
     text = path.read_text()
@@ -73,6 +74,7 @@ def test_a_built_value_counts_without_its_line(shop: Shop, change: str) -> None:
     assert MAIL not in str(shop.values)
 
 
+@pytest.mark.long
 def test_an_unrelated_built_value_does_not_count(shop: Shop) -> None:
     path = shop.root / ".env.production"
     path.write_text("PAY_URL=https://app:${STRIPE_SECRET_KEY}@example.com\n")
@@ -84,6 +86,7 @@ def test_an_unrelated_built_value_does_not_count(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("way", ["--force", "--forget"])
+@pytest.mark.long
 def test_a_host_where_everything_was_skipped_counts(shop: Shop, way: str) -> None:
     shop.set_on_host("MAIL_PASSWORD", MAIL)
     shop.set_on_host("STRIPE_SECRET_KEY", LIVE)
@@ -100,6 +103,7 @@ def test_a_host_where_everything_was_skipped_counts(shop: Shop, way: str) -> Non
     assert (shop.values["MAIL_PASSWORD"] == MAIL) == (way == "--forget")
 
 
+@pytest.mark.long
 def test_a_secret_that_changed_on_the_host_counts(shop: Shop) -> None:
     shop.fw(f"push {VERCEL}")
     rotate(shop)
@@ -111,6 +115,7 @@ def test_a_secret_that_changed_on_the_host_counts(shop: Shop) -> None:
     assert list_valid(shop) == {shop.values["MAIL_PASSWORD"]}
 
 
+@pytest.mark.long
 def test_another_secret_with_the_password_counts(shop: Shop) -> None:
     with (shop.root / ".env.production").open("a") as file:
         file.write(f"QUEUE_URL={URL.format(MAIL)}\n")
@@ -126,6 +131,7 @@ def test_another_secret_with_the_password_counts(shop: Shop) -> None:
     assert MAIL not in list_valid(shop)
 
 
+@pytest.mark.long
 def test_due_names_other_profiles_and_their_commands(shop: Shop) -> None:
     (shop.root / "factorywager.production.toml").write_text(
         "[secrets.MAIL_PASSWORD]\nexpires = 2020-01-01\n"

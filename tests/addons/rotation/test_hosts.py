@@ -176,6 +176,7 @@ def test_it_waits_outside_of_the_project_too(shop: Offboarding) -> None:
     assert (alice.fw(timer).status, shop.valid) == (0, {shop.deployed})
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("store", ["", "--store team"], ids=["own", "team"])
 def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store: str) -> None:
     carol = shop.carol
@@ -185,6 +186,7 @@ def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store
     carol.do(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
     done = carol.fw(ROTATE)
     assert (done.status, LIVE in shop.valid) == (22, True), done
+    assert (carol.fw(f"rotate --resume {PRODUCTION}").status, LIVE in shop.valid) == (22, True)
     status = carol.fw(f"status {store}").err
     assert "API_KEY is waiting" in status
     follow_push(carol, done.err)

@@ -1,0 +1,208 @@
+"""When a checkout's dotenv lines may change a value on a host. test_checkouts.py has it with git's worktrees."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from factorywager.project import pushed_lines
+
+from .memory_host import DOTENV, MemoryShop
+from .test_branches import git
+
+LINE = "URL=${KEY}@${HOST}\n"
+FILES = {".env": f"HOST=local\n{LINE}", ".env.production": "HOST=live\n"}
+EDITED = {".env.production": "HOST=new\n"}
+NO_PRODUCTION = {".env.production": None}
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch, capfd):
+    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+    shop.declare("KEY = {}", DOTENV)
+    shop.store(key="k")
+    write_files(FILES)
+    return shop
+
+
+def write_files(files):
+    for name, text in files.items():
+        Path(name).unlink() if text is None else Path(name).write_text(text)
+
+
+def move_lines(shop, root, **fields):
+    """Have the record say that another checkout pushed the lines."""
+    secrets = shop.records[0].secrets
+    lines = secrets["URL"].lines._replace(root=str(root), **fields)
+    shop.edit_record(secrets=secrets | {"URL": secrets["URL"]._replace(lines=lines)})
+
+
+def drop_lines(shop):
+    """Make the record one that 1.5.0 wrote."""
+    shop.edit_record(secrets={name: each._replace(lines=None) for name, each in shop.records[0].secrets.items()})
+
+
+def plan(shop, line="--prune --force"):
+    return shop.push(line, status=None).get("URL")
+
+
+@pytest.mark.parametrize(
+    ("files", "action"),
+    [
+        (NO_PRODUCTION, "missing"),
+        ({".env.example": "HOST=live\n"}, "missing"),
+        ({".env.example": "HOST=other\n"}, "add"),
+        ({".env.example": FILES[".env"]}, "add"),
+        ({".env.example": "", ".env.production": ""}, "add"),
+        ({".env": None, ".env.production": f"HOST=live\n{LINE}"}, "add"),
+        ({".env": None, ".env.production": "URL=${KEY}@${HOST:-local}\n"}, "missing"),
+    ],
+)
+def test_a_first_push_needs_the_files_that_may_set_a_part(shop, files, action):
+    write_files(files)
+    assert plan(shop) == action
+    assert (shop.host["KEY"], plan(shop, "--only URL") in ("add", "unchanged")) == ("k", True)
+
+
+def test_a_missing_local_file_or_another_profiles_is_no_obstacle(shop):
+    shop.declare("KEY = {}", DOTENV.replace('".env",', '".env", ".env.production.local", ".env.staging",'))
+    assert plan(shop) == "add"
+
+
+def test_an_inherited_default_needs_the_file_that_may_replace_it(shop):
+    shop.declare('KEY = {}\nPART = { secret = false, default = "local" }\nURL = { compose = "${KEY}@${PART}" }', DOTENV)
+    write_files({".env": "", **NO_PRODUCTION})
+    assert plan(shop) == "missing"
+    assert plan(shop, "--only URL") == "add"
+    shop.store(key="new")
+    assert plan(shop) == "missing"
+
+
+@pytest.mark.parametrize(
+    ("files", "action"),
+    [
+        (EDITED, "update"),
+        (NO_PRODUCTION, "missing"),
+        ({".env": None}, "missing"),
+        ({".env.example": FILES[".env"], ".env.production": FILES[".env"]}, "missing"),
+        ({".env": "HOST=local\nURL=${KYE}@${HOST}\n"}, "missing"),
+        ({".env": "HOST=local\nURL=${KEY}@${PORT:-80}\n"}, "update"),
+        ({".env": "HOST=local\nURL=${HOST}\n"}, "delete"),
+        ({".env": "HOST=local\n"}, "delete"),
+    ],
+)
+def test_a_lost_file_or_a_typo_is_no_change_of_a_line(shop, files, action):
+    shop.push()
+    write_files(files)
+    assert plan(shop) == action
+
+
+def test_a_file_that_the_last_push_lacked_is_not_needed(shop):
+    write_files(NO_PRODUCTION)
+    shop.push("--only URL")
+    write_files({".env": f"HOST=new\n{LINE}"})
+    assert plan(shop) == "update"
+
+
+@pytest.mark.parametrize(
+    ("change", "action"), [("line", "older"), ("removed", "older"), ("secret", "update"), ("stored", "update")]
+)
+def test_only_the_checkout_that_pushed_the_lines_changes_them(shop, tmp_path, change, action):
+    shop.push()
+    move_lines(shop, tmp_path)
+    write_files({"line": EDITED, "secret": {}}.get(change, {".env": ""}))
+    shop.store(key="new", url="stored")
+    if change == "stored":
+        shop.declare("KEY = {}\nURL = {}", DOTENV)
+    assert plan(shop) == action
+
+
+@pytest.mark.parametrize("change", ["composed", "inherited"])
+def test_only_a_stored_value_replaces_another_checkouts_lines(shop, tmp_path, change):
+    shop.push()
+    move_lines(shop, tmp_path)
+    write_files({".env": ""})
+    shop.store("local.shop", url="development")
+    shop.declare("KEY = {}\nURL = " + ('{ compose = "a:${KEY}" }' if change == "composed" else "{}"), DOTENV)
+    assert plan(shop) == "older"
+
+
+@pytest.mark.parametrize(("folder", "action"), [(".", "older"), ("gone", "update")])
+@pytest.mark.parametrize("value", ["k", "new"])
+def test_the_same_lines_keep_their_checkout_while_it_exists(shop, tmp_path, folder, action, value):
+    shop.push()
+    move_lines(shop, tmp_path / folder)
+    shop.store(key=value)
+    shop.push()
+    write_files(EDITED)
+    assert plan(shop) == action
+
+
+def test_other_lines_with_the_same_value_take_nothing_over(shop, tmp_path):
+    shop.push()
+    move_lines(shop, tmp_path)
+    write_files({".env": "URL=${KEY}@live\n"})
+    assert plan(shop) == "unchanged"
+    write_files({".env": "URL=${KEY}@new\n"})
+    assert plan(shop) == "older"
+    assert plan(shop, "--only URL --force") == "update"
+    write_files(FILES)
+    assert plan(shop) == "update"
+
+
+def test_a_new_line_comes_only_from_the_checkout_that_pushed(shop, tmp_path):
+    shop.push()
+    move_lines(shop, tmp_path)
+    shop.declare("KEY = {}\nMAIL = {}", DOTENV)
+    shop.store(mail="m")
+    write_files({".env.production": "HOST=live\nOTHER=a:${KEY}\nMORE=b:${KEY}\n"})
+    assert shop.push("", 22) == {
+        "KEY": "unchanged",
+        "URL": "unchanged",
+        "MAIL": "add",
+        "OTHER": "older",
+        "MORE": "older",
+    }
+    shop.push("--only OTHER")
+    assert shop.push()["MORE"] == "add"
+
+
+@pytest.mark.parametrize(
+    ("files", "is_other", "action"),
+    [(EDITED, False, "update"), (EDITED, True, "older"), (NO_PRODUCTION, False, "missing")],
+)
+def test_a_record_without_lines_goes_by_the_last_checkout(shop, tmp_path, files, is_other, action):
+    shop.push()
+    drop_lines(shop)
+    if is_other:
+        shop.edit_record(root=str(tmp_path / "gone"), repository=None)
+    write_files(files)
+    shop.store(key="new")
+    assert (plan(shop), shop.host["KEY"]) == (action, "new")
+    assert plan(shop) == ("unchanged" if action == "update" else action)
+
+
+def test_a_record_gains_its_lines_without_a_write(shop):
+    shop.push()
+    drop_lines(shop)
+    shop.push()
+    write_files({".env": None})
+    assert plan(shop) == "missing"
+
+
+@pytest.mark.external
+def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch):
+    git(".", "init -b main", "add -A", "commit -m first", "branch old")
+    write_files(EDITED)
+    shop.push()
+    git(".", "commit -am second", "switch old")
+    assert plan(shop) == "older"
+    with monkeypatch.context() as patch:
+        patch.setattr(pushed_lines, "may_be_planted", lambda *_: True)
+        assert plan(shop, "--dry-run") == "update"
+    write_files(EDITED | {".env": f"HOST=local\n{LINE.replace('@', '/')}"})
+    assert plan(shop, "--dry-run") == "update"
+    git(".", "commit -am third")
+    write_files(FILES)
+    assert plan(shop) == "update"

@@ -1,0 +1,270 @@
+"""Which target a command line means, and when its destination stops a push. The host is in memory."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.push import destinations
+from factorywager.addons.push.hosts import HOSTS
+from factorywager.cli.main import main
+from factorywager.errors import CanceledError, ConflictError, PlatformError
+from factorywager.records.pushes import PushedSecret, PushRecord, PushRecords, PushTarget
+
+from .memory_host import DEVELOPMENT, HEAD, MemoryHost, MemoryShop
+
+STOPPED = ConflictError.exit_status
+OTHER_PROFILE = "push github --profile default --yes --force"
+TARGET = PushTarget("github", ".", ("default", "production"), "", ())
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch, capfd):
+    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+    shop.declare("KEY = {}")
+    shop.store(key="live")
+    shop.store(DEVELOPMENT, key="test")
+    return shop
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_rival"),
+    [
+        ({"profiles": ("default",)}, True),
+        ({"profiles": ("default",), "host": "fly"}, False),
+        ({"profiles": ("production",), "folder": "api"}, False),
+    ],
+)
+def test_a_rival_is_another_profile_on_the_same_host(fields, is_rival):
+    assert destinations.is_rival(TARGET, TARGET._replace(**fields)) == is_rival
+
+
+@pytest.mark.parametrize(
+    ("stamps", "listing", "force", "is_plausible"),
+    [
+        ({"A": "1", "B": "1"}, None, False, True),
+        ({}, {"C": "2"}, False, True),
+        ({"A": "1", "B": "1"}, {"A": "1"}, False, True),
+        ({"A": "1", "B": "1"}, {"A": "2", "B": "2"}, False, False),
+        ({"A": "1", "B": "1"}, {"A": "2", "B": "2"}, True, True),
+        ({"A": "1", "B": "1"}, {"A": "2", "C": "1"}, True, False),
+        ({"A": None, "B": None}, {"A": None, "B": None}, False, True),
+        ({"A": None, "B": None}, {"A": None}, False, False),
+    ],
+)
+def test_a_record_without_a_destination_must_fit_the_host(stamps, listing, force, is_plausible):
+    secrets = {name: PushedSecret("f", stamp, "profile") for name, stamp in stamps.items()}
+    record = PushRecord(TARGET, "", "", None, is_complete=True, secrets=secrets)
+    assert destinations.is_plausible_destination(record, listing, force=force) == is_plausible
+
+
+def test_another_destination_of_the_same_name_gets_nothing(shop, monkeypatch):
+    shop.push()
+    shop.store(key="new")
+    monkeypatch.setenv("PLACE", "blog")
+    shop.push("--force", STOPPED)
+    assert shop.host == {"KEY": "live"}
+
+
+def test_a_record_without_a_destination_is_not_used_elsewhere(shop):
+    shop.push()
+    shop.edit_record(destination=None)
+    shop.host["KEY"] = "theirs"
+    shop.push("", 22)
+    assert shop.records[0].destination is None
+    shop.host.clear()
+    shop.push("--force", STOPPED)
+    assert shop.host == {}
+    shop.host["KEY"] = "theirs"
+    shop.push("--force")
+    assert shop.records[0].destination is not None
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+@pytest.mark.parametrize("stamps", ["times", "names"])
+def test_a_second_profile_needs_its_own_destination(shop, stamps, is_recorded):
+    shop.set_stamps(stamps)
+    shop.push()
+    if not is_recorded:
+        shop.edit_record(destination=None)
+    shop.fw(OTHER_PROFILE, STOPPED)
+    assert shop.host == {"KEY": "live"}
+    shop.fw(f"{OTHER_PROFILE} -- --to=blog")
+
+
+def test_a_rival_keeps_its_recorded_destination(shop, monkeypatch):
+    shop.push()
+    monkeypatch.setenv("PLACE", "blog")
+    shop.host["KEY"] = "theirs"
+    shop.fw(f"{OTHER_PROFILE} -- --to=shop", STOPPED)
+    assert shop.host == {"KEY": "theirs"}
+
+
+def test_an_unproven_rival_stops_only_a_push_without_a_host(shop):
+    shop.push()
+    shop.edit_record(destination=None)
+    shop.host["KEY"] = "theirs"
+    shop.fw(OTHER_PROFILE)
+    shop.store(DEVELOPMENT, key="new")
+    shop.fw("push --profile default --yes", STOPPED)
+    assert shop.host == {"KEY": "test"}
+
+
+@pytest.mark.parametrize(("error", "value"), [(CanceledError, "live"), (PlatformError, "test")])
+def test_canceling_the_check_of_a_rival_stops_the_push(shop, monkeypatch, error, value):
+    def find_destination(host, *arguments):
+        if host.target == TARGET:
+            raise error("no answer")
+        return original(host, *arguments)
+
+    original = MemoryHost.find_destination
+    shop.push()
+    shop.edit_record(destination=None)
+    monkeypatch.setattr(MemoryHost, "find_destination", find_destination)
+    main(OTHER_PROFILE.split())
+    assert shop.host == {"KEY": value}
+
+
+def test_a_host_without_a_list_warns_of_a_named_rival(shop):
+    shop.set_stamps("nothing")
+    shop.push()
+    shop.fw(OTHER_PROFILE)
+    assert "production" in shop.messages
+    shop.fw("push --profile production --yes --force", STOPPED)
+    assert shop.host == {"KEY": "test"}
+    assert [each.secrets["KEY"].is_attempt for each in shop.records] == [False, False]
+    assert shop.records[0].secrets != shop.records[1].secrets
+
+
+def test_a_target_where_everything_was_skipped_is_no_rival(shop):
+    shop.host["KEY"] = "theirs"
+    shop.push("", 22)
+    shop.fw("push --yes --force", 3)
+    shop.fw(OTHER_PROFILE)
+    shop.fw("push github --forget")
+    assert shop.records == []
+
+
+@pytest.mark.parametrize(
+    ("target", "status"), [("github -- --to=shop", 0), ("github -- --to=blog", 22), ("fly -- --to=shop", 22)]
+)
+def test_only_a_push_to_the_same_destination_counts_as_ones_own(shop, target, status):
+    shop.push()
+    shop.store(key="new")
+    shop.fw(f"push --profile production --yes {target}", status)
+    assert shop.host == {"KEY": "live" if status else "new"}
+
+
+def test_one_run_does_not_write_twice_to_one_destination(shop):
+    shop.set_stamps("names")
+    shop.push()
+    shop.push("-- --to=shop")
+    shop.store(key="new")
+    assert shop.fw("push --yes").count("update") == 1
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "github",
+        "github --only KEY",
+        "github --profile production --environment production",
+        "vercel --profile default",
+        "github --profile production -- --env ''",
+        "github --profile production -- KEY",
+        "command --profile production -- deploy",
+        "command --profile production -- {name} deploy",
+        "command --profile production -- deploy {name} --token x",
+        "command --profile production -- deploy {name} --access-token=x",
+        "fly --profile production -- -t x",
+        "fly --profile production -- --auth=sk_live_" + "madeupZ9" * 3,
+        "--scope web",
+        "--forget",
+        "--forget --only OTHER",
+        "github --forget --check",
+        "github --forget --prune",
+    ],
+)
+def test_an_unclear_command_line_changes_nothing(shop, monkeypatch, line):
+    for host in HOSTS:
+        monkeypatch.setitem(HOSTS, host, MemoryHost)
+    shop.push("-- --to=blog")
+    shop.store(key="new")
+    before = shop.records
+    assert main(["push", "--yes", *shlex.split(line)]) == 2
+    assert (shop.host, shop.records) == ({"KEY": "live"}, before)
+
+
+def test_a_project_without_profiles_must_name_its_secrets(shop):
+    Path("factorywager.toml").write_text(f"{HEAD.partition('[profiles')[0]}[secrets.KEY]\n")
+    shop.fw("push github --yes", 2)
+    shop.fw("push github --yes --only KEY")
+    assert shop.host == {"KEY": "test"}
+
+
+def test_a_target_keeps_its_scope_and_its_selection(shop):
+    shop.declare("KEY = {}\nMAIL = {}\nOTHER = {}", '[scopes]\nweb = ["KEY", "MAIL"]\n')
+    shop.store(mail="m", other="o")
+    shop.push("--scope web --only KEY")
+    shop.fw("push --yes")
+    assert shop.host == {"KEY": "live"}
+    assert shop.push() == {"KEY": "unchanged", "MAIL": "add"}
+    shop.push("--only KEY")
+    assert shop.records[0].is_complete
+    shop.push("--dry-run -- --to=shop")
+    assert "--scope web" in shop.messages
+
+
+def test_a_named_secret_goes_only_to_targets_that_may_have_it(shop):
+    shop.declare("KEY = {}\nMAIL = {}")
+    shop.store(mail="m")
+    shop.push("--only KEY")
+    shop.store(key="new")
+    shop.fw("push --yes --only MAIL", 3)
+    shop.fw("push --yes --only KEY")
+    assert shop.host == {"KEY": "new"}
+
+
+def test_a_target_of_an_unknown_host_stops_the_push(shop):
+    shop.push()
+    shop.edit_record(target=TARGET._replace(host="newer"))
+    shop.fw("push --yes", 2)
+
+
+_TARGETS = {
+    "plain": TARGET,
+    "argument": TARGET._replace(arguments=("--to=blog",)),
+    "default": TARGET._replace(profiles=("default",)),
+    "preview": TARGET._replace(environment="preview", arguments=("--debug",)),
+    "folder": TARGET._replace(folder="api"),
+    "fly": TARGET._replace(host="fly"),
+}
+
+
+@pytest.mark.parametrize(
+    ("line", "forgotten"),
+    [
+        ("github", "plain argument default preview folder"),
+        ("github --dry-run", ""),
+        ("github --profile production", "plain"),
+        ("github --profile production -- --to=blog", "argument"),
+        ("github --environment preview", "preview"),
+    ],
+)
+def test_forget_drops_only_the_targets_that_match(shop, line, forgotten):
+    shop.push()
+    for label, target in _TARGETS.items():
+        PushRecords.locate("vault", DEVELOPMENT).save(shop.records[0]._replace(target=target, label=label))
+    shop.fw(f"push --forget {line}")
+    assert {each.label for each in shop.records} == _TARGETS.keys() - set(forgotten.split())
+
+
+def test_forget_with_only_keeps_the_other_secrets(shop):
+    shop.declare("KEY = {}\nMAIL = {}\nONE = {}\nTWO = {}")
+    shop.store(mail="m", one="1", two="2")
+    shop.host |= {"ONE": "theirs", "TWO": "theirs"}
+    shop.push("", 22)
+    shop.fw("push --forget --only MAIL --only ONE")
+    assert list(shop.records[0].deployed) == ["KEY", "TWO"]

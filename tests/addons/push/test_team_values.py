@@ -1,0 +1,90 @@
+"""A push holds back what the team has replaced, and warns of what an outsider knows. The host is in memory."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+
+import pytest
+
+from .memory_host import MemoryShop
+from .test_branches import git
+
+pytestmark = pytest.mark.external
+
+OLD, NEW = "live5Nw8Hs3Jc6Vb", "live2Kd4Fg6Hj8Lp"
+PRODUCTION = "--profile production"
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch, capfd):
+    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+    shop.declare("KEY = {}")
+    shop.store(key=OLD)
+    git(".", "init -b main", "add -A", "commit -m alone", "branch alone")
+    for line in ("team init ada", f"team push KEY {PRODUCTION}"):
+        shop.fw(line)
+    return shop
+
+
+@pytest.fixture
+def as_bob(tmp_path, monkeypatch):
+    """A context in which another user, with an own vault, works in the same folder."""
+
+    @contextmanager
+    def switch():
+        (tmp_path / "bob").mkdir(0o700, exist_ok=True)
+        with monkeypatch.context() as patch:
+            patch.setenv("HOME", str(tmp_path / "bob"))
+            patch.setenv("FACTORYWAGER_HOME", str(tmp_path / "bob/factorywager"))
+            yield
+
+    return switch
+
+
+def add_bob(shop, as_bob):
+    with as_bob():
+        key = shop.fw("team key")
+    shop.fw(f"team add bob {key}")
+
+
+@pytest.mark.parametrize(("branch", "option"), [("old", ""), ("old", "--store team"), ("alone", "")])
+def test_a_branch_does_not_push_a_value_that_was_replaced(shop, branch, option):
+    git(".", "add -A", "commit -m team", "branch old")
+    shop.store(key=NEW)
+    shop.fw(f"team push KEY {PRODUCTION}")
+    git(".", "commit -am change", f"switch {branch}")
+    shop.store(key=OLD)
+    assert (shop.push(option, 22), shop.host) == ({"KEY": "older"}, {})
+
+
+def test_a_push_warns_of_a_value_that_a_removed_member_knows(shop, as_bob):
+    add_bob(shop, as_bob)
+    shop.push("--dry-run")
+    assert "--exposed" not in shop.messages
+    shop.fw("team remove bob")
+    shop.push()
+    assert "--exposed" in shop.messages
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_a_user_who_is_no_member_pushes_their_own_value(shop, as_bob, has_key):
+    with as_bob():
+        if has_key:
+            shop.fw("team key")
+        shop.store(key=NEW)
+        shop.push()
+    assert shop.host == {"KEY": NEW}
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_an_outsider_is_not_told_to_push_a_restricted_profile(shop, as_bob):
+    add_bob(shop, as_bob)
+    with as_bob():
+        shop.store(key=OLD)
+        shop.push()
+        shop.store(key=NEW)
+        assert "fw push" in shop.fw("status") + shop.messages
+    shop.fw("team restrict production ada")
+    with as_bob():
+        assert "fw push" not in shop.fw("status") + shop.messages

@@ -1,0 +1,408 @@
+"""Which hosts `HostGuard` finds, and each step that asks it. Commands run in this process, with a host in memory."""
+
+from __future__ import annotations
+
+import json
+import os
+from contextlib import closing
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from addons.push.memory_host import DEVELOPMENT, DOTENV, PRODUCTION, MemoryShop, answer
+from addons.push.test_branches import git
+from factorywager.addons.rotation import deployed_values, host_guard
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.drivers import command as command_driver
+from factorywager.addons.rotation.host_guard import HostGuard, HostInUseError, Revocation
+from factorywager.blocking import Rotation, Secrets
+from factorywager.errors import CanceledError, InteractionRequiredError, SecretReleasedError, UnavailableError
+from factorywager.flow.blocking import run
+from factorywager.formats.age.keys import PrivateKey
+from factorywager.model import Ref, Secret
+from factorywager.model.settings import Settings
+from factorywager.operations import Operations
+from factorywager.records import keys
+from factorywager.records.pushes import UNKNOWN, PushedSecret
+from factorywager.stores.vault.store import VaultStore
+
+OLD, NEW = "old5Nw8Hs3Jc6Vb", "new2Kd4Fg6Hj8Lp"
+KEY = Ref(PRODUCTION, "key")
+URL = "smtp://app:{}@mail.example.com"
+COMPOSED = 'KEY = {}\nURL = { compose = "app:${KEY}" }'
+ROTATE = "rotate KEY --profile production"
+START = f"{ROTATE} --driver command"
+DUE = "rotate --due --profile production"
+
+
+class Target:
+    """A driver whose target accepts the values in ``valid``."""
+
+    def __init__(self):
+        self.facts, self.valid = Facts(overlap=True), {OLD}
+
+    def mint(self, old, identity):
+        return answer(Secret(NEW))
+
+    def install(self, new, old):
+        self.valid = {new.reveal(), *(self.valid if self.facts.overlap else ())}
+        return answer()
+
+    def verify(self, value):
+        return answer(value.reveal() in self.valid)
+
+    def drain(self, old):
+        return answer(result=True)
+
+    def revoke(self, value, valid, *, sessions):
+        return answer(self.valid.discard(value.reveal()))
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch, capfd):
+    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+    shop.declare("KEY = {}")
+    shop.store(key=OLD)
+    return shop
+
+
+@pytest.fixture
+def target(shop, monkeypatch):
+    """The driver `command`, for a secret that has been pushed."""
+    target = Target()
+    monkeypatch.setattr(command_driver, "make", lambda _: answer(target))
+    shop.push()
+    return target
+
+
+def find_hosts(action="revoke", old=OLD, ref=KEY, other_stores=()):
+    with closing(VaultStore()) as store:
+        guard = HostGuard([*other_stores, (Operations(store), None)], Settings.current(), lambda *_: False)
+        return run(guard.find_hosts(Revocation(action, [ref], {ref: Secret(old)} if old else {})))
+
+
+def make_due(shop):
+    shop.declare('KEY = { expires = 2020-01-01, rotate = { driver = "command" } }')
+    shop.fw("allow --profile production")
+
+
+def fail(error):
+    def call(*_, **__):
+        raise error("made up")
+
+    return call
+
+
+@pytest.mark.parametrize(
+    ("pushed", "action", "old", "is_affected"),
+    [
+        (OLD, "revoke", OLD, True),
+        (OLD, "revoke", None, True),
+        (OLD, "undo", OLD, False),
+        (NEW, "revoke", OLD, False),
+        (NEW, "undo", OLD, True),
+        (NEW, "replace", NEW, True),
+        (NEW, "plan", None, True),
+    ],
+)
+def test_a_host_is_affected_if_its_value_would_stop_working(shop, pushed, action, old, is_affected):
+    shop.store(key=pushed)
+    shop.push()
+    shop.store(key=NEW)
+    assert bool(find_hosts(action, old)) == is_affected
+
+
+@pytest.mark.parametrize(
+    ("name", "fingerprint", "is_affected"), [("KEY", "other", False), ("KEY", UNKNOWN, True), ("URL", "other", True)]
+)
+def test_a_value_from_a_shell_counts_if_unconfirmed_or_built(shop, name, fingerprint, is_affected):
+    shop.declare(COMPOSED)
+    shop.push()
+    shop.edit_record(secrets={name: PushedSecret(fingerprint, None, "environment")})
+    assert bool(find_hosts()) == is_affected
+
+
+def test_another_variable_with_the_old_value_counts(shop):
+    shop.declare("KEY = {}\nOTHER = {}")
+    shop.store(key=NEW, other=OLD)
+    shop.push("--only OTHER")
+    shop.store(other="changed")
+    assert find_hosts()
+    assert not find_hosts(old="never pushed")
+
+
+def test_an_inherited_entry_counts_only_where_it_is_used(shop):
+    inherited = Ref(DEVELOPMENT, "key")
+    shop.store(DEVELOPMENT, key=NEW)
+    shop.push()
+    shop.store(key="changed")
+    assert not find_hosts("plan", None, inherited)
+    shop.delete("key")
+    shop.push("--only KEY")
+    assert find_hosts("plan", None, inherited)
+    assert not find_hosts("plan", None)
+
+
+def test_a_skipped_secret_may_have_any_value(shop):
+    shop.host["KEY"] = "theirs"
+    shop.store(key=NEW)
+    shop.push("", 22)
+    assert find_hosts()
+
+
+def test_a_built_value_counts_after_its_declaration_is_gone(shop):
+    shop.declare(f"{COMPOSED}\nOTHER = {{}}")
+    shop.push("--only URL")
+    shop.declare("KEY = {}\nOTHER = {}")
+    assert find_hosts()
+    assert not find_hosts(old=None, ref=Ref(PRODUCTION, "other"))
+
+
+@pytest.mark.parametrize(
+    ("declared", "ref", "is_affected"),
+    [
+        ("KEY = {}", KEY, True),
+        ("KEY = {}", Ref(DEVELOPMENT, "url"), True),
+        ("KEY = {}", Ref(DEVELOPMENT, "URL"), True),
+        ("KEY = {}", Ref(DEVELOPMENT, "key"), False),
+        ('KEY = {}\nURL = { chain = ["env"] }', KEY, False),
+        (COMPOSED, KEY, True),
+        ("KEY = {}\nPART = {}", KEY, False),
+    ],
+)
+def test_a_record_without_entries_counts_for_the_likely_ones(shop, declared, ref, is_affected):
+    shop.declare(COMPOSED)
+    shop.push("--only URL")
+    shop.edit_record(entries={})
+    shop.store(key=NEW)
+    shop.declare(declared, DOTENV)
+    Path(".env.production").write_text("URL=app:${PART}\n" * ("PART" in declared))
+    assert bool(find_hosts(old=None, ref=ref)) == is_affected
+
+
+def test_an_entry_that_contains_the_password_counts(shop):
+    shop.declare("KEY = {}\nQUEUE = {}")
+    shop.store(queue=URL.format(OLD))
+    shop.push("--only QUEUE")
+    assert find_hosts("replace")
+    shop.store(key=NEW)
+    assert find_hosts()
+    shop.store(queue=URL.format(NEW))
+    assert find_hosts()
+    shop.push("--only QUEUE")
+    assert not find_hosts()
+
+
+@pytest.mark.parametrize("problem", ["record", "key", "folder"])
+def test_only_the_projects_own_unchecked_host_counts(shop, monkeypatch, tmp_path, problem):
+    shop.store(key=NEW)
+    shop.push()
+    monkeypatch.chdir(tmp_path)
+    assert not find_hosts()
+    if problem == "record":
+        next(Path(os.environ["FACTORYWAGER_HOME"]).glob("pushes/*/*.json")).write_text("{")
+    elif problem == "key":
+        monkeypatch.setattr(keys, "find", lambda _: answer())
+    else:
+        (tmp_path / "shop").rename("moved")
+    assert find_hosts()
+    assert not find_hosts(ref=Ref("local.blog", "key"))
+
+
+def test_a_moved_checkout_checks_its_own_record(shop, tmp_path):
+    shop.store(key=NEW)
+    shop.push()
+    shop.edit_record(root=str(tmp_path / "gone"), repository=None)
+    assert not find_hosts()
+
+
+def test_a_host_of_another_project_that_reads_the_entry_counts(shop, monkeypatch, tmp_path):
+    shop.store("local.blog", key=NEW)
+    shop.push()
+    monkeypatch.chdir(tmp_path)
+    assert find_hosts(ref=Ref("local.blog", "key"))
+
+
+@pytest.mark.external
+def test_an_app_with_its_own_service_counts_the_roots_record(shop, monkeypatch):
+    git(".", "init")
+    shop.push()
+    root = Path("factorywager.toml")
+    root.write_text(root.read_text().replace("[project]", '[project]\nmembers = ["web"]'))
+    Path("web").mkdir()
+    Path("web/factorywager.toml").write_text('[project]\nname = "web"\nservice = "local.web"\n[secrets.KEY]\n')
+    monkeypatch.chdir("web")
+    monkeypatch.setattr(keys, "find", lambda _: answer())
+    assert find_hosts(ref=Ref("local.web", "key"))
+
+
+def test_a_store_that_is_unavailable_does_not_hide_the_next(shop):
+    shop.push()
+    absent = SimpleNamespace(terms=fail(UnavailableError), serving=None, internally=fail(UnavailableError))
+    assert find_hosts(other_stores=[(absent, None)])
+
+
+def test_a_canceled_check_stops_the_step(shop, monkeypatch):
+    shop.push()
+    monkeypatch.setattr(host_guard, "_check_target", fail(CanceledError))
+    with pytest.raises(CanceledError):
+        find_hosts()
+
+
+def test_the_check_wipes_the_values_and_the_key(shop, monkeypatch):
+    def read_local_values(resolver, names, key, from_shell):
+        values = yield from original(resolver, names, key, from_shell)
+        reads.extend([values["KEY"].outcome.value.reveal, key.copy_key])
+        return values
+
+    original, reads = deployed_values.read_local_values, []
+    shop.push()
+    monkeypatch.setattr(deployed_values, "read_local_values", read_local_values)
+    assert find_hosts()
+    for read in reads:
+        with pytest.raises(SecretReleasedError):
+            read()
+
+
+@pytest.mark.parametrize(
+    ("origin", "fingerprint", "pushed_origin", "may_send"),
+    [
+        ("profile", "f", "inherited", True),
+        ("profile", None, "profile", False),
+        ("inherited", "f", "inherited", True),
+        ("inherited", "f", "profile", False),
+        ("environment", "f", "environment", False),
+        (None, None, "profile", False),
+    ],
+)
+def test_a_foreign_value_never_replaces_the_hosts_unasked(origin, fingerprint, pushed_origin, may_send):
+    local = origin and SimpleNamespace(origin=origin, fingerprint=fingerprint)
+    deployed = deployed_values.DeployedValue("KEY", PushedSecret("old", None, pushed_origin), set(), set(), local)
+    assert deployed.may_send == may_send
+
+
+def test_the_old_value_stays_valid_until_the_push(shop, target):
+    shop.fw(START, 22)
+    for line in (f"{ROTATE} --resume --no-wait", f"{DUE} --quiet", DUE):
+        shop.fw(line, 22)
+        assert (target.valid, "Example" in shop.messages) == ({OLD, NEW}, True)
+    shop.push()
+    shop.fw(f"{ROTATE} --resume")
+    assert target.valid == {NEW}
+
+
+@pytest.mark.parametrize(
+    ("option", "reply", "status", "valid"),
+    [("--yes", None, 0, {NEW}), ("", True, 0, {NEW}), ("", False, 22, {OLD, NEW}), ("--dry-run", None, 0, {OLD})],
+)
+def test_the_user_is_told_of_the_host_and_decides(shop, target, option, reply, status, valid):
+    if reply is not None:
+        shop.use_terminal(lambda: reply)
+    shop.fw(f"{START} {option}", status)
+    assert (target.valid, ("pushed to" if valid == {OLD} else "in use") in shop.messages) == (valid, True)
+
+
+def test_a_scheduled_rotation_waits_even_at_a_terminal(shop, target):
+    make_due(shop)
+    shop.use_terminal(lambda: True)
+    shop.fw(DUE, 22)
+    assert target.valid == {OLD, NEW}
+
+
+def test_each_dry_run_names_the_host(shop, target):
+    make_due(shop)
+    shop.fw(f"{DUE} --dry-run")
+    assert "Example" in shop.messages
+    shop.fw(START, 22)
+    for line in (DUE, f"{ROTATE} --resume"):
+        shop.fw(f"{line} --dry-run")
+        assert "Example" in shop.messages
+
+
+@pytest.mark.parametrize(
+    "facts", [Facts(), Facts(overlap=True, at_once=True), Facts(by_hand=True), Facts(answers=False)]
+)
+def test_a_value_that_would_end_at_once_is_not_rotated(shop, target, facts):
+    target.facts = facts
+    make_due(shop)
+    for line in (START, DUE):
+        shop.fw(line, 22)
+    assert (target.valid, json.loads(shop.fw(f"{ROTATE} --status --json"))["rotations"]) == ({OLD}, [])
+
+
+@pytest.mark.parametrize(("facts", "valid"), [(Facts(), {OLD}), (Facts(overlap=True), {OLD, NEW})])
+def test_an_interrupted_rotation_asks_again_before_it_replaces(shop, target, facts, valid):
+    target.facts, target.mint = facts, fail(UnavailableError)
+    shop.fw(f"{START} --yes", UnavailableError.exit_status)
+    del target.mint
+    shop.fw(f"{ROTATE} --resume", 22)
+    assert target.valid == valid
+
+
+def test_a_value_that_no_target_ends_needs_no_push_first(shop, target):
+    shop.fw(START, 22)
+    target.valid.remove(OLD)
+    shop.fw(f"{ROTATE} --resume")
+    shop.fw(f"{ROTATE} --driver generated")
+    assert shop.host == {"KEY": OLD}
+
+
+@pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
+def test_a_leaked_value_ends_without_waiting_for_a_host(shop, target, facts):
+    target.facts = facts
+    shop.fw(f"{START} --leaked")
+    assert target.valid == {NEW}
+
+
+def test_a_target_that_cannot_be_asked_waits_for_the_host(shop, target):
+    target.facts, target.verify = Facts(overlap=True, answers=False), lambda _: answer(result=False)
+    shop.fw(START, 22)
+    assert target.valid == {OLD, NEW}
+
+
+def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
+    shop.fw(START, 22)
+    shop.fw(f"{ROTATE} --undo")
+    shop.fw(START, 22)
+    shop.push()
+    shop.fw(f"{ROTATE} --undo", 22)
+    assert target.valid == {OLD, NEW}
+
+
+def test_the_library_waits_unless_it_ignores_the_hosts(shop, target):
+    with Secrets(service=PRODUCTION) as secrets:
+        rotation = Rotation(secrets)
+        assert rotation.rotate("key", "command").state == "draining"
+        assert rotation.resume("key", waits=False).state == "draining"
+        shop.push()
+        with pytest.raises(HostInUseError):
+            rotation.undo("key")
+        assert target.valid == {OLD, NEW}
+        rotation.undo("key", ignore_hosts=True)
+    assert target.valid == {OLD}
+
+
+@pytest.mark.external
+def test_an_undo_to_an_exposed_value_names_the_host(shop, target):
+    for line in (
+        "team init ada",
+        "team push KEY --profile production",
+        f"team add bob {PrivateKey(bytes(range(32))).public}",
+        "team remove bob",
+    ):
+        shop.fw(line)
+    shop.fw(f"{START} --yes")
+    shop.push()
+    shop.fw(f"{ROTATE} --undo --yes")
+    assert "undone value" in shop.messages
+
+
+def test_secret_revoke_waits_until_the_host_has_the_new_value(shop):
+    shop.push()
+    shop.store(key=NEW)
+    shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
+    assert ("Example" in shop.messages, "--done" in shop.messages) == (True, False)
+    shop.push()
+    shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
+    assert "--done" in shop.messages
