@@ -142,6 +142,7 @@ def test_a_target_where_everything_was_skipped_is_no_rival(shop):
     shop.host["KEY"] = "theirs"
     shop.push("", 22)
     shop.fw("push --yes --force", 3)
+    shop.fw("push github --profile production --check", 3)
     shop.fw(OTHER_PROFILE)
     shop.fw("push github --forget")
     assert shop.records == []
@@ -158,7 +159,7 @@ def test_only_a_push_to_the_same_destination_counts_as_ones_own(shop, target, st
 
 
 def test_one_run_does_not_write_twice_to_one_destination(shop):
-    shop.set_stamps("names")
+    shop.set_stamps("nothing")
     shop.push()
     shop.push("-- --to=shop")
     shop.store(key="new")

@@ -51,7 +51,10 @@ def test_a_push_without_yes_needs_the_users_consent(shop, reply, status):
 )
 def test_a_change_on_the_host_during_the_question_is_kept(shop, stamps, name, status):
     shop.set_stamps(stamps)
-    shop.push("--only MAIL")
+    shop.declare("KEY = {}\nMAIL = {}\nUPDATED = {}")
+    shop.store(updated="u")
+    shop.push("--only MAIL --only UPDATED")
+    shop.store(updated="new")
     shop.use_terminal(lambda: not shop.host.update({name: "theirs"}))
     shop.fw(ASKING, status)
     assert shop.host[name] == "theirs"
@@ -102,7 +105,7 @@ def test_a_write_that_the_host_ignores_fails_and_is_repeated(shop, stamps, actio
     shop.push("--only MAIL" if action == "add" else "")
     shop.delete("key") if action == "delete" else shop.store(key="new")
     shop.faults["KEY"] = "ignore"
-    shop.push("--prune", FAILED)
+    shop.push("--prune" + " --force" * (stamps == "times"), FAILED)
     assert "not confirmed" in shop.messages
     shop.faults.clear()
     assert shop.push("--prune")["KEY"] == action
@@ -142,6 +145,20 @@ def test_a_failed_write_does_not_allow_overwriting_later(shop, fault, is_new):
     shop.faults.clear()
     shop.host["MAIL"] = "theirs"
     assert (shop.push("", 22)["KEY"], shop.host["MAIL"]) == ("unchanged", "theirs")
+
+
+@pytest.mark.parametrize("stamps", ["times", "names"])
+def test_a_deletion_counts_only_if_the_host_shows_it(shop, stamps):
+    shop.set_stamps(stamps)
+    shop.push()
+    shop.declare("MAIL = {}")
+    shop.faults["KEY"] = "ignore"
+    shop.push("--prune", FAILED)
+    shop.faults["KEY"] = "late"
+    shop.push("--prune", FAILED)
+    shop.faults.clear()
+    shop.declare("KEY = {}\nMAIL = {}")
+    assert (shop.push()["KEY"], shop.host) == ("add", PUSHED)
 
 
 @pytest.mark.parametrize("case", ["force", "foreign", "unconfirmed", "protected"])
@@ -208,6 +225,16 @@ def test_the_record_has_the_secrets_that_the_host_keeps(shop):
     assert list(shop.records[0].skipped) == ["KEY", "MAIL"]
     shop.faults.clear()
     shop.push("--force", 22)
+    assert not shop.records[0].skipped
+
+
+def test_a_skipped_secret_is_released_once_it_is_back_or_gone(shop):
+    shop.set_stamps("digests")
+    shop.push("--only KEY")
+    shop.host |= dict.fromkeys(PUSHED, "theirs")
+    shop.push("", 22)
+    shop.host = {"KEY": "k"}
+    shop.push("--only KEY")
     assert not shop.records[0].skipped
 
 

@@ -384,6 +384,8 @@ def test_the_library_waits_unless_it_ignores_the_hosts(shop, target):
 
 
 @pytest.mark.external
+@pytest.mark.long
+@pytest.mark.smoke
 def test_an_undo_to_an_exposed_value_names_the_host(shop, target):
     for line in (
         "team init ada",
