@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.project import pushed_lines
 
-from .memory_host import DOTENV, MemoryShop
+from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
 from .test_branches import git
 
 LINE = "URL=${KEY}@${HOST}\n"
@@ -70,13 +70,23 @@ def test_a_missing_local_file_or_another_profiles_is_no_obstacle(shop):
     assert plan(shop) == "add"
 
 
-def test_an_inherited_default_needs_the_file_that_may_replace_it(shop):
+def test_an_inherited_value_needs_no_file_since_it_is_not_sent(shop):
+    shop.store(DEVELOPMENT, key="development")
+    shop.delete("key")
+    write_files(NO_PRODUCTION)
+    assert shop.push() == {"KEY": "inherited", "URL": "inherited"}
+
+
+def test_an_inherited_default_needs_the_file_that_may_replace_it(shop, tmp_path):
     shop.declare('KEY = {}\nPART = { secret = false, default = "local" }\nURL = { compose = "${KEY}@${PART}" }', DOTENV)
     write_files({".env": "", **NO_PRODUCTION})
     assert plan(shop) == "missing"
     assert plan(shop, "--only URL") == "add"
     shop.store(key="new")
     assert plan(shop) == "missing"
+    write_files({".env.production": ""})
+    shop.edit_record(root=str(tmp_path / "gone"), repository=None)
+    assert plan(shop) == "update"
 
 
 @pytest.mark.parametrize(
@@ -90,12 +100,20 @@ def test_an_inherited_default_needs_the_file_that_may_replace_it(shop):
         ({".env": "HOST=local\nURL=${KEY}@${PORT:-80}\n"}, "update"),
         ({".env": "HOST=local\nURL=${HOST}\n"}, "delete"),
         ({".env": "HOST=local\n"}, "delete"),
+        (dict.fromkeys((".env", ".env.example"), "URL=${KEY}/${HOST}\n"), "update"),
     ],
 )
 def test_a_lost_file_or_a_typo_is_no_change_of_a_line(shop, files, action):
     shop.push()
     write_files(files)
     assert plan(shop) == action
+
+
+def test_a_typo_does_not_prune_a_declared_variable(shop):
+    shop.declare("KEY = {}\nURL = {}", DOTENV)
+    shop.push()
+    write_files({".env": "URL=${KYE}@${HOST}\n"})
+    assert plan(shop) == "missing"
 
 
 def test_a_file_that_the_last_push_lacked_is_not_needed(shop):
@@ -123,7 +141,7 @@ def test_only_a_stored_value_replaces_another_checkouts_lines(shop, tmp_path, ch
     shop.push()
     move_lines(shop, tmp_path)
     write_files({".env": ""})
-    shop.store("local.shop", url="development")
+    shop.store(DEVELOPMENT, url="development")
     shop.declare("KEY = {}\nURL = " + ('{ compose = "a:${KEY}" }' if change == "composed" else "{}"), DOTENV)
     assert plan(shop) == "older"
 
@@ -147,7 +165,7 @@ def test_other_lines_with_the_same_value_take_nothing_over(shop, tmp_path):
     write_files({".env": "URL=${KEY}@new\n"})
     assert plan(shop) == "older"
     assert plan(shop, "--only URL --force") == "update"
-    write_files(FILES)
+    write_files(FILES | {".env.production": "HOST=third\n"})
     assert plan(shop) == "update"
 
 
@@ -179,7 +197,7 @@ def test_a_record_without_lines_goes_by_the_last_checkout(shop, tmp_path, files,
         shop.edit_record(root=str(tmp_path / "gone"), repository=None)
     write_files(files)
     shop.store(key="new")
-    assert (plan(shop), shop.host["KEY"]) == (action, "new")
+    assert (plan(shop), shop.host["KEY"], shop.records[0].secrets["KEY"].lines) == (action, "new", None)
     assert plan(shop) == ("unchanged" if action == "update" else action)
 
 
@@ -187,12 +205,18 @@ def test_a_record_gains_its_lines_without_a_write(shop):
     shop.push()
     drop_lines(shop)
     shop.push()
+    write_files({".env": "URL=${KEY}@live\n"})
+    shop.push()
+    secrets = shop.records[0].secrets
+    assert (secrets["KEY"].lines, list(secrets["URL"].lines.fingerprints)) == (None, ["URL"])
     write_files({".env": None})
     assert plan(shop) == "missing"
 
 
 @pytest.mark.external
-def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch):
+@pytest.mark.parametrize("table", [DOTENV, DOTENV.replace(', ".env.production"', "")], ids=["imported", "only loaded"])
+def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch, table):
+    shop.declare("KEY = {}", table)
     git(".", "init -b main", "add -A", "commit -m first", "branch old")
     write_files(EDITED)
     shop.push()

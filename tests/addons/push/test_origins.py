@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import os
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
 
 from factorywager.errors import SecretReleasedError
-from factorywager.project import local_values, variable_inputs
+from factorywager.flow.blocking import run
+from factorywager.model import __version__
+from factorywager.operations import Operations
 from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.local_values import find_origins, read_local_values
+from factorywager.project.project import load_project
+from factorywager.project.resolver import Resolver
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.stores.vault.store import VaultStore
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
 
@@ -44,6 +53,7 @@ def write_project(shop, secrets="", production="", development="", tables=""):
         ("MORE = { required = false }", "X=${OWN}:${MORE:-none}", "", "own:none"),
         ("MORE = {}", "MORE=\nX=${OWN}:${MORE}", "", "own:"),
         ("", "API_TOKEN=changeme\nX=${OWN}:${API_TOKEN}", "", "own:changeme"),
+        ("", "PART=h7Gq2Lx9\nX=postgres://app:${PART}@db", "", "postgres://app:h7Gq2Lx9@db"),
         ("", "X=plain", "", None),
         ("", "X=${HOST}", "HOST=local", None),
     ],
@@ -80,6 +90,7 @@ def test_a_value_with_only_the_profiles_own_secrets_is_sent(shop, secrets, produ
         ("X = {}", "# X=fw://local.shop/production/x", "", "missing", 22),
         ("X = { required = false }", "# X=fw://local.shop/production/x", "", "missing", 0),
         ('X = { required = ["production"] }', "", "", "missing", 22),
+        ('X = { name = "own", as = { file = "key" } }', "", "", "file", 22),
         ('MORE = { deliver = "never" }', "X=${OWN}:${MORE}", "", "withheld", 0),
         ('MORE = { deliver = "get" }\nX = {}', "X=${OWN}:${MORE}", "", "withheld", 0),
     ],
@@ -114,14 +125,24 @@ def test_a_file_that_development_reads_too_is_inherited(shop, path, action):
 
 def test_a_scope_has_a_line_only_with_all_of_its_secrets(shop):
     lines = f"BOTH=${{OWN}}:${{MORE}}\nONE=a:${{OWN}}\nAPI_TOKEN={PLAIN}"
-    write_project(shop, 'MORE = {}\nX = { compose = "a:${OWN}" }', lines, tables='[scopes]\nweb = ["OWN"]\n')
+    write_project(
+        shop, 'MORE = {}\nX = { compose = "a:${OWN}" }', lines, tables='[scopes]\nweb = ["OWN"]\njob = ["X"]\n'
+    )
     shop.store(more="m")
     shop.push("--scope typo", 2)
     assert shop.push("--scope web") == {"OWN": "add", "ONE": "add"}
+    assert shop.push("--scope job", 22)["X"] == "add"
+
+
+def test_a_dollar_in_a_stored_part_arrives_unchanged(shop):
+    write_project(shop, "X = {}", "X=a:$OWN@b")
+    shop.store(own="new$word")
+    shop.push()
+    assert shop.host["X"] == "a:new$word@b"
 
 
 def test_a_default_in_a_line_does_not_hide_a_locked_or_bad_part(shop):
-    write_project(shop, 'COUNT = { type = "int" }', "X=${OWN}:${COUNT:-0}")
+    write_project(shop, 'COUNT = { type = "int" }\nMORE = {}', "X=${OWN}${MORE:-}:${COUNT:-0}")
     shop.store(count="many")
     shop.push("--only X", 14)
     shop.protect(count="7")
@@ -137,15 +158,25 @@ def test_a_part_from_the_shell_is_sent_only_if_named(shop, monkeypatch):
     monkeypatch.setenv("KEY", "shell")
     monkeypatch.setenv("HOST", "live")
     assert (shop.push("", 22)["X"], "X" in shop.host) == ("environment", False)
-    shop.push("--only X")
-    assert shop.host["X"] == "stored@live"
+    shop.protect(key="new")
+    shop.push("--only KEY --only X")
+    assert shop.host == {"OWN": "own", "KEY": "new", "X": "new@live"}
+    monkeypatch.setenv("KEY", "another")
+    assert set(shop.push("--only KEY --only X").values()) == {"unchanged"}
+
+
+def test_a_protected_part_does_not_hide_a_missing_one(shop):
+    write_project(shop, production="X=${OWN}@${NOWHERE}")
+    shop.protect(own="locked")
+    assert shop.push("", 22)["X"] == "missing"
 
 
 def test_the_shell_fills_a_gap_but_replaces_no_default(shop, monkeypatch):
-    write_project(shop, production="X=${OWN}@${HOST:-live}\nGAP=${OWN}@${PORT}")
+    write_project(shop, production="X=${OWN}@${HOST:-live}\nGAP=${OWN}@${PORT}\nHALF=${GAP}/${NOWHERE}")
     monkeypatch.setenv("HOST", "local")
     monkeypatch.setenv("PORT", "80")
     assert shop.push("", 22)["GAP"] == "environment"
+    assert read_values(["HALF"])["HALF"].origin == "profile"
     shop.push("--only GAP")
     assert shop.host == {"OWN": "own", "X": "own@live", "GAP": "own@80"}
 
@@ -159,18 +190,96 @@ def test_a_value_is_the_shells_only_if_that_changes_it(shop, monkeypatch, value,
 
 
 def test_every_value_that_is_read_on_the_way_is_wiped(shop, monkeypatch):
-    def resolve_variables(*arguments, **options):
-        outcomes = yield from variable_inputs.resolve_variables(*arguments, **options)
+    def resolve_all(*arguments, **options):
+        outcomes = yield from original(*arguments, **options)
         secrets.extend(each.value for each in outcomes.values() if each.value is not None)
         return outcomes
 
-    secrets = []
-    shop.declare(f"DEV = {SHELL}\nKEY = {{}}")
+    original, secrets = Resolver.resolve_all, []
+    write_project(shop, 'KEY = {}\nX = {}\nMORE = { name = "dev", chain = ["env", "store"] }', "X=a:${OWN}")
     shop.protect(key="k")
-    monkeypatch.setenv("DEV", "shell")
-    monkeypatch.setattr(local_values, "resolve_variables", resolve_variables)
-    shop.push("--only DEV --only KEY")
-    assert len(secrets) == 4
+    monkeypatch.setenv("MORE", "shell")
+    monkeypatch.setattr(Resolver, "resolve_all", resolve_all)
+    shop.push("--only MORE --only KEY --only X")
+    assert shop.host == {"MORE": "shell", "KEY": "k", "X": "a:own"}
     for each in secrets:
         with pytest.raises(SecretReleasedError):
             each.reveal()
+
+
+@contextmanager
+def open_resolver(profile="production"):
+    project = load_project(None, (profile,), os.environ, __version__)
+    with (
+        closing(VaultStore()) as store,
+        closing(Resolver(project, Operations(store), environment=os.environ, allowed=lambda: True)) as resolver,
+    ):
+        yield resolver
+
+
+def read_values(names, profile="production"):
+    with open_resolver(profile) as resolver:
+        resolver.limit_environment({})
+        return run(read_local_values(resolver, names, Fingerprints()))
+
+
+def test_each_part_is_the_profiles_own_inherited_or_unset(shop):
+    secrets = """
+        SAME = { secret = false, default = "a" }
+        CHANGED = { secret = false, default = "a" }
+        SAMPLE = { default = "a" }
+        NONE = { secret = false }
+        OFF = {}
+        BUILT = { compose = "${OWN}" }
+    """
+    parts = ["OWN", "DEV", "SAME", "CHANGED", "ADDED", "SAMPLE", "NONE", "OFF", "BUILT", "LIVE", "LOCAL", "NOWHERE"]
+    line = "".join(f"${{{name}}}" for name in parts)
+    write_project(shop, secrets, f"## OFF=fw://local.shop/production/off\nLIVE=1\nX={line}", "LOCAL=1")
+    Path("factorywager.production.toml").write_text(
+        '[secrets]\nCHANGED = { default = "b" }\nADDED = { secret = false, default = "b" }\n'
+    )
+    local = read_values(["X"])["X"]
+    assert set(local.inherited) == {"DEV", "SAME", "LOCAL", "OFF"}
+    assert set(local.unset) == {"SAMPLE", "NONE", "NOWHERE"}
+    assert set(local.secrets) == set(local.places) == {"OWN", "DEV", "SAMPLE", "OFF"}
+    assert local.own_secrets == ["OWN"]
+
+
+def test_the_default_profile_owns_its_lines_and_inherits_nothing(shop):
+    secrets = 'HOST = { secret = false, default = "a" }\nX = { compose = "${DEV}${HOST}" }\nKEY = {}'
+    write_project(shop, secrets, development=f"KEY={PLAIN}")
+    values = read_values(["X", "KEY"], "default")
+    assert (values["X"].origin, values["X"].inherited) == ("profile", [])
+    assert (values["KEY"].origin, values["KEY"].fingerprint, values["KEY"].is_own) == ("dotenv", None, True)
+
+
+def test_a_secret_that_only_this_profile_declares_is_its_own(shop):
+    shop.declare('OTHER = { required = ["staging"] }', "[profiles.staging]\n")
+    Path("factorywager.production.toml").write_text("[secrets.X]\n")
+    assert {name: each.is_own for name, each in read_values(["X", "OTHER"]).items()} == {"X": True, "OTHER": False}
+
+
+def test_an_examples_value_in_a_line_is_no_secret(shop):
+    write_project(shop, production=f"API_TOKEN={PLAIN}\nX=${{OWN}}:${{API_TOKEN}}")
+    Path(".env.example").write_text(f"API_TOKEN={PLAIN}\n")
+    assert read_values(["X"])["X"].origin == "profile"
+
+
+def test_a_value_from_the_shell_or_a_shared_service_is_foreign(shop, monkeypatch):
+    source = '[sources.shared]\nkind = "store"\nservice = "local.shared"\n'
+    shop.declare(f'OWN = {SHELL}\nKEY = {SHELL}\nX = {{ chain = ["shared"] }}', source)
+    shop.store("local.shared", x="shared")
+    monkeypatch.setenv("KEY", "shell")
+    with open_resolver() as resolver:
+        origins = run(find_origins(resolver, run(resolver.resolve_all(["OWN", "KEY", "X"]))))
+    assert origins == {"OWN": "profile", "KEY": "environment", "X": "inherited"}
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("words", "origin"), [('"echo", "live"', "profile"), ('"true"', "inherited")])
+def test_a_command_without_a_value_leaves_the_inherited_one(shop, words, origin):
+    shop.declare('DEV = {}\nX = { compose = "a:${DEV}" }')
+    Path("factorywager.production.toml").write_text(
+        f'[sources.tool]\nkind = "command"\ncommand = [{words}]\n[secrets.DEV]\nchain = ["tool", "store"]\n'
+    )
+    assert {each.origin for each in read_values(["DEV", "X"]).values()} == {origin}
