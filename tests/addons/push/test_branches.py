@@ -104,6 +104,14 @@ def test_a_declaration_that_is_not_committed_yet_is_not_newer(repository):
     assert list(find(repository, "ADDED", "ENTRY", "OTHER")) == ["OTHER"]
 
 
+def test_a_profile_s_manifest_on_another_branch_counts(repository):
+    commit(repository, f"{HEAD}[profiles.production]\n")
+    git(repository, "branch old")
+    commit(repository, "[secrets.ADDED]\n", "factorywager.production.toml")
+    git(repository, "switch old")
+    assert find_newer_declarations(load_project(str(repository), ("production",), {}, __version__), ["ADDED"])
+
+
 def test_a_local_manifest_or_a_planted_repository_does_not_count(repository, monkeypatch):
     commit(repository, HEAD)
     git(repository, "worktree add ../second")

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from factorywager.addons.push.client import HostClient
 from factorywager.addons.push.hosts import HOSTS
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.flow.blocking import run
@@ -257,6 +258,12 @@ def test_fly_is_pinned_to_its_app_and_logs_no_request():
 )
 def test_a_warning_of_the_cli_is_recognized(host, warning):
     assert list(make_host(host).list_warnings(f"Done\n{warning}\nBye")) == [warning]
+
+
+@pytest.mark.parametrize("name", ["WRANGLER_LOG", "FACTORYWAGER_VAULT_PASSPHRASE"])
+def test_a_cli_gets_neither_a_log_level_nor_the_passphrase(monkeypatch, name):
+    monkeypatch.setenv(name, "made up")
+    assert name not in HostClient(make_host("command", "./deploy {name}"), ".", {}, 1, print).environment
 
 
 def test_a_commands_destination_is_its_text_and_its_folder():

@@ -59,6 +59,7 @@ def test_the_app_is_found_in_flyctls_order(tmp_path, files, words, variable, pin
         (TOML, "-c typo.toml", "there is no .*typo.toml"),
         (JSON | {"fly.toml": "[env]"}, "", "names no Fly.io app"),
         ({"fly.json": "[]"}, "", "names no Fly.io app"),
+        ({"fly.json": '{"app": 1}'}, "", "names no Fly.io app"),
         ({"fly.yaml": ""}, "", "names no Fly.io app"),
         ({"fly.toml": f"app = {LIVE}"}, "", "cannot read"),
         ({"fly.yaml": f"app: [{LIVE}"}, "", "cannot read"),

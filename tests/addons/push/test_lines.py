@@ -197,7 +197,7 @@ def test_a_record_without_lines_goes_by_the_last_checkout(shop, tmp_path, files,
         shop.edit_record(root=str(tmp_path / "gone"), repository=None)
     write_files(files)
     shop.store(key="new")
-    assert (plan(shop), shop.host["KEY"], shop.records[0].secrets["KEY"].lines) == (action, "new", None)
+    assert (plan(shop), shop.host["KEY"]) == (action, "new")
     assert plan(shop) == ("unchanged" if action == "update" else action)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.addons.push import values
+from factorywager.addons.push.hosts import HOSTS
 from factorywager.errors import SecretReleasedError
 from factorywager.model import Secret
 
@@ -34,6 +35,22 @@ def test_withheld_secrets_and_the_token_are_sent_only_if_named(shop):
     shop.store(admin="a2")
     assert shop.push() == {"KEY": "unchanged", "HOST_TOKEN": "unchanged", "ADMIN": "update", "ROOT": "withheld"}
     assert shop.host == {"KEY": "k", "HOST_TOKEN": "t", "ADMIN": "a2"}
+
+
+@pytest.mark.parametrize(
+    ("host", "names"),
+    [
+        (HOSTS["github"], "GH_TOKEN GH_ENTERPRISE_TOKEN"),
+        (HOSTS["vercel"], "VERCEL_TOKEN"),
+        (HOSTS["cloudflare"], "CLOUDFLARE_API_TOKEN CLOUDFLARE_API_KEY"),
+        (HOSTS["fly"], "FLY_API_TOKEN FLY_ACCESS_TOKEN"),
+    ],
+)
+def test_no_host_gets_its_own_login_as_a_secret(shop, monkeypatch, host, names):
+    monkeypatch.setattr(MemoryHost, "tokens", host.tokens)
+    shop.declare("".join(f'{name} = {{ name = "token" }}\n' for name in names.split()))
+    shop.store(token="t")
+    assert shop.push() == dict.fromkeys(names.split(), "token")
 
 
 @pytest.mark.parametrize(

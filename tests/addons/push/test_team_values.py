@@ -54,6 +54,8 @@ def test_a_branch_does_not_push_a_value_that_was_replaced(shop, branch, option):
     shop.fw(f"team push KEY {PRODUCTION}")
     git(".", "commit -am change", f"switch {branch}")
     shop.store(key=OLD)
+    if option:
+        shop.declare("KEY = {}")  # which does not name the team as a source
     assert (shop.push(option, 22), shop.host) == ({"KEY": "older"}, {})
 
 

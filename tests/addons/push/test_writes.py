@@ -288,7 +288,7 @@ def test_a_siblings_record_shows_that_its_value_was_replaced(tmp_path, folder, w
     secrets = dict(records.read()[0].secrets)
     pushed = secrets.pop("KEY", None)
     assert (pushed and pushed.fingerprint, list(secrets)) == (expected, ["MAIL"])
-    assert not (pushed and pushed.is_attempt)
+    assert expected != UNKNOWN or pushed.stamp not in (None, "1", "2")  # which makes its next push a conflict
 
 
 def make_record(folder, *arguments, **fingerprints):

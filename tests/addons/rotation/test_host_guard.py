@@ -361,6 +361,12 @@ def test_a_target_that_cannot_be_asked_waits_for_the_host(shop, target):
     assert target.valid == {OLD, NEW}
 
 
+def test_a_value_that_the_user_revokes_by_hand_needs_no_push(shop, target):
+    target.facts = Facts(overlap=True, by_hand=True, answers=False)
+    shop.fw(START)
+    assert shop.fw("get KEY --profile production").strip() == NEW
+
+
 def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
     shop.fw(START, 22)
     shop.fw(f"{ROTATE} --undo")
