@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.addons.push import values
 from factorywager.addons.push.hosts import HOSTS
-from factorywager.errors import SecretReleasedError
+from factorywager.errors import AccessDeniedError, SecretReleasedError
 from factorywager.model import Secret
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryHost, MemoryShop, answer
@@ -97,6 +97,13 @@ def test_an_invalid_value_stops_the_push_before_any_write(shop):
     shop.store(key="k", count="many")
     shop.push("", 14)
     assert "COUNT" in shop.messages
+    assert shop.host == {}
+
+
+def test_a_source_that_fails_stops_the_push_before_any_write(shop):
+    shop.declare('KEY = {}\nOTHER = { chain = ["tool"] }', '[sources.tool]\nkind = "command"\ncommand = ["false"]\n')
+    shop.store(key="k")
+    shop.push("", AccessDeniedError.exit_status)  # the manifest has not been allowed to run it
     assert shop.host == {}
 
 
