@@ -10,10 +10,8 @@ import json
 import os
 import shutil
 import sys
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, chdir, closing, contextmanager, redirect_stderr
-from io import StringIO
+from contextlib import chdir, closing, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
@@ -22,7 +20,7 @@ import pytest
 from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers.generated import Generated
-from factorywager.cli.main import EXIT_BUG, main
+from factorywager.cli.main import EXIT_BUG
 from factorywager.errors import UnavailableError
 from factorywager.model import Secret
 from factorywager.model.locked import LockedBuffer
@@ -31,6 +29,7 @@ from harness import protection
 from harness.colleagues import DEVELOPMENT, LIVE
 from harness.command_line import Done
 from harness.default_store import remember_vault
+from harness.in_process import run_in_process
 from harness.team import SOMEBODY
 
 NEW = "next3Bv7Xc1Zq9Wd"
@@ -172,10 +171,8 @@ class Member:
             patch("factorywager.middleware.protection.key_prompt.prompt_for_key", unlock),
             patch("factorywager.addons.rotation.commands.opening.make", self._team.make_driver),
             chdir(self.directory),
-            _redirect(stdin),
-            redirect_stderr(StringIO()) as err,
         ):
-            done = Done(main(line.split()), os.pread(1, os.fstat(1).st_size, 0), err.getvalue())
+            done = run_in_process(line.split(), stdin)
         assert done.status != EXIT_BUG, done
         return done
 
@@ -275,16 +272,3 @@ def _create_team(team: LocalTeam) -> None:
     team.alice.share(LIVE)
     team.alice.do(f"allow {PRODUCTION}")
     assert team.alice.push().status == 0
-
-
-@contextmanager
-def _redirect(stdin: str) -> Iterator[None]:
-    """Replace the descriptors of standard input and output with files."""
-    with ExitStack() as stack:
-        for number in (0, 1):
-            saved = os.dup(number)
-            stack.callback(os.close, saved)
-            stack.callback(os.dup2, saved, number)
-            os.dup2(stack.enter_context(tempfile.TemporaryFile()).fileno(), number)
-        os.pwrite(0, stdin.encode(), 0)
-        yield

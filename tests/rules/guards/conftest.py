@@ -12,8 +12,8 @@ from .local_user import LocalUser
 
 
 @pytest.fixture
-def ada(monkeypatch, capfdbinary):
-    return LocalUser(monkeypatch, capfdbinary)
+def ada(monkeypatch):
+    return LocalUser(monkeypatch)
 
 
 @pytest.fixture

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import os
 import subprocess
-import tempfile
 from pathlib import Path
 from unittest.mock import patch
 
-from factorywager.cli.main import main
 from factorywager.cli.session import Session
 from factorywager.system.terminal.prompts import Prompts
 from harness.command_line import Done
 from harness.default_store import remember_vault
+from harness.in_process import run_in_process
 from rules.user import User
 
 
@@ -23,8 +22,8 @@ class LocalUser(User):
         questions: those that were asked at the terminal.
     """
 
-    def __init__(self, monkeypatch, capfdbinary):
-        self._monkeypatch, self._capture = monkeypatch, capfdbinary
+    def __init__(self, monkeypatch):
+        self._monkeypatch = monkeypatch
         self.home = self.directory = Path(os.environ["HOME"])
         self.questions = []
         self._seconds = 1_700_000_000
@@ -57,19 +56,8 @@ class LocalUser(User):
 
     def fw(self, line, stdin="", **env):
         words = line.split() if isinstance(line, str) else [*map(str, line)]
-        self._capture.readouterr()
-        with tempfile.TemporaryFile(buffering=0) as file, patch.dict(os.environ, env):
-            file.write(stdin.encode())
-            file.seek(0)
-            previous = os.dup(0)
-            os.dup2(file.fileno(), 0)
-            try:
-                status = main(words)
-            finally:
-                os.dup2(previous, 0)
-                os.close(previous)
-        out, err = self._capture.readouterr()
-        return Done(status, out, err.decode())
+        with patch.dict(os.environ, env):
+            return run_in_process(words, stdin)
 
     def start(self, *words):
         self._seconds += 1  # a checkout is recognized by the second in which it was made

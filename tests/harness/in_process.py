@@ -1,0 +1,26 @@
+"""Run a command line in the test's own process, where it takes milliseconds and can be patched. Not for `fw run`."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Sequence
+from contextlib import ExitStack, redirect_stderr
+from io import StringIO
+
+from factorywager.cli.main import main
+
+from .command_line import Done
+
+
+def run_in_process(words: Sequence[str], stdin: str = "") -> Done:
+    """The program uses the descriptors of standard input and output, so files take their place."""
+    with ExitStack() as stack, redirect_stderr(StringIO()) as err:
+        for number in (0, 1):
+            saved = os.dup(number)
+            stack.callback(os.close, saved)
+            stack.callback(os.dup2, saved, number)
+            os.dup2(stack.enter_context(tempfile.TemporaryFile()).fileno(), number)
+        os.pwrite(0, stdin.encode(), 0)
+        status = main(words)
+        return Done(status, os.pread(1, os.fstat(1).st_size, 0), err.getvalue())
