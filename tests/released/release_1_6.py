@@ -8,7 +8,8 @@ from .place import MOUNT
 
 _PRODUCTION = ("--profile", "production")
 _TEAM = ("--store", "team")
-_COMMIT = "git add --all && git -c user.name=alice -c user.email=alice@example.com commit --quiet -m"
+_GIT = "git -c user.name=alice -c user.email=alice@example.com"  # by default, git records this machine's name
+_COMMIT = f"git add --all && {_GIT} commit --quiet -m"
 _CREATE_REPOSITORY = f"git init --quiet --template= && echo '.env*' > .gitignore && {_COMMIT} \"Start $PWD\""
 
 # A service that accepts each value in the file `valid`. It is a target of `rotate`.
@@ -174,7 +175,7 @@ def own_service(home: Filling) -> None:
         home.shell(_CREATE_REPOSITORY, at=at)
     home.do("set", "API_TOKEN", at="owner", env=env, stdin="made-up-owned-2Pa7zA48")
     home.do("allow", at="sharer", env=env)
-    home.shell("mv owner owner-moved && git clone --quiet --template= owner-moved owner-clone", at="")
+    home.shell(f"mv owner owner-moved && {_GIT} clone --quiet --template= owner-moved owner-clone", at="")
     get = Line(["get", "API_TOKEN"], "stranger", env)
     home.check("service owner", get, *(get._replace(at=at) for at in ("sharer", "owner-clone", "owner-moved")))
 

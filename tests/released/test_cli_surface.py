@@ -25,6 +25,7 @@ GONE: dict[str, set[str]] = {
     "5e5f8d5": set(),
     "3ef5fb5": set(),
     "0e615b9": set(),
+    "a41e125": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -59,6 +60,7 @@ WIDER: dict[str, set[str]] = {
         'push: json .targets[].secrets[].reason may be "withheld"',  # likewise
         'rotate: json .checklist[].step may be "deploy"',  # with --exposed, which did not exist
     },
+    "a41e125": set(),
 }
 
 

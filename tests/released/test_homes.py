@@ -38,6 +38,22 @@ CORRECTED = {
     ("3ef5fb5", "import, profile, undone"): {1: _DEVELOPMENT},
 }
 
+# The checks that are marked `long`, by release. For each format that a release introduced, one check must always run.
+_LONG = [pytest.mark.long]
+_MARKS = {
+    "a41e125": {
+        "vault, passphrase": _LONG,
+        "baseline": _LONG,
+        "sandbox record": _LONG,
+        "protected value, vault, passphrase": _LONG,
+        "protected value, keyring, identity": _LONG,
+        "rotation until deployed": _LONG,
+        "start hook, Node": [*_LONG, pytest.mark.smoke],  # it reads the record of checkouts that are set up
+        "restore, keyring": _LONG,
+        "sync, undone": _LONG,
+    },
+}
+
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> Place:
@@ -54,7 +70,7 @@ def home(place: Place, release: str) -> Place:
 @pytest.mark.parametrize(
     ("release", "name"),
     [
-        pytest.param(release, name, id=f"{release}: {name}")
+        pytest.param(release, name, id=f"{release}: {name}", marks=_MARKS.get(release, {}).get(name, ()))
         for release, expected in _RELEASES.items()
         for name in expected["checks"]
     ],

@@ -34,6 +34,7 @@ CORRECTED = {
     "5e5f8d5": set(),
     "3ef5fb5": set(),
     "0e615b9": set(),
+    "a41e125": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.

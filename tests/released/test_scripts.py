@@ -1,4 +1,4 @@
-"""Scripts that were written for 1.4.0 print, return and store what they did then.
+"""Scripts that were written for 1.4.0 print, return and store what they did then, and with 1.6.0.
 
 The results were recorded with the released programs: `scripts.py`.
 """
@@ -20,6 +20,7 @@ from released.scripts import OTHER_PROGRAMS, SCRIPTS, play_script, read_recordin
 
 FIRST: Final = read_recording("3ef5fb5")
 SECOND: Final = read_recording("0e615b9")
+THIRD: Final = read_recording("a41e125")
 ENTRIES: Final = "list --all --names"  # the last line of every script
 
 # The commands for which the result of 1.5.0 is kept. README.md gives the reasons.
@@ -100,13 +101,15 @@ def test_script_has_its_released_results(name: str, command: CommandLine) -> Non
         done = command(*words, stdin=given, env=variables)
         return done.status, done.out
 
-    pairs = zip(play_script(name, Path(command.env["HOME"]), run), _list_expected(name), strict=True)
-    differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
-    assert not differences, "\n".join(differences)
+    results = play_script(name, Path(command.env["HOME"]), run)
+    for expected in (_list_expected(name), THIRD[name]["results"]):  # the second has the JSON keys added since 1.4.0
+        pairs = zip(results, expected, strict=True)
+        differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
+        assert not differences, "\n".join(differences)
 
 
 def test_every_script_is_recorded_as_it_is_written() -> None:
-    for recording in (FIRST, SECOND):
+    for recording in (FIRST, SECOND, THIRD):
         assert {name: recorded["lines"] for name, recorded in recording.items()} == SCRIPTS
     assert set(ALWAYS) <= SCRIPTS.keys()
 

@@ -246,7 +246,7 @@ BEFORE_PAGE_SINCE: Final = {
         r"start/leave\.md$": ["printf example_7Ac0jE82 | fw set spare-token --service local.shop"],
         r"start/team\.md$": [_IMPORT],
     },
-    "next": {  # until the release has a commit
+    "a41e125": {
         r"README\.md \(": [_CREATE_VENV, _IMPORT, "fw team init alice"],
         r"guides/deploy\.md \(": [
             "printf example_8Bd1kF93rVf6 | fw set API_TOKEN --profile production",
