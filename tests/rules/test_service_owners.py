@@ -284,6 +284,7 @@ def test_an_undone_import_leaves_no_owner(ada):
     ada.do("set API_KEY", THEIRS)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize(("service", "status"), [("com.example.acme.api", 4), ("com.example.shared", 0), ("api", 0)])
 def test_a_name_from_the_remote_is_owned_and_a_chosen_one_not(ada, service, status):

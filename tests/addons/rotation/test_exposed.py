@@ -196,7 +196,7 @@ def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> No
     assert team.valid == {team.deployed} == {read_value(team.carol)}
 
 
-@pytest.mark.parametrize("is_hidden", [False, True])
+@pytest.mark.parametrize("is_hidden", [pytest.param(False, marks=pytest.mark.smoke), True])
 @pytest.mark.long
 def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: bool) -> None:
     if is_hidden:  # her copy then counts as a value of her own, which wins over the team's
