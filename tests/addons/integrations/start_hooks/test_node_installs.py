@@ -88,9 +88,7 @@ def install(user, line):
     return report
 
 
-@pytest.mark.parametrize(
-    "way", [pytest.param(way, marks=[pytest.mark.smoke] * (way == "setup.js runs npm")) for way in _INSTALLS]
-)
+@pytest.mark.parametrize("way", _INSTALLS)
 def test_install_scripts_get_no_secret(user, way):
     report = install(user, _INSTALLS[way])
     assert TOKEN not in report
