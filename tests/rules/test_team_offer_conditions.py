@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+from datetime import datetime
+from unittest.mock import Mock, patch
 
 import pytest
 
+from factorywager.cli.secrets import team_offer
 from harness.colleagues import DEVELOPMENT, LIVE
 
 from .local_team import CONFLICT, NEW, OTHER, PRODUCTION, load_team
@@ -192,3 +195,13 @@ def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):
     assert read_expiry() == expires is not None
     alice.answer(f"{SET} --expires 30d", NEW, "y")
     assert read_expiry() < expires
+
+
+@pytest.mark.parametrize(("line", "answers"), [(EDIT, ("y",)), (SET, (NEW, "y"))], ids=["edit", "set"])
+def test_only_an_edit_keeps_the_team_s_past_expiry_date(load, line, answers):
+    alice = load().alice
+    alice.do(f"{SET} {IN_TEAM} --expires 30d", DEVELOPMENT)
+    with patch.object(team_offer, "datetime", Mock(now=lambda zone: datetime.max.replace(tzinfo=zone))):
+        alice.answer(line, *answers)
+    (entry,) = json.loads(alice.do(f"list api-key --json {IN_TEAM}"))
+    assert (alice.read(IN_TEAM), bool(entry["expires"])) == (NEW, line == EDIT)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 from types import SimpleNamespace
 
@@ -11,7 +12,11 @@ from factorywager.addons.sync import older_checkout
 from factorywager.addons.sync.merging import EntryChange, SyncAction, SyncConsent
 from factorywager.addons.sync.side import ABSENT
 from factorywager.flow.blocking import run
+from factorywager.model import __version__
+from factorywager.model.settings import Settings
 from factorywager.project import newer_declarations
+from factorywager.project.project import load_project
+from factorywager.project.sources.team_precedence import ProfileEntries
 from harness.colleagues import DEVELOPMENT, LIVE
 
 from .local_team import CONFLICT, IN_TEAM, NEW, OTHER, PRODUCTION, load_team
@@ -287,3 +292,17 @@ def test_a_newer_copy_is_used_with_a_warning_of_the_conflict(load):
     team.make_conflict()
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
     assert "team resolve" in team.alice.fw("status").err
+
+
+@pytest.mark.parametrize("setting", [None, "service", "address"])
+def test_a_profile_s_entry_is_sought_where_the_source_reads(load, setting):
+    team = load()
+    with team.on_branch():
+        team.alice.do(f"delete API_KEY {IN_TEAM}")
+        other = shutil.copy(team.file, team.root)
+    if setting == "service":
+        team.manifest.write_text(team.manifest.read_text().replace('"team"\n', '"team"\nservice = "company"\n'))
+    project = load_project(str(team.directory), ["production"], {}, __version__)
+    settings = Settings.current().under(store=f"team://{other}" if setting == "address" else "vault")
+    entries = ProfileEntries(project, settings, [(project.manifest.declarations["API_KEY"], None)])
+    assert entries.find_service("API_KEY") == (None if setting else "local.shop/production")

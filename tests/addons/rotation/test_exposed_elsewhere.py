@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.errors import PlatformError
 from factorywager.stores.vault.store import VaultStore
-from harness.colleagues import LIVE
+from harness.colleagues import DEVELOPMENT, LIVE
 from rules.local_team import IN_TEAM, NEW, OTHER, PRODUCTION, load_team, remove_bob
 
 pytestmark = pytest.mark.external
@@ -173,3 +173,15 @@ def test_deploying_an_exposed_value_warns(load):
     assert "--exposed" in team.carol.push().err
     replace_in_team(team)
     assert "--exposed" not in team.carol.push().err
+
+
+def test_a_deployed_value_counts_although_another_entry_may_have_it(load):
+    """Every member may know a development value, so it is exposed only as that of a restricted profile."""
+    team = load()
+    team.alice.do("team restrict production")
+    team.declare("[secrets.PAY_TOKEN]\n[secrets.MAIL_TOKEN]")
+    for entry in (f"PAY_TOKEN {PRODUCTION}", "MAIL_TOKEN"):
+        team.alice.do(f"set {entry}", DEVELOPMENT)
+    team.alice.push(f"{PRODUCTION} --only PAY_TOKEN --only MAIL_TOKEN")
+    replace_copy(team)
+    assert team.alice.read_checklist()[0][TOKEN] == "deploy"

@@ -398,3 +398,10 @@ def test_status_names_a_rotation_that_waits_for_a_host(load, name):
     assert user.fw(f"rotate API_KEY {PRODUCTION}").status == NEEDS_ATTENTION
     done = user.fw("status")
     assert "--resume" in done.err
+
+
+def test_a_revocation_by_hand_is_recorded_for_both_stores(tmp_path_factory):
+    alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
+    alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
+    for store in ("team", "vault"):
+        assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store {store} --dry-run").err

@@ -152,3 +152,11 @@ def test_a_checkout_is_trusted_only_after_a_yes(tmp_path_factory):
 def test_a_file_that_changes_during_the_question_is_not_trusted(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob_on_branch)
     assert team.alice.answer("team trust", lambda: replace_file(team), "y").status == CONFLICT
+
+
+def test_an_earlier_branch_starts_a_second_team_only_by_force(shop):
+    commit = "git -c user.name=Ada -c user.email=ada@example.com commit -qm"
+    script = f"git add *.toml; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
+    subprocess.run(["sh", "-ec", script], cwd=shop.directory, check=True, timeout=60)
+    assert (shop.carol.fw("team init carol").status, shop.file.exists()) == (CONFLICT, False)
+    shop.carol.do("team init carol --force")

@@ -10,6 +10,7 @@ from factorywager.migration.commands.old_values import find_line_entry
 from factorywager.migration.undo_files import LoaderFinder
 from factorywager.migration.write_back import FileWithPlaceholders
 from factorywager.project.dotenv.header import HEADER
+from factorywager.project.service_owners import read_record
 
 from .in_process import SERVICE
 from .workshop import OTHER, SECRET, commit, read, write
@@ -236,3 +237,30 @@ def test_a_line_is_compared_with_the_entry_of_its_declaration(shop):
     set_up(shop, {}, declaration='name = "custom"')
     manifest = load_project(str(shop.directory)).manifest
     assert [find_line_entry(manifest, name).name for name in ("KEY", "OLD_KEY")] == ["custom", "old-key"]
+
+
+def test_without_a_dotenv_table_any_import_lets_a_file_be_created(shop):
+    write(shop, {"factorywager.toml": f"{PROJECT}[secrets]\nKEY = {{}}\n"})
+    shop.store("key", SECRET)
+    shop.import_files({"config.json": f'{{"password": "{OTHER}"}}'}, "migrate --secrets --replace config.json")
+    shop.fw(LEAVE)
+    assert find_secret(shop) == [".env"]
+
+
+def test_an_app_keeps_its_sample_if_the_shared_line_is_a_reference(shop):
+    set_up_app(shop, "KEY=changeme\n", "KEY=${FW_KEY_7F3A9C1E}\n")
+    shop.fw(LEAVE)
+    assert find_secret(shop) == [".env"]
+
+
+def test_a_second_imported_file_does_not_hold_a_profiles_secret_back(shop):
+    files = dict.fromkeys([".env.staging", ".env.staging.local", ".env.example"], "KEY=changeme\n")
+    set_up(shop, files, list(files)[:2], STAGING, entry="staging/key")
+    shop.fw(LEAVE)
+    assert find_secret(shop) == [".env.staging.local"]
+
+
+def test_an_import_claims_no_service_in_which_it_stores_nothing(shop):
+    files = {".git/HEAD": "", "package.json": '{"workspaces": ["web"]}', "web/package.json": "{}"}
+    shop.import_files(files | {".env": "PORT=80\n", "web/.env": LINE})
+    assert (bool(read_record(SERVICE)), bool(read_record(f"{SERVICE}.web"))) == (False, True)

@@ -6,15 +6,21 @@ import json
 import os
 import stat
 import sys
+from contextlib import closing
+from unittest.mock import patch
 
 import pytest
 
-from factorywager.errors import AccessDeniedError, ConflictError, NotFoundError
+from factorywager.errors import AccessDeniedError, CanceledError, ConflictError, NotFoundError
 from factorywager.migration import drafts
+from factorywager.migration.leaving import cleanup
 from factorywager.migration.leaving.originals import ImportedFile
 from factorywager.migration.write_back import WriteBack
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
+from factorywager.project.start_hooks.python_hooks import PythonHook, list_python_hooks, write_record
+from factorywager.stores.vault.store import VaultStore
+from harness import protection
 
 from .in_process import SERVICE
 from .workshop import NEXT, OTHER, SECRET, commit, read, read_manifest, write
@@ -348,3 +354,73 @@ def test_an_edited_mcp_file_gets_its_servers_back(shop, monkeypatch):
 
 def test_the_record_of_a_file_does_not_show_its_plaintext():
     assert SECRET not in repr(ImportedFile("run", ".env", None, None, ENV.encode(), ENV.encode(), frozenset()))
+
+
+def test_a_line_that_was_blanked_twice_gets_the_later_value(shop):
+    for service, value in (("a", OTHER), ("b", SECRET)):
+        shop.import_files({".env": ENV.replace(SECRET, value)}, f"migrate --secrets --blank --service {service}")
+    shop.fw(LEAVE)
+    assert read(shop, ".env").replace("'", "") == ENV.replace("'", "")
+
+
+def test_a_disabled_line_that_was_imported_twice_gets_the_later_value(shop):
+    shop.import_files({".env": ENV.replace(SECRET, OTHER)})
+    shop.import_files({".env": ENV, "factorywager.toml": f'{MANIFEST}[secrets]\nAPI_TOKEN = {{ name = "new" }}\n'})
+    write(shop, {".env": read(shop, ".env").replace("# API_TOKEN", "# # API_TOKEN")})
+    shop.fw(LEAVE)
+    assert read(shop, ".env") == f"# {ENV}"
+
+
+def test_a_moved_project_is_found_again_after_a_failed_cleanup(shop):
+    shop.import_files({".env": ENV})
+    shop.directory = shop.directory.rename(shop.directory.with_name("moved"))
+    with patch.object(cleanup, "undo_entries", side_effect=AccessDeniedError("the store is locked")):
+        shop.fw(LEAVE, AccessDeniedError.exit_status)
+    shop.fw(LEAVE)
+    assert (shop.read_files(), shop.read_store()) == ({".env": ENV}, {})
+
+
+def test_a_python_hook_is_turned_off_although_nothing_else_is_left(shop):
+    write(shop, {".env": ENV, "factorywager.toml": f'{MANIFEST}[dotenv]\nfiles = [".env"]\n'})
+    root, environment = str(shop.directory), str(shop.directory / ".venv")
+    write_record(PythonHook(environment, environment, "fw", (root,)))
+    shop.fw(LEAVE)
+    assert list_python_hooks(root) == []
+
+
+def test_a_line_gets_another_service_s_value_only_after_allow(shop):
+    line = "# KEY=fw://other/key\n"
+    write(shop, {".env": line, "factorywager.toml": MANIFEST})
+    shop.store("key", SECRET, "other")
+    shop.fw(LEAVE, 20)
+    assert read(shop, ".env") == line
+    shop.fw("allow")
+    shop.fw(LEAVE)
+    assert read(shop, ".env") == f"KEY={SECRET}\n"
+
+
+@pytest.fixture
+def unlock(shop):
+    """The mock of the prompt for a protected ``api-token``, which has `OTHER`."""
+    shop.store("api-token", OTHER)
+    with closing(VaultStore()) as store:
+        protection.protect(store, SERVICE, "api-token", OTHER)
+    with patch("factorywager.middleware.protection.key_prompt.prompt_for_key") as prompt:
+        prompt.side_effect = lambda record, *_, **__: protection.make_unlocker().ask(record, ())
+        yield prompt
+
+
+def test_nothing_changes_if_a_protected_value_stays_locked(shop, unlock):
+    shop.import_files({".env": ENV}, "import --force")
+    before = shop.read_files()
+    unlock.side_effect = CanceledError("canceled")
+    shop.fw(LEAVE, CanceledError.exit_status)
+    assert shop.read_files() == before
+
+
+def test_importing_again_restores_an_overwritten_protected_value(shop, unlock):
+    write(shop, {".env": ENV, ".env.local": f"MAIL_TOKEN={SECRET}2\n"})
+    shop.interrupt("import --force", at=".env.local")
+    shop.fw("import .env .env.local --except API_TOKEN")
+    with closing(VaultStore()) as store:
+        assert protection.reveal(store, SERVICE, "api-token") == OTHER

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
-from factorywager.project.dotenv.compose import may_use_env_file
+from factorywager.project.dotenv.compose import is_passed_by_compose, may_use_env_file
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.manifest.compiled import DotenvTable
 from harness.command_line import CommandLine
@@ -88,3 +89,20 @@ def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -
     assert "git does not ignore prod.env" in export("--secrets", "-o", "prod.env")
     assert "git tracks tracked" in export("--secrets", "-o", "tracked")
     assert "git" not in export("--secrets", "-o", ".env.out") + export("-o", "settings")
+
+
+@pytest.mark.parametrize(
+    ("environment", "is_passed"),
+    [
+        ("\n      - DEBUG", True),
+        ("\n      DEBUG: ${DEBUG}", True),
+        (" [PORT, DEBUG]", True),
+        ("\n      - DEBUG=1", False),
+        ("\n      - APP_DEBUG", False),
+        ("\n      DEBUG: ${DEBUG_LEVEL}", False),
+        ("\n      # [DEBUG]", False),
+    ],
+)
+def test_which_variables_compose_passes_on(environment: str, is_passed: bool) -> None:
+    layout = Mock(read_yaml_files=lambda: [f"services:\n  app:\n    environment:{environment}\n"])
+    assert is_passed_by_compose(layout, "DEBUG") == is_passed

@@ -101,3 +101,20 @@ def test_a_profiles_missing_file_is_named_if_other_settings_apply(
         (shop.root / ".env.production").unlink()
     paths = [path for path, _ in list_missing_files(shop.open(profiles=profile).dotenv.layouts[0])]
     assert paths == [str(shop.root / ".env.production")] * is_named
+
+
+@pytest.mark.parametrize("needs_reason", [False, True])
+def test_the_file_of_a_profile_that_needs_a_reason_is_skipped(shop: Checkout, needs_reason: bool) -> None:
+    shop.add({**REFERENCE, ".env.production": "KEY=live # reference"}, NEXT)
+    manifest = shop.root / "factorywager.toml"
+    if needs_reason:
+        manifest.write_text(manifest.read_text().replace("inherits", 'reason = "required"\ninherits'))
+    delivered = shop.deliver("NODE_ENV=production next build")
+    assert ("live" in delivered.variables.values()) != needs_reason
+    assert ("--reason" in str(delivered.messages)) == needs_reason
+
+
+def test_an_apps_typed_value_is_left_to_its_file_in_a_profile(shop: Checkout) -> None:
+    shop.add({".env": "A=a # comment"}, PYTHON, members=["web"], toml=PRODUCTION)
+    shop.add({".env": "KEY=typed"}, PYTHON, folder="web", declare={"KEY": ""}, toml=PRODUCTION)
+    assert shop.deliver("app", profiles="production").variables == {"A": "a"}

@@ -199,3 +199,13 @@ def test_of_two_merged_teams_the_first_is_kept(alice, clone) -> None:
         alice.get(OLD)
     assert repair(alice, None) == ["com.example.shop/new of the second team"]
     assert alice.commit() == first
+
+
+def test_a_member_of_only_the_second_team_cannot_repair(alice, clone) -> None:
+    bob = clone("bob")
+    bob.init("bob")
+    bob.check_out(alice.commit(), bob.commit())
+    before = bob.commit()
+    with pytest.raises(AccessDeniedError, match="first"):
+        repair(bob, None)
+    assert bob.commit() == before

@@ -383,3 +383,13 @@ def test_a_new_worktree_does_not_bring_in_another_team(team, clone: Clone, tmp_p
     team.bob.check_out(stranger.commit())
     with pytest.raises(AuthenticationError, match="may have been replaced"):
         team.bob.set(TOKEN, "made-up-2")
+
+
+def test_trust_names_a_member_whose_removed_key_would_read_again(team, clone: Clone) -> None:
+    kept, lost = clone("laptop").key, clone("desktop").key
+    team.alice.add("dave", f"{kept}\n{lost}")
+    before = team.alice.commit()
+    team.alice.remove("dave")
+    team.alice.add("dave", kept)
+    team.alice.check_out(before)
+    assert blocking.run(team.alice.store.admin.compare_with_record(team.alice.terms())).new_readers == {"": ["dave"]}

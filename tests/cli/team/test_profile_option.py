@@ -1,0 +1,29 @@
+"""`fw team add` and `fw team remove` work on one profile only if the user has typed it."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT
+from rules.local_team import IN_TEAM, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+
+def restrict_to_carol(team):
+    team.alice.do("team restrict production carol")
+
+
+@pytest.mark.parametrize("is_typed", [True, False])
+def test_only_a_typed_profile_limits_a_removal(tmp_path_factory, is_typed):
+    team = load_team(tmp_path_factory, restrict_to_carol)
+    team.alice.do(f"team remove carol {PRODUCTION * is_typed}", FACTORYWAGER_PROFILE="production")
+    assert team.carol.fw(f"get API_KEY {IN_TEAM}").status != 0
+    assert (DEVELOPMENT.encode() in team.carol.fw("get API_KEY").out) == is_typed
+
+
+def test_a_profile_that_is_not_restricted_is_checked_and_warned_of(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    before = team.file.read_bytes()
+    assert (team.alice.fw("team remove bob --profile typo").status != 0, team.file.read_bytes()) == (True, before)
+    assert "whole team" in team.alice.fw(f"team remove bob {PRODUCTION}").err
