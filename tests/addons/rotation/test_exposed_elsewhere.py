@@ -175,6 +175,8 @@ def test_deploying_an_exposed_value_warns(load):
     assert "--exposed" not in team.carol.push().err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_deployed_value_counts_although_another_entry_may_have_it(load):
     """Every member may know a development value, so it is exposed only as that of a restricted profile."""
     team = load()

@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.addons.rotation.commands import exposed_hosts, revoking
 from factorywager.errors import CanceledError, UnavailableError
-from factorywager.operations import Operations
+from factorywager.operations import Operations, leaks
 from harness.colleagues import DEVELOPMENT, LIVE
 from harness.team import SOMEBODY
 from rules.local_team import (
@@ -400,8 +400,11 @@ def test_status_names_a_rotation_that_waits_for_a_host(load, name):
     assert "--resume" in done.err
 
 
+@pytest.mark.long
+@pytest.mark.smoke
 def test_a_revocation_by_hand_is_recorded_for_both_stores(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
-    alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
-    for store in ("team", "vault"):
-        assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store {store} --dry-run").err
+    with patch.object(leaks, "record_revocation", wraps=leaks.record_revocation) as record:
+        alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
+    assert {call.args[0].name for call in record.call_args_list} == {"team", "vault"}
+    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run").err

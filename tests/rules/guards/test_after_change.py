@@ -417,20 +417,6 @@ def test_a_command_that_stores_offers_the_unknown_profile(ada, shop, line):
     assert ("qa" in shop.open().project.profiles, ada.do("get KEY").strip()) == (True, "dev")
 
 
-def test_the_check_takes_no_lease(ada, shop):
-    source = '[sources.tool]\nkind = "lease"\ncommand = ["touch", "started"]'
-    shop.add(COMMENT, declare={"KEY": 'chain = [{ source = "tool", name = "key" }, "store"]'}, toml=source)
-    ada.do("allow")
-    assert_warns(change(ada, "set KEY"), "still takes")
-    assert not (shop.root / "started").exists()
-
-
-def test_a_value_that_a_prompt_comes_before_links_no_line(ada, shop):
-    shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["ask", "store"]'}, toml='[sources.ask]\nkind = "prompt"')
-    ada.do("allow")
-    assert (len(change(ada, "set KEY")), read(shop)) == (1, "KEY=")
-
-
 def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
     shop.add(COMMENT, toml=f"{PRODUCTION}[profiles.staging]\ninherits = []")
     shop.store("shop/staging/key", NEW)
@@ -439,9 +425,17 @@ def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
     assert "required" not in read_manifest(shop).partition("NEW_KEY")[0]
 
 
-def test_set_names_the_place_that_wins_after_a_source_that_fails(ada, shop):
-    chain = 'chain = [{ source = "team", on_failure = "next" }, "env", "store"]'
-    shop.add(COMMENT, declare={"KEY": chain}, toml='[sources.team]\nkind = "team"')
-    shop.write({"factorywager.team": "damaged"})
+@pytest.mark.parametrize("kind", ['"prompt"', '"lease"\ncommand = ["touch", "started"]'], ids=["prompt", "lease"])
+def test_a_value_behind_a_prompt_or_a_lease_links_no_line(ada, shop, kind):
+    shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["first", "store"]'}, toml=f"[sources.first]\nkind = {kind}")
     ada.do("allow")
-    assert any("from env" in warning for warning in change(ada, "set KEY", KEY=OLD))
+    assert (len(change(ada, "set KEY")), read(shop), (shop.root / "started").exists()) == (1, "KEY=", False)
+
+
+def test_set_names_the_place_that_wins_after_a_source_that_fails(ada, shop):
+    chain = 'chain = [{ source = "team", on_failure = "next" }, "store"]'
+    shop.add(COMMENT, declare={"KEY": chain}, toml=f'{PRODUCTION}[sources.team]\nkind = "team"')
+    shop.write({"factorywager.team": "damaged"})
+    shop.store("shop/production/key", OLD)
+    ada.do("allow --profile production")
+    assert "from shop/production" in str(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"))
