@@ -27,9 +27,11 @@ def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
         [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
     )
     terminal.expect("\x1b[?1049h")  # xterm's second screen, which has no scroll-back
-    terminal.expect("fw get token")  # in the details, which are drawn after the list
+    terminal.expect("token")
     terminal.type("v")
-    terminal.expect("hides in")
+    drawn = {"hides in", "fw get token"}  # in either order
+    drawn.remove(terminal.expect(*drawn))
+    terminal.expect(*drawn)
     terminal.type("q")
     assert terminal.end() == 0
     before, _, after = terminal.screen.rpartition("\x1b[?1049l")

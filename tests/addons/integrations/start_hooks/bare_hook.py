@@ -18,7 +18,6 @@ from rules.user import parse_environment
 
 from .node_user import TOKEN, write_files
 
-RUNTIMES = ("node", "python")
 PROGRAMS = {
     "node": 'for (const pair of Object.entries(process.env)) process.stdout.write(`${pair.join("=")}\\0`);',
     "python": "import os\nfor pair in os.environ.items(): print(*pair, sep='=', end='\\0')",

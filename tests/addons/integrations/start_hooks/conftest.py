@@ -2,19 +2,23 @@
 
 import pytest
 
-from .bare_hook import RUNTIMES, BareHook
+
+def _create_hook(runtime):
+    from .bare_hook import BareHook  # it needs the `test` extra, and a conftest.py cannot be skipped
+
+    return BareHook(runtime)
 
 
-@pytest.fixture(params=RUNTIMES)
+@pytest.fixture(params=["node", "python"])
 def hook(request):
-    return BareHook(request.param)
+    return _create_hook(request.param)
 
 
 @pytest.fixture
 def node():
-    return BareHook("node")
+    return _create_hook("node")
 
 
 @pytest.fixture
 def python():
-    return BareHook("python")
+    return _create_hook("python")
