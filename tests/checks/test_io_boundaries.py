@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import ast
 
+import pytest
+
 from harness.sources import trees
+
+pytestmark = pytest.mark.external
 
 FILE_CALLS = frozenset({"open", "replace", "rename", "link", "fsync", "fdatasync"})
 FORK_CALLS = frozenset({"register_at_fork", "fork", "posix_spawn", "posix_spawnp", "system", "popen"})

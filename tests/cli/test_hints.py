@@ -6,8 +6,12 @@ import ast
 import re
 from pathlib import Path
 
+import pytest
+
 import factorywager
 from factorywager.cli.registry import DISPLAY_NAMES
+
+pytestmark = pytest.mark.external
 
 _HIDDEN = {*DISPLAY_NAMES, "vault", "sync", "lease", "rule", "run --broker", "export --all"} - {"allow"}
 _MENTION = re.compile(rf"\bfw ({'|'.join(_HIDDEN)})(?![\w-])")

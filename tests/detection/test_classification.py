@@ -14,6 +14,8 @@ from factorywager.detection.indirect_values import describe_indirect_value
 from factorywager.detection.tokens import TOKENS, TokenKind, identify_token
 from factorywager.formats.classification import find_command_passwords, find_suspicion, judge_value
 
+pytestmark = pytest.mark.external
+
 LETTERS = (string.ascii_letters + string.digits) * 12
 HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 

@@ -13,6 +13,8 @@ from factorywager.detection import heuristics, indirect_values, lookalikes, name
 from factorywager.detection.lazy_pattern import LazyPattern
 from factorywager.formats import classification
 
+pytestmark = pytest.mark.external
+
 MODULES = (classification, heuristics, indirect_values, lookalikes, names, placeholders)
 
 

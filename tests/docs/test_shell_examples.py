@@ -17,6 +17,8 @@ from factorywager.cli.reader import split_command_line
 from factorywager.cli.registry import GROUPS, NAMES, load
 from harness.parts import require
 
+pytestmark = pytest.mark.external
+
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), ROOT / "benchmarks/README.md"])
 

@@ -16,6 +16,8 @@ from harness.plugin.repeats import often
 from .damage import check, mutated
 from .tools import SAMPLES, TOOLS
 
+pytestmark = pytest.mark.external
+
 
 def check_format(form: str, raw: bytes) -> bool:
     return check(lambda raw, file: by_name(form).read(raw, file, {}), raw)
@@ -96,7 +98,6 @@ print(Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0], f
 """
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("form", _GROWING)
 def test_a_file_whose_values_grow_is_refused_before_they_do(form: str, tmp_path: Path) -> None:
     name, text = _GROWING[form]

@@ -20,6 +20,8 @@ from factorywager.testing.samples import ODD_TEXTS
 from harness.encoders import encoded
 from harness.plugin.repeats import often
 
+pytestmark = pytest.mark.external
+
 _ALPHABET = b"abcdeXY \n"
 _END = b"###"  # no value begins with it, so that no beginning of one is cut off
 

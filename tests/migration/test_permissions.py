@@ -12,6 +12,8 @@ import pytest
 
 from migration.workshop import Workshop
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture(params=[0o000, 0o077], ids=["umask 000", "umask 077"])
 def umask(request: pytest.FixtureRequest) -> Iterator[None]:

@@ -18,6 +18,8 @@ from factorywager.system.supervision.relay import OutputRelay
 from harness.plugin.repeats import often
 from harness.process import WAIT_TIMEOUT
 
+pytestmark = pytest.mark.external
+
 _ALPHABET = b"abcdeXY \n\x00\xff"
 _END = b"###"  # no value begins with it
 

@@ -17,6 +17,8 @@ from factorywager.errors import StoreError
 from harness.servers.proxy import Proxy
 from harness.servers.web_server import Authority, WebServer
 
+pytestmark = pytest.mark.external
+
 
 class Company(NamedTuple):
     proxy: Proxy

@@ -16,6 +16,8 @@ from .conftest import OTHER
 from .running import API, MARK, VALUE, Running, ask, credential
 from .upstream import Upstream
 
+pytestmark = pytest.mark.external
+
 KEY = {"X-Api-Key": MARK}
 HEAD = f"Host: {API}\r\nX-Api-Key: {MARK}\r\n"
 WAIT = 20  # seconds, for what comes at once

@@ -13,6 +13,8 @@ from factorywager.addons.broker.response_masker import ResponseMasker, build_rep
 from factorywager.detection.tokens import GENERIC_TOKENS, TOKENS, identify_token
 from factorywager.project.kinds.encoded import parse_issuer
 
+pytestmark = pytest.mark.external
+
 _SLACK = "xoxb-123456789012-1234567890123-MadeUpMadeUpMadeUp7Qb2aZ"
 
 

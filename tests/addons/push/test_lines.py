@@ -11,6 +11,8 @@ from factorywager.project import pushed_lines
 from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
 from .test_branches import git
 
+pytestmark = pytest.mark.external
+
 LINE = "URL=${KEY}@${HOST}\n"
 FILES = {".env": f"HOST=local\n{LINE}", ".env.production": "HOST=live\n"}
 EDITED = {".env.production": "HOST=new\n"}
@@ -213,7 +215,6 @@ def test_a_record_gains_its_lines_without_a_write(shop):
     assert plan(shop) == "missing"
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("table", [DOTENV, DOTENV.replace(', ".env.production"', "")], ids=["imported", "only loaded"])
 def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch, table):
     shop.declare("KEY = {}", table)

@@ -21,6 +21,8 @@ from factorywager.stores.vault.store import VaultStore
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
 
+pytestmark = pytest.mark.external
+
 PLAIN = "made-up-4f7d2b9c1a6e"
 FILE = '[sources.file]\nkind = "file"\npath = "{}"\n'
 SHELL = '{ chain = ["env", "store"] }'
@@ -275,7 +277,6 @@ def test_a_value_from_the_shell_or_a_shared_service_is_foreign(shop, monkeypatch
     assert origins == {"OWN": "profile", "KEY": "environment", "X": "inherited"}
 
 
-@pytest.mark.external
 @pytest.mark.parametrize(("words", "origin"), [('"echo", "live"', "profile"), ('"true"', "inherited")])
 def test_a_command_without_a_value_leaves_the_inherited_one(shop, words, origin):
     shop.declare('DEV = {}\nX = { compose = "a:${DEV}" }')

@@ -15,6 +15,8 @@ from factorywager.records.pushes import PushedSecret, PushRecord, PushRecords, P
 
 from .memory_host import DEVELOPMENT, HEAD, MemoryHost, MemoryShop
 
+pytestmark = pytest.mark.external
+
 STOPPED = ConflictError.exit_status
 OTHER_PROFILE = "push github --profile default --yes --force"
 TARGET = PushTarget("github", ".", ("default", "production"), "", ())

@@ -20,6 +20,8 @@ from factorywager.system.files.lock import FileLock
 
 from .memory_host import DEVELOPMENT, MemoryHost, MemoryShop, answer
 
+pytestmark = pytest.mark.external
+
 FAILED = PlatformError.exit_status
 ASKING = "push github --profile production"
 PUSHED = {"KEY": "k", "MAIL": "m"}

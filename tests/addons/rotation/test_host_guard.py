@@ -27,6 +27,8 @@ from factorywager.records import keys
 from factorywager.records.pushes import UNKNOWN, PushedSecret
 from factorywager.stores.vault.store import VaultStore
 
+pytestmark = pytest.mark.external
+
 OLD, NEW = "old5Nw8Hs3Jc6Vb", "new2Kd4Fg6Hj8Lp"
 KEY = Ref(PRODUCTION, "key")
 URL = "smtp://app:{}@mail.example.com"
@@ -224,7 +226,6 @@ def test_a_host_of_another_project_that_reads_the_entry_counts(shop, monkeypatch
     assert find_hosts(ref=Ref("local.blog", "key"))
 
 
-@pytest.mark.external
 def test_an_app_with_its_own_service_counts_the_roots_record(shop, monkeypatch):
     git(".", "init")
     shop.push()
@@ -389,7 +390,6 @@ def test_the_library_waits_unless_it_ignores_the_hosts(shop, target):
     assert target.valid == {OLD}
 
 
-@pytest.mark.external
 @pytest.mark.long
 @pytest.mark.smoke
 def test_an_undo_to_an_exposed_value_names_the_host(shop, target):

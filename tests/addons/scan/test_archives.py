@@ -20,6 +20,8 @@ import zstandard
 from factorywager.addons.scan.scan import ScanReport
 from factorywager.addons.scan.unpacking import UnpackLimits
 
+pytestmark = pytest.mark.external
+
 Search = Callable[..., ScanReport]
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 _TEXT = f"first\nsecond {_VALUE}\n".encode()

@@ -24,6 +24,8 @@ from harness.planted import credentials, logins, places
 from harness.planted.credentials import Credential
 from harness.planted.harmless import harmless
 
+pytestmark = pytest.mark.external
+
 SEED = 20_261_221
 _MOST_MISSED = 0.03  # of ten letters, some read like a word
 
@@ -124,7 +126,6 @@ def test_a_kubernetes_secret_is_read_whatever_its_names_are(found: Found) -> Non
         assert not found(manifest("Secret", value))
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
 def test_a_private_key_needs_no_header(algorithm: str, found: Found, tmp_path: Path) -> None:
     require("openssl")

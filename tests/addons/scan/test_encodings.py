@@ -21,6 +21,8 @@ from factorywager.model import Ref, Secret
 from factorywager.testing.samples import ODD_TEXTS
 from harness.encoders import encoded
 
+pytestmark = pytest.mark.external
+
 _TEXT = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), min_size=6, max_size=60)
 
 

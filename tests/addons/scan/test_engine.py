@@ -18,6 +18,8 @@ from factorywager.matching.anchors import iter_anchor_prefixes, iter_anchors
 from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
 
+pytestmark = pytest.mark.external
+
 _VALUES = [
     "made-up_0123456789ABCdef",
     "six$ch",

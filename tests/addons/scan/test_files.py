@@ -13,6 +13,8 @@ import pytest
 from factorywager.addons.scan import scanner
 from factorywager.addons.scan.scan import ScanReport
 
+pytestmark = pytest.mark.external
+
 _VALUE = 'made up: S3cr3t/+ "ä" $x'
 _TOKEN = "madeup_0123456789abcdefghijklmnop"
 _KEY = "-----BEGIN KEY-----\n" + "\n".join(base64.b64encode(bytes([n] * 48)).decode() for n in range(20)) + "\n"

@@ -17,6 +17,8 @@ from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 from harness.pages.reference import problems
 
+pytestmark = pytest.mark.external
+
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 
 

@@ -20,6 +20,8 @@ from harness.servers.openbao import Development
 
 from .machines import SERVICE, Machine, fill, held, rounds
 
+pytestmark = pytest.mark.external
+
 _LAST = 18  # steps of this run
 # one side has its mark, written down, one entry done, marked, changed and not remembered; the end
 _SHOWN = (5, 9, 11, 12, 13, _LAST + 1)
@@ -52,7 +54,6 @@ def test_undoing_after_a_run_that_was_killed_in_vain_leaves_the_one_before(machi
     assert held(other) == {}
 
 
-@pytest.mark.external
 def test_nothing_is_read_if_nothing_has_changed(
     tmp_path: Path, company: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -78,7 +79,6 @@ def test_nothing_is_read_if_nothing_has_changed(
     assert SERVICE in read
 
 
-@pytest.mark.external
 def test_an_entry_that_somebody_else_looks_after_is_left_alone(tmp_path: Path, company: OpenBaoStore) -> None:
     machine = Machine(tmp_path / "home", company)
     fill(company, {"theirs": "1", "gone": "1"})

@@ -34,6 +34,8 @@ from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 from harness.screen import VALUE, driven, screen, text_of, until
 
+pytestmark = pytest.mark.external
+
 
 @pytest.mark.parametrize("size", [(60, 20), (80, 24), (200, 60)])
 def test_what_needs_somebody_stands_on_top(size: tuple[int, int]) -> None:
@@ -268,7 +270,6 @@ def test_its_own_reads_are_no_change(command: CommandLine, monkeypatch: pytest.M
     driven(app, test, (160, 40))
 
 
-@pytest.mark.external
 def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
@@ -290,7 +291,6 @@ def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pyte
         driven(app, test)
 
 
-@pytest.mark.external
 def test_a_protected_secret_is_marked(command: CommandLine) -> None:
     for name in ("guarded", "plain"):
         assert command("set", name, stdin=b"example value").status == 0

@@ -11,8 +11,6 @@ import pytest
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
 
-pytestmark = pytest.mark.everyday
-
 SHARED = ("--service", "com.factorywager.cli")
 
 

@@ -32,7 +32,7 @@ from factorywager.model import Ref
 
 from .workshop import SERVICE, _quiet, state, turned_on, verdict
 
-pytestmark = pytest.mark.usefixtures("own_environment")
+pytestmark = [pytest.mark.external, pytest.mark.usefixtures("own_environment")]
 
 DAY = timedelta(days=1)
 Answer = tuple[dict[Ref, EntryUsage], bool]

@@ -26,6 +26,8 @@ from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.purge"
 TOKEN = Ref(SERVICE, "token")
 NOW = 2_000_000_000  # later than any sweep
@@ -145,7 +147,6 @@ def test_a_run_that_is_not_finished_keeps_what_it_needs(secrets: Secrets, begin:
     assert secrets.get("token") == "made-up-one"
 
 
-@pytest.mark.external
 def test_a_migration_that_replaced_the_value_cannot_bring_it_back(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:

@@ -14,6 +14,8 @@ from harness.command_line import CommandLine
 
 from .workshop import NEXT, OTHER, SECRET, commit, import_files, read_manifest, run_env, write
 
+pytestmark = pytest.mark.external
+
 STRANGER = 65_534
 needs_root = pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root gives files away")
 
@@ -39,7 +41,6 @@ def _add_worktree(shop: CommandLine) -> CommandLine:
     return feature
 
 
-@pytest.mark.external
 def test_a_worktree_inside_the_checkout_is_imported_by_itself(tmp_path: Path) -> None:
     shop = _enter(tmp_path / "shop")
     feature = _add_worktree(shop)
@@ -48,7 +49,6 @@ def test_a_worktree_inside_the_checkout_is_imported_by_itself(tmp_path: Path) ->
     assert "members" not in read_manifest(shop)["project"]
 
 
-@pytest.mark.external
 def test_an_import_that_was_undone_leaves_nothing_stored(tmp_path: Path) -> None:
     feature = _add_worktree(_enter(tmp_path / "shop"))
     manifest = feature.directory / "factorywager.toml"

@@ -12,6 +12,8 @@ from harness.command_line import CommandLine
 
 from .workshop import OTHER, SECRET, find_reference, import_files, read, run_env, write
 
+pytestmark = pytest.mark.external
+
 PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
 ENV = f"API_TOKEN={SECRET}\nPORT=3000\n"
 LATEST = "Zr5Tb8Kc1Vm6Hx3Qd9Fw"

@@ -15,6 +15,8 @@ from factorywager.stores.google.store import GoogleStore
 from factorywager.stores.store import Terms
 from harness.mocks.google import SecretManager, refusal
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.google"
 PARENT = "projects/made-up/secrets"
 
@@ -111,7 +113,6 @@ def test_a_token_that_is_not_known(store: GoogleStore, monkeypatch: pytest.Monke
         secrets.get(SERVICE, "token")
 
 
-@pytest.mark.external
 def test_without_credentials(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     monkeypatch.delenv("CLOUDSDK_AUTH_ACCESS_TOKEN", raising=False)
     monkeypatch.setenv("GOOGLE_APPLICATION_CREDENTIALS", str(tmp_path / "none.json"))
@@ -134,7 +135,6 @@ def test_what_one_may_not_do_is_known(secrets: Secrets, store: GoogleStore, serv
         server.withheld.clear()
 
 
-@pytest.mark.external
 def test_a_service_account_and_who_pays(
     server: SecretManager, store: GoogleStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from factorywager.testing import StoreConformance
+
+pytestmark = pytest.mark.external
 
 
 class TestOnePassword(StoreConformance):

@@ -16,6 +16,8 @@ from factorywager.stores.openbao.store import OpenBaoStore
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.web_server import DELAY, WebServer
 
+pytestmark = pytest.mark.external
+
 SERVICE = "com.example.odd"
 
 # The engine is there, and everything else is as odd as this.
@@ -154,7 +156,6 @@ def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) ->
     assert len(server.requests) == 1
 
 
-@pytest.mark.external
 def test_a_value_that_was_stored_without_an_answer_is_not_denied(
     server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -9,6 +9,8 @@ import pytest
 from factorywager.stores.team.store import TeamStore
 from factorywager.testing import StoreConformance
 
+pytestmark = pytest.mark.external
+
 
 class TestTeam(StoreConformance):
     @pytest.fixture

@@ -30,6 +30,8 @@ from harness.command_line import CommandLine
 from harness.process import eventually
 from stores.vault.workshop import VaultStore, admin, ask, put, read, run, terms
 
+pytestmark = pytest.mark.external
+
 PHRASE = "made up phrase of several wörds"
 KEY_FILE, PASSPHRASE_FILE = "FACTORYWAGER_VAULT_KEY_FILE", "FACTORYWAGER_VAULT_PASSPHRASE_FILE"
 MODE = "FACTORYWAGER_VAULT_MODE"

@@ -23,6 +23,8 @@ from harness.forks import die_at_line, fork, status_of
 from harness.plugin.repeats import stride
 from stores.vault.workshop import SERVICE, VaultStore, admin, ask, database, problems, put, read, run, terms
 
+pytestmark = pytest.mark.external
+
 VALUES = {f"entry-{number:03}": f"made-up-{number}" * (300 if number % 40 == 0 else 1) for number in range(120)}
 PHRASE = "made up phrase"
 ENTRIES_PAGE, VERSIONS_PAGE = 4, 5  # where the two tables begin

@@ -26,6 +26,8 @@ from harness.forks import fork, status_of
 from harness.timing import GRACE
 from stores.vault.workshop import SERVICE, VaultStore, admin, database, problems, put, read, run, terms
 
+pytestmark = pytest.mark.external
+
 CREW = Path(__file__).with_name("crew.py")
 MANY = 8
 

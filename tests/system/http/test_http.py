@@ -28,6 +28,8 @@ from harness.servers.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, Authorit
 from harness.timing import GRACE, under
 from harness.web_request import AMPLE, OK, SECRET, SHORT, flow, get, once, refused, says
 
+pytestmark = pytest.mark.external
+
 # --- replies ------------------------------------------------------------------------------------------
 
 

@@ -14,6 +14,8 @@ from factorywager.system.http import HttpClient
 from harness.servers.web_server import Authority
 from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
 
+pytestmark = pytest.mark.external
+
 
 def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
