@@ -45,7 +45,7 @@ LATER: Final[dict[str, tuple[str, ...]]] = {
     "mixed: database names in a project": ("get db-password", ENTRIES),
 }
 
-# The scripts that every run of CI has; it samples the others.
+# The scripts that CI runs; the others are `long`.
 ALWAYS: Final = (
     "names: with a project's service",
     "names: plain, in a project",

@@ -1,1 +1,1 @@
-"""Hooks of the test run: seeds, sampling, the quick selection and reruns."""
+"""Hooks of the test run: seeds, repetitions, the quick selection and reruns after a crash."""
