@@ -93,7 +93,7 @@ IN_APP = {"WEB_SECRET apps/web": NEW}
 MATE_SETS = f"mate {set_value('API_TOKEN --store team', MATES)}"
 MATE_SETS_PRODUCTION = f"mate {set_value('API_TOKEN --store team --profile production', MATES)}"
 
-# The cases of the first table of each pair run in every CI run; the others are sampled.
+# The cases of the first table of each pair run in every CI run; the others are `long`.
 ALONE = {
     "missing": Case(["fw delete API_TOKEN"], "fw run -- true", "is missing", {"API_TOKEN": NEW}),
     "missing in a profile": Case(
