@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import subprocess
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, redirect_stderr
 from io import StringIO
+from unittest.mock import patch
 
 from factorywager.cli.main import main
 
@@ -16,6 +18,7 @@ from .command_line import Done
 def run_in_process(words: Sequence[str], stdin: str = "") -> Done:
     """The program uses the descriptors of standard input and output, so files take their place."""
     with ExitStack() as stack, redirect_stderr(StringIO()) as err:
+        stack.enter_context(patch("factorywager.cli.secrets.editor._run_editor", _run_editor))
         for number in (0, 1):
             saved = os.dup(number)
             stack.callback(os.close, saved)
@@ -24,3 +27,8 @@ def run_in_process(words: Sequence[str], stdin: str = "") -> Done:
         os.pwrite(0, stdin.encode(), 0)
         status = main(words)
         return Done(status, os.pread(1, os.fstat(1).st_size, 0), err.getvalue())
+
+
+def _run_editor(argv: Sequence[str], environment: Mapping[str, str], folder: str) -> int:
+    """Return the wait status. The real function waits for SIGCHLD, which another thread of pytest may take."""
+    return subprocess.run(argv, env={**environment, "TMPDIR": folder}, timeout=60, check=False).returncode << 8

@@ -102,11 +102,11 @@ def test_the_loop_turns_while_git_keeps_the_scan_waiting(
 
 def _holding(value: bytes) -> int:
     """How many stretches of locked memory hold the value."""
-    buffers = [each for each in gc.get_objects() if isinstance(each, LockedBuffer) and each._view is not None]
+    # isinstance() would evaluate the lazy objects of other tests, such as Django's settings.
+    buffers = [each for each in gc.get_objects() if issubclass(type(each), LockedBuffer) and each._view is not None]
     return sum(value in bytes(each.view) for each in buffers)
 
 
-@pytest.mark.smoke
 @pytest.mark.long
 @linux
 def test_a_canceled_scan_leaves_no_program_no_descriptor_and_no_value(

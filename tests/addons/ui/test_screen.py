@@ -160,8 +160,9 @@ def test_a_locked_store_names_the_command_that_opens_it() -> None:
 
 
 def _has_it(holder: object) -> bool:
+    """isinstance() would evaluate the lazy objects of other tests, such as Django's settings."""
     return any(
-        VALUE in each if isinstance(each, str) else not gc.is_tracked(each) and _has_it(each)
+        VALUE in each if issubclass(type(each), str) else not gc.is_tracked(each) and _has_it(each)
         for each in gc.get_referents(holder)
     )
 
@@ -173,7 +174,6 @@ def _holders() -> int:
     return sum(map(_has_it, gc.get_objects()))
 
 
-@pytest.mark.smoke
 @pytest.mark.long
 def test_a_value_is_shown_and_forgotten() -> None:
     app = screen()
