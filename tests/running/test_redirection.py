@@ -1,34 +1,30 @@
-"""`export` and `inject` write nothing to a file from which the project's values are read."""
+"""`export` and `inject` warn if the shell has emptied a file from which the project's values are read."""
 
 from __future__ import annotations
 
-from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
-from factorywager.errors import ArgumentValueError
 from factorywager.running import redirection
-from harness.command_line import CommandLine
-from migration.importing.workshop import SECRET, import_files, read, write
 from project.dotenv.checkout import PYTHON, Checkout
 
 _SOURCE = '[sources.old]\nkind = "file"\npath = "old.env"\n'
 
 
 @pytest.mark.parametrize(
-    ("name", "mode", "is_input"),
+    ("name", "mode", "is_warned"),
     [
         (".env", "w", True),
-        (".env", "a", True),
+        (".env", "a", False),
         (".env.staging", "w", True),
         ("old.env", "w", True),
         ("web/.env", "w", True),
         (".env.docker", "w", False),
     ],
 )
-def test_output_must_not_be_an_input(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, mode: str, is_input: bool
+def test_an_emptied_input_is_named(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, mode: str, is_warned: bool
 ) -> None:
     monkeypatch.chdir(tmp_path)
     shop = Checkout(tmp_path)
@@ -37,15 +33,8 @@ def test_output_must_not_be_an_input(
     shop.add(files, PYTHON, members=["web"], declare={"OLD": 'chain = ["old"]'}, toml=toml)
     shop.add({".env": "PORT=82"}, PYTHON, folder="web")
     resolver = shop.open(profiles="staging")
-    with open(name, mode) as output, pytest.raises(ArgumentValueError) if is_input else nullcontext():
+    warnings: list[str] = []
+    with open(name, mode) as output:
         monkeypatch.setattr(redirection, "STDOUT", output.fileno())
-        redirection.reject_redirection_to_input(resolver, "-o {}")
-
-
-@pytest.mark.external
-@pytest.mark.parametrize("line", ["export --secrets --format dotenv", "inject template"])
-def test_command_appends_nothing_to_the_dotenv_file(command: CommandLine, line: str) -> None:
-    import_files(command, {".env": f"API_TOKEN={SECRET}\nPORT=80\n"})
-    write(command, {"template": "PORT={{ PORT }}\n"})
-    before = read(command, ".env")
-    assert (command.shell(f"fw {line} >> .env").status, read(command, ".env")) == (2, before)
+        redirection.warn_of_emptied_input(resolver, warnings.append)
+    assert [name in text for text in warnings] == [True] * is_warned

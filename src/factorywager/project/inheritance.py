@@ -3,8 +3,8 @@
 There are two exceptions, both within one project.  What the user chose for the outer command (a profile, a store, an
 env file or a reference) still applies.  And a value that cannot be read again, such as a protected one, is reused.
 
-The steps of a CI job are not nested, so each selects its own profile.  A step that has the same profile, but not the
-earlier step's store or key, takes the exported values for its own.
+The same goes for what an earlier step of a CI job has exported.  A later step may lack that step's store or key, so
+it reads the values again only if it selects another profile, or has the same profile, store and key.
 """
 
 from __future__ import annotations
@@ -87,7 +87,8 @@ class InheritedEnvironment:
             kind, service, choice, _ = self.origins.setdefault(name, origin)
             is_related = project is not None and _is_related(project, name, service)
             if choice.startswith(STEP_PREFIX):
-                still_applies = choice != step and choice.rpartition("/")[0] == step.rpartition("/")[0]
+                has_same_profiles = choice.rpartition("/")[0] == step.rpartition("/")[0]
+                still_applies = choice != step and (has_same_profiles or not settings.profiles)
             else:
                 still_applies = bool(choice) and not (current or settings.profiles)
             if is_related and (kind == KIND_EXPLICIT or still_applies):

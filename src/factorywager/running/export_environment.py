@@ -13,12 +13,13 @@ if TYPE_CHECKING:
 
 
 def list_callers_settings(resolver: Resolver, selection: VariableSelection) -> list[str]:
-    """Return the selected settings, declared or not, for which `run` would use the caller's value."""
+    """Return the selected settings, declared or not, that the caller has set, and not an earlier export."""
     declared = [name for name in selection.declared if not resolver.manifest.declarations[name].secret]
-    return [
+    names = [
         *(name for name in declared if resolver.dotenv.read_caller_value(name) is not None),
         *(name for name in selection.settings if name in resolver.environment),
     ]
+    return [name for name in names if not (resolver.is_nested and name in resolver.inheritance.origins)]
 
 
 def list_earlier_variables(resolver: Resolver, selection: VariableSelection, *, with_secrets: bool) -> list[str]:

@@ -8,38 +8,34 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from ..cli.output import STDOUT
-from ..errors import ArgumentValueError
 from ..model.paths import format_path
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from ..project.resolver import Resolver
 
 
-def reject_redirection_to_input(resolver: Resolver, output_option: str) -> None:
-    """Check that standard output is not a file from which the project's values are read.
-
-    Args:
-        output_option: what to use instead, with ``{}`` for the file.
-
-    Raises:
-        ArgumentValueError: it is such a file.
-    """
+def stat_redirected_file() -> os.stat_result | None:
+    """Return the status of standard output, if that is a regular file."""
     try:
         output = os.fstat(STDOUT)
     except OSError:
-        return
-    if not stat.S_ISREG(output.st_mode) or (path := _find_input(resolver, output)) is None:
-        return
-    name = format_path(path)
-    instead = f"use `{output_option.format(name)}` instead of redirecting"
-    if output.st_size:
-        raise ArgumentValueError(f"cannot append to {name}, because the values are read from it", hint=instead)
-    raise ArgumentValueError(
-        f"the shell emptied {name} before fw could read its settings, so nothing was written",
-        hint=f"if it had settings, restore them first (your stored secrets are unchanged); then {instead}",
-    )
+        return None
+    return output if stat.S_ISREG(output.st_mode) else None
+
+
+def warn_of_emptied_input(resolver: Resolver, warn: Callable[[str], None]) -> None:
+    """Warn if standard output is an empty file from which the project's values are read.
+
+    It may also be a new file, as in a fresh clone, and then nothing is lost.
+    """
+    output = stat_redirected_file()
+    if output and not output.st_size and (path := _find_input(resolver, output)):
+        warn(
+            f"the shell emptied {format_path(path)} before fw could read it, so any settings that it had are lost; "
+            "to keep them, use `-o FILE --force` instead of `>`"
+        )
 
 
 def _find_input(resolver: Resolver, output: os.stat_result) -> str | None:

@@ -75,11 +75,13 @@ def test_a_value_that_stays_does_not_shield_a_later_one(projects: Repository) ->
         ("shop", {"profile": "production", "store": "vault"}, REUSABLE),
         ("shop", {"profile": "production"}, OWN),
         ("shop", {"profile": "test", "store": "vault"}, REPLACED),
-        ("shop", {}, REPLACED),
+        ("shop", {"profile": "default"}, REPLACED),
+        ("shop", {}, OWN),
         ("blog", {"profile": "production"}, REPLACED),
+        ("blog", {}, REPLACED),
     ],
 )
-def test_each_step_of_a_job_selects_its_own_profile(projects: Repository, folder, inner, expected) -> None:
+def test_a_step_keeps_an_export_unless_it_selects_a_profile(projects: Repository, folder, inner, expected) -> None:
     earlier = projects.open("shop", "production", "vault")
     enter_run(earlier, {"KEY": "exported"}, step=describe_step(earlier.manifest, earlier.settings))
     assert _classify(projects.open(folder, **inner).inheritance) == expected

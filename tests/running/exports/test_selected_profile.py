@@ -47,16 +47,23 @@ def _run_step(shop: CommandLine, options: str = "", **env: str) -> Done:
 
 
 @pytest.mark.long
-def test_each_step_of_a_job_has_its_own_profile(shop: CommandLine) -> None:
+def test_a_step_keeps_the_export_unless_it_selects_a_profile(shop: CommandLine) -> None:
     script = "SHOW; fw run -- SHOW; fw run --profile production -- SHOW"
     _run_step(shop)
     assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
     done = _run_step(shop, "--profile production")
-    assert "FACTORYWAGER_PROFILE" in done.err
     assert {*done.out.decode().split()} == {f"::add-mask::{value}" for value in (OTHER, _MAIL, _PAGER)}
-    assert _run_script(shop, script) == [_PRODUCTION, _DEVELOPMENT, _PRODUCTION]
-    assert "PAGER_TOKEN, REGION" in _run_step(shop).err
+    assert _run_script(shop, script) == [_PRODUCTION] * 3
+    assert _run_script(shop, "fw run --profile default -- SHOW") == [_DEVELOPMENT]
+    assert "PAGER_TOKEN, REGION" in _run_step(shop, "--profile default").err
     assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
+
+
+def test_a_later_export_does_not_mix_two_profiles(shop: CommandLine) -> None:
+    """If the job's store has the default profile's secrets, `export` gives those, as 1.5.0 did."""
+    _run_step(shop, "--profile production")
+    assert "replaces your own value of API_TOKEN" in _run_step(shop).err
+    assert [shop.env[name] for name in _NAMES[:3]] == _DEVELOPMENT[:3]
 
 
 def test_a_job_replaces_what_it_would_leave_to_the_loader(command: CommandLine) -> None:
@@ -72,8 +79,8 @@ def test_later_steps_need_not_have_the_store(shop: CommandLine) -> None:
     _run_step(shop, "--profile production --store vault")
     assert b"vault".hex() not in shop.env[DELIVERED_VARIABLE]  # the runner prints the variable
     shop.env["FACTORYWAGER_STORE"] = "memory"
-    assert _run_script(shop, "fw run --profile production -- SHOW") == [_PRODUCTION]
-    assert shop("run", "--", "true").status == 3
+    assert _run_script(shop, "fw run --profile production -- SHOW; fw run -- SHOW") == [_PRODUCTION] * 2
+    assert shop("run", "--profile", "default", "--", "true").status == 3
 
 
 @pytest.mark.long
@@ -133,21 +140,11 @@ def test_inherited_secrets_are_named(shop: CommandLine) -> None:
     assert "MAIL_TOKEN" not in shop(*words).err + shop(*words, "--secrets", "--except", "MAIL_TOKEN").err
 
 
-@pytest.mark.parametrize(
-    ("line", "message"),
-    [
-        ("export --secrets --format dotenv > .env", "the shell emptied .env "),
-        ("export --profile production > .env.production", "-o .env.production --force"),
-        ("export --secrets --format dotenv >> .env", "cannot append to .env"),
-        ("inject template --profile production > .env.production", "--output .env.production"),
-    ],
-)
-def test_redirecting_to_a_dotenv_file_is_an_error(shop: CommandLine, line: str, message: str) -> None:
+@pytest.mark.parametrize(("line", "status"), [("export --secrets --format dotenv", 0), ("inject template", 3)])
+def test_redirecting_to_a_dotenv_file_warns_of_its_settings(shop: CommandLine, line: str, status: int) -> None:
     write(shop, {"template": "DB_HOST={{ DB_HOST }}\n"})
-    name = line.rsplit(maxsplit=1)[-1]
-    expected = read(shop, name) if ">>" in line else ""
-    done = shop.shell(f"factorywager {line}")
-    assert (done.status, message in done.err, read(shop, name)) == (2, True, expected), done.err
+    done = shop.shell(f"factorywager {line} > .env")
+    assert (done.status, "the shell emptied .env " in done.err) == (status, True), done.err
 
 
 @pytest.mark.long

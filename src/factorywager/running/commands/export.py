@@ -7,8 +7,9 @@ Secrets are printed only with `--secrets`, and to a terminal only with `--force`
 just the settings, such as PORT: those that `fw import` left in .env, and those declared with `secret = false`.
 `--output` writes to a new private file instead. `--unset` prints the commands that remove the variables.
 
-The shell and CI formats skip settings that you have set yourself. With `--secrets`, the shell formats and `github` also
-skip variables that your dotenv loader decides on, as `fw run` does. They replace the variables of an earlier export.
+The CI formats skip settings that you have set yourself, and so do the shell formats unless they go to a file. With
+`--secrets`, the shell formats and `github` also skip variables that your dotenv loader decides on, as `fw run` does.
+They replace the variables of an earlier export.
 
 `--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
 `--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
@@ -31,8 +32,7 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...model.msys import build_msys_exclusions
-from ...model.settings import PROFILE
-from ...project.delivery_record import EXTENDED_VARIABLES, describe_step
+from ...project.delivery_record import EXTENDED_VARIABLES, STEP_PREFIX, describe_step
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import reveal_and_wipe
 from ..export_environment import list_callers_settings, list_earlier_variables
@@ -40,7 +40,7 @@ from ..exports import logins
 from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
 from ..exports.reserved_names import describe_reserved, select_reserved
-from ..redirection import reject_redirection_to_input
+from ..redirection import stat_redirected_file, warn_of_emptied_input
 from ..selection import VariableSelection
 from .export_file import write_output
 
@@ -89,7 +89,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     if options.output is not None and options.json:
         raise ArgumentValueError("--output cannot be used with --json", hint="use --format json")
     with closing(_open_resolver(session)) as resolver:
-        reject_redirection_to_input(resolver, "-o {} --force")
+        warn_of_emptied_input(resolver, session.output.warning)
         selection = VariableSelection(resolver, options.scope, options.only, options.besides)
         for warning in selection.warnings:
             session.output.warning(warning)
@@ -106,7 +106,7 @@ def _open_resolver(session: Session) -> Resolver:
     resolver = current.create_resolver(session, current.project(session))
     if resolver.is_nested and not session.settings.profiles:
         choices = {choice for _, _, choice, _ in resolver.inheritance.origins.values()}
-        if any(choice and not choice.startswith("store=") for choice in choices):
+        if any(choice and not choice.startswith(("store=", STEP_PREFIX)) for choice in choices):
             from ...project.inheritance import InheritedEnvironment
 
             settings = session.settings.under(profile=DEFAULT_PROFILE)
@@ -119,7 +119,7 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
     resolver = selection.resolver
     manifest = resolver.manifest
     session.allow_protected()
-    keeps_settings = _sets_environment(options) or (options.format == _GITLAB and not options.json)
+    keeps_settings = _keeps_callers_settings(options)
     kept = list_callers_settings(resolver, selection) if keeps_settings else []
     earlier = []
     if _sets_environment(options):
@@ -200,6 +200,13 @@ def _sets_environment(options: Options) -> bool:
     """Whether the output changes this command's own environment, in a shell or in the later steps of a job."""
     is_shell = options.format in EXPORTS and EXPORTS[options.format].unset is not None
     return options.format == _GITHUB or (is_shell and not options.json)
+
+
+def _keeps_callers_settings(options: Options) -> bool:
+    """Whether the output is for this shell or job. A shell script in a file may be for another machine."""
+    if options.format in (_GITHUB, _GITLAB):
+        return not options.json
+    return _sets_environment(options) and options.output is None and not stat_redirected_file()
 
 
 def _build_record(
@@ -371,10 +378,5 @@ def _export_to_github(
     else:
         raise ArgumentValueError(
             "GITHUB_ENV is not set", hint="use --format github only in a step of a GitHub Actions job"
-        )
-    if len(selection.resolver.manifest.profiles) > 1 and session.settings.find(PROFILE)[1] == "flag":
-        session.output.note(
-            "Later `fw` commands use their own profile. To select this one for all of them, set "
-            f"{PROFILE.variable} in the job's `env`."
         )
     return github.format_masks({name: variables[name] for name in secret if name in variables})

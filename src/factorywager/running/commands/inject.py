@@ -137,12 +137,12 @@ def _resolve_variables(
     from ...project.delivery import list_deliverable
     from ...project.manifest.problem import suggest_similar
     from ...project.outcome import reveal_and_wipe
-    from ..redirection import reject_redirection_to_input
+    from ..redirection import warn_of_emptied_input
     from ..selection import collect_blanks
 
     manifest = current.project(session).manifest
     if not manifest.declarations.keys() >= {*variables}:  # the others are settings
-        reject_redirection_to_input(current.resolver(session), "--output {}")
+        warn_of_emptied_input(current.resolver(session), session.output.warning)
     known = list_deliverable(manifest, "get", options.scope)
     known += current.resolver(session).list_settings() if options.scope is None else ()
     unknown = [slot for slot in slots if slot.target in variables and slot.target not in known]
