@@ -46,8 +46,7 @@ class RotationBase(ServiceBoundBase):
             leaked: the old value is compromised, so revoke it immediately and end its open sessions.
             options: driver options that describe the target. The error for an unknown option lists the valid ones.
             ask: a function that asks the user for the new value, for the ``by-hand`` driver. It blocks the event loop.
-            ignore_hosts: revoke a value although `fw push` has sent it to a host. Otherwise the rotation waits for the
-                next push, or raises `ConflictError` if the target cannot accept both values.
+            ignore_hosts: issue no `BestPracticeWarning` if a value that `fw push` has sent to a host stops working.
 
         Raises:
             NotFoundError: the secret does not exist.

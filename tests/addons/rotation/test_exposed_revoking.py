@@ -395,7 +395,7 @@ def test_status_names_a_rotation_that_waits_for_a_host(load, name):
     team = load()
     user = getattr(team, name)
     user.push()
-    assert user.fw(f"rotate API_KEY {PRODUCTION}").status == NEEDS_ATTENTION
+    assert user.answer(f"rotate API_KEY {PRODUCTION}", "n").status == NEEDS_ATTENTION
     done = user.fw("status")
     assert "--resume" in done.err
 

@@ -15,9 +15,15 @@ from addons.push.test_branches import git
 from factorywager.addons.rotation import deployed_values, host_guard
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers import command as command_driver
-from factorywager.addons.rotation.host_guard import HostGuard, HostInUseError, Revocation
+from factorywager.addons.rotation.host_guard import HostGuard, Revocation
 from factorywager.blocking import Rotation, Secrets
-from factorywager.errors import CanceledError, InteractionRequiredError, SecretReleasedError, UnavailableError
+from factorywager.errors import (
+    BestPracticeWarning,
+    CanceledError,
+    InteractionRequiredError,
+    SecretReleasedError,
+    UnavailableError,
+)
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import PrivateKey
 from factorywager.model import Ref, Secret
@@ -283,8 +289,14 @@ def test_a_foreign_value_never_replaces_the_hosts_unasked(origin, fingerprint, p
     assert deployed.may_send == may_send
 
 
-def test_the_old_value_stays_valid_until_the_push(shop, target):
+def start_and_wait(shop):
+    """Rotate at a terminal, and decline to revoke the old value, like every later question."""
+    shop.use_terminal(lambda: False)
     shop.fw(START, 22)
+
+
+def test_the_old_value_stays_valid_until_the_push(shop, target):
+    start_and_wait(shop)
     for line in (f"{ROTATE} --resume --no-wait", f"{DUE} --quiet", DUE):
         shop.fw(line, 22)
         assert (target.valid, "Example" in shop.messages) == ({OLD, NEW}, True)
@@ -295,7 +307,13 @@ def test_the_old_value_stays_valid_until_the_push(shop, target):
 
 @pytest.mark.parametrize(
     ("option", "reply", "status", "valid"),
-    [("--yes", None, 0, {NEW}), ("", True, 0, {NEW}), ("", False, 22, {OLD, NEW}), ("--dry-run", None, 0, {OLD})],
+    [
+        ("", None, 0, {NEW}),
+        ("--yes", False, 0, {NEW}),
+        ("", True, 0, {NEW}),
+        ("", False, 22, {OLD, NEW}),
+        ("--dry-run", None, 0, {OLD}),
+    ],
 )
 def test_the_user_is_told_of_the_host_and_decides(shop, target, option, reply, status, valid):
     if reply is not None:
@@ -315,7 +333,7 @@ def test_each_dry_run_names_the_host(shop, target):
     make_due(shop)
     shop.fw(f"{DUE} --dry-run")
     assert "Example" in shop.messages
-    shop.fw(START, 22)
+    start_and_wait(shop)
     for line in (DUE, f"{ROTATE} --resume"):
         shop.fw(f"{line} --dry-run")
         assert "Example" in shop.messages
@@ -327,8 +345,8 @@ def test_each_dry_run_names_the_host(shop, target):
 def test_a_value_that_would_end_at_once_is_not_rotated(shop, target, facts):
     target.facts = facts
     make_due(shop)
-    for line in (START, DUE):
-        shop.fw(line, 22)
+    shop.fw(DUE, 22)
+    start_and_wait(shop)
     assert (target.valid, json.loads(shop.fw(f"{ROTATE} --status --json"))["rotations"]) == ({OLD}, [])
 
 
@@ -337,12 +355,12 @@ def test_an_interrupted_rotation_asks_again_before_it_replaces(shop, target, fac
     target.facts, target.mint = facts, fail(UnavailableError)
     shop.fw(f"{START} --yes", UnavailableError.exit_status)
     del target.mint
-    shop.fw(f"{ROTATE} --resume", 22)
+    shop.fw(DUE, 22)
     assert target.valid == valid
 
 
 def test_a_value_that_no_target_ends_needs_no_push_first(shop, target):
-    shop.fw(START, 22)
+    start_and_wait(shop)
     target.valid.remove(OLD)
     shop.fw(f"{ROTATE} --resume")
     shop.fw(f"{ROTATE} --driver generated")
@@ -358,7 +376,7 @@ def test_a_leaked_value_ends_without_waiting_for_a_host(shop, target, facts):
 
 def test_a_target_that_cannot_be_asked_waits_for_the_host(shop, target):
     target.facts, target.verify = Facts(overlap=True, answers=False), lambda _: answer(result=False)
-    shop.fw(START, 22)
+    start_and_wait(shop)
     assert target.valid == {OLD, NEW}
 
 
@@ -369,7 +387,7 @@ def test_a_value_that_the_user_revokes_by_hand_needs_no_push(shop, target):
 
 
 def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
-    shop.fw(START, 22)
+    start_and_wait(shop)
     shop.fw(f"{ROTATE} --undo")
     shop.fw(START, 22)
     shop.push()
@@ -377,16 +395,25 @@ def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
     assert target.valid == {OLD, NEW}
 
 
-def test_the_library_waits_unless_it_ignores_the_hosts(shop, target):
+@pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
+def test_a_script_rotates_and_undoes_with_a_warning(shop, target, facts):
+    target.facts = facts
+    for line, value in ((START, NEW), (f"{ROTATE} --undo", OLD)):
+        shop.fw(line)
+        assert "in use on Example" in shop.messages
+        shop.push()
+        assert (target.valid, shop.host) == ({value}, {"KEY": value})
+
+
+@pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
+def test_the_library_warns_unless_it_ignores_the_hosts(shop, target, facts):
+    target.facts = facts
     with Secrets(service=PRODUCTION) as secrets:
         rotation = Rotation(secrets)
-        assert rotation.rotate("key", "command").state == "draining"
-        assert rotation.resume("key", waits=False).state == "draining"
+        with pytest.warns(BestPracticeWarning, match="Example"):
+            assert rotation.rotate("key", "command").state == "done"
         shop.push()
-        with pytest.raises(HostInUseError):
-            rotation.undo("key")
-        assert target.valid == {OLD, NEW}
-        rotation.undo("key", ignore_hosts=True)
+        rotation.undo("key", ignore_hosts=True)  # pytest makes a warning an error
     assert target.valid == {OLD}
 
 
@@ -406,11 +433,11 @@ def test_an_undo_to_an_exposed_value_names_the_host(shop, target):
     assert "undone value" in shop.messages
 
 
-def test_secret_revoke_waits_until_the_host_has_the_new_value(shop):
+def test_secret_revoke_asks_about_the_host_only_at_a_terminal(shop):
     shop.push()
     shop.store(key=NEW)
     shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
-    assert ("Example" in shop.messages, "--done" in shop.messages) == (True, False)
-    shop.push()
+    assert ("Example" in shop.messages, "--done" in shop.messages) == (True, True)
+    shop.use_terminal(lambda: False)
     shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
-    assert "--done" in shop.messages
+    assert "nothing was revoked" in shop.messages

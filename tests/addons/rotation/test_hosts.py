@@ -4,24 +4,19 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from pathlib import Path
 
 import pytest
 
 from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
 from harness.colleagues import LIVE, Colleague
+from harness.command_line import Done
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
 ROTATE = f"rotate API_KEY {PRODUCTION}"
 TIMER = f"rotate --due --quiet {PRODUCTION}"  # as `--install-timer` has always written it
 HOST = "(profile production)"
-_LIBRARY = """
-from factorywager.blocking import Rotation, Secrets
-rotation = Rotation(Secrets(service="{service}"))
-print(*(rotation.resume("{name}", waits=False, ignore_hosts=each).state for each in (False, True)))
-"""
 
 
 @pytest.fixture
@@ -48,6 +43,14 @@ def make_due(shop: Offboarding) -> None:
     shop.alice.do(f"allow {PRODUCTION}")
 
 
+def rotate_by_timer(shop: Offboarding) -> Done:
+    """Start a rotation that waits for the host."""
+    make_due(shop)
+    done = shop.alice.fw(TIMER)
+    assert (done.status, LIVE in shop.valid) == (22, True), done
+    return done
+
+
 def read_records(user: Colleague) -> list[Path]:
     return [path for path in user.home.rglob("*.json") if "pushes" in path.parts]
 
@@ -57,8 +60,7 @@ def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> 
     alice = shop.alice
     done = alice.fw(f"{ROTATE} --dry-run")
     assert (done.status, HOST in done.err) == (0, True), done
-    done = alice.fw(ROTATE)
-    assert (done.status, HOST in done.err, "Rotated" in done.err) == (22, True, False), done
+    assert answer(alice, ROTATE, ("anyway?", "n"))[0] == 22
     assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}").err
     assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}").err
     shown = json.loads(alice.fw(f"rotate --due --json {PRODUCTION}").out)
@@ -71,41 +73,32 @@ def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> 
     assert "is waiting" not in alice.fw("status").err
 
 
-@pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "library"])
+@pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "script"])
 def test_ways_to_go_on_without_a_push(shop: Offboarding, way: str) -> None:
     alice = shop.alice
-    alice.do(f"{ROTATE} --overlap 1h")
+    done = rotate_by_timer(shop)
     resume = f"{ROTATE} --resume --no-wait"
-    done = alice.fw(resume)
-    assert (done.status, LIVE in shop.valid) == (22, True), done
     if way == "hint":
         follow(alice, done.err, "--yes")
     elif way == "forget":
         alice.do(f"push command --forget {PRODUCTION}")
-        alice.do(resume)
+        alice.do(TIMER)
     elif way == "terminal":
         assert (answer(alice, resume, ("anyway?", "n"))[0], LIVE in shop.valid) == (22, True)
         assert answer(alice, resume, ("anyway?", "y"))[0] == 0
     elif way == "leaked":
         alice.do(f"{ROTATE} --leaked")
     else:
-        (row,) = json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]
-        assert alice.start(sys.executable, "-c", _LIBRARY.format(**row)).out == b"draining done\n"
+        alice.do(resume)
     assert shop.valid == {read_value(alice)}
-
-
-def test_yes_keeps_a_script_going(shop: Offboarding) -> None:
-    done = shop.alice.fw(f"{ROTATE} --yes")
-    assert (done.status, "may still be in use" in done.err, LIVE in shop.valid) == (0, True, False), done
 
 
 def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) -> None:
     alice = shop.alice
     (shop.root / "single").touch()
     make_due(shop)
-    for line in (TIMER, ROTATE):
-        done = alice.fw(line)
-        assert (done.status, shop.valid, read_value(alice), HOST in done.err) == (22, {LIVE}, LIVE, True), done
+    done = alice.fw(TIMER)
+    assert (done.status, shop.valid, read_value(alice), HOST in done.err) == (22, {LIVE}, LIVE, True), done
     assert json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"] == []
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}
@@ -135,10 +128,7 @@ def test_the_root_waits_for_the_host_of_an_app(shop: Offboarding) -> None:
     (alice.directory / "factorywager.toml").write_text("[secrets]\nAPI_KEY = {}\n")
     shop.push(alice)
     alice.directory = root
-    alice.do(f"allow {PRODUCTION}")
-    done = alice.fw(ROTATE)
-    assert (done.status, LIVE in shop.valid) == (22, True), done
-    follow_push(alice, done.err)
+    follow_push(alice, rotate_by_timer(shop).err)
     assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
 
 
@@ -146,16 +136,16 @@ def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) ->
     alice = shop.alice
     for line in (f"{ROTATE} --overlap 1h", f"{ROTATE} --undo", f"{ROTATE} --overlap 1h", "push --yes"):
         alice.do(line)
-    done = alice.fw(f"{ROTATE} --undo")
-    assert (done.status, shop.valid) == (22, {LIVE, shop.deployed}), done
-    follow(alice, done.err, "--yes")
+    assert answer(alice, f"{ROTATE} --undo", ("anyway?", "n"))[0] == 22
+    assert shop.valid == {LIVE, shop.deployed}
+    alice.do(f"{ROTATE} --undo")
     alice.do("push --yes")
     assert (shop.valid, shop.deployed) == ({LIVE}, LIVE)
 
 
 def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> None:
     alice = shop.alice
-    assert alice.fw(ROTATE).status == 22
+    rotate_by_timer(shop)
     (shop.root / "down").touch()
     assert alice.fw("push --yes").status != 0
     assert alice.fw(TIMER).status == 22
@@ -167,7 +157,8 @@ def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> N
 
 def test_it_waits_outside_of_the_project_too(shop: Offboarding) -> None:
     alice = shop.alice
-    (row,) = json.loads(alice.fw(f"{ROTATE} --json").out)["rotations"]
+    rotate_by_timer(shop)
+    (row,) = json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]
     alice.directory = alice.home
     timer = f"rotate --due --service {row['service']}"
     done = alice.fw(timer)
@@ -184,28 +175,27 @@ def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store
     carol.git("pull -q")
     carol.do(f"allow {PRODUCTION}")
     carol.do(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
-    done = carol.fw(ROTATE)
-    assert (done.status, LIVE in shop.valid) == (22, True), done
-    assert (carol.fw(f"rotate --resume {PRODUCTION}").status, LIVE in shop.valid) == (22, True)
+    for line in (ROTATE, f"rotate --resume {PRODUCTION}"):
+        exit_status, output = answer(carol, line, ("anyway?", "n"))
+        assert (exit_status, LIVE in shop.valid) == (22, True), output
     status = carol.fw(f"status {store}").err
     assert "API_KEY is waiting" in status
-    follow_push(carol, done.err)
+    follow_push(carol, output)
     follow(carol, status, "--resume")
     assert shop.valid == {shop.deployed}
 
 
-def test_a_protected_value_is_waited_for(shop: Offboarding) -> None:
+def test_the_host_of_a_protected_value_is_named(shop: Offboarding) -> None:
     alice = shop.alice
     alice.prepare_protection()
     alice.do(f"protect API_KEY {PRODUCTION}")
     alice.do("push --yes")
-    assert (alice.fw(ROTATE).status, LIVE in shop.valid) == (22, True)
+    assert "in use on" in alice.fw(ROTATE).err
     alice.do("push --yes")
-    alice.do(f"{ROTATE} --resume")
     assert shop.valid == {shop.deployed}
 
 
-def test_an_inherited_and_a_composed_value_are_waited_for(shop: Offboarding) -> None:
+def test_the_host_of_an_inherited_and_composed_value_is_named(shop: Offboarding) -> None:
     alice = shop.alice
     alice.do(f"push command --forget {PRODUCTION}")
     with (alice.directory / "factorywager.toml").open("a") as file:
@@ -213,9 +203,8 @@ def test_an_inherited_and_a_composed_value_are_waited_for(shop: Offboarding) -> 
     alice.do("set TOKEN", LIVE)
     alice.do(f"push command {PRODUCTION} --only URL --yes -- {shop.root}/deploy {{name}}")
     done = alice.fw(f"rotate TOKEN --driver command --with command={shop.root}/open")
-    assert (done.status, LIVE in shop.valid) == (22, True), done
+    assert (done.status, "in use on" in done.err) == (0, True), done
     follow_push(alice, done.err)
-    alice.do("rotate --resume")
     (new,) = shop.valid
     assert new in (shop.root / "host/URL").read_text()
 
@@ -225,7 +214,7 @@ def test_a_dotenv_line_with_the_secret_is_waited_for(shop: Offboarding) -> None:
     with (alice.directory / ".env.production").open("a") as file:
         file.write("URL=https://app:${API_KEY}@example.com\n")
     alice.do("push --yes")
-    assert alice.fw(ROTATE).status == 22
+    rotate_by_timer(shop)
     alice.do("push --only API_KEY --yes")
     assert (alice.fw(TIMER).status, LIVE in shop.valid) == (22, True)
     alice.do("push --yes")
@@ -236,15 +225,6 @@ def test_values_that_no_host_loses_are_not_waited_for(shop: Offboarding) -> None
     alice = shop.alice
     alice.do("set API_KEY --yes", "other8Zt3Wq5Ly1Mc")
     (shop.root / "door/other8Zt3Wq5Ly1Mc").touch()
-    alice.do(f"rotate API_KEY --driver command --with command={shop.root}/open")
-    alice.do(f"{ROTATE} --driver generated")
-
-
-def test_secret_revoke_names_the_host_first(shop: Offboarding) -> None:
-    alice = shop.alice
-    alice.do(f"{ROTATE} --driver by-hand", "other8Zt3Wq5Ly1Mc")
-    revoke = f"secret revoke API_KEY {PRODUCTION}"
-    done = alice.fw(revoke)
-    assert (HOST in done.err, "nothing was revoked" in done.err) == (True, True), done
-    follow_push(alice, done.err)
-    assert "--done" in alice.fw(revoke).err
+    for line in (f"rotate API_KEY --driver command --with command={shop.root}/open", f"{ROTATE} --driver generated"):
+        done = alice.fw(line)
+        assert (done.status, "in use on" in done.err) == (0, False), done

@@ -210,9 +210,9 @@ def test_a_dry_run_of_undo_or_resume_changes_nothing(load, verb):
 def test_resume_keeps_the_overlap_and_the_host_s_value(load):
     team = load()
     team.alice.do(f"{ROTATE} --overlap 12h --store team")
-    for options in ("--yes", "--no-wait"):
-        team.alice.fw(f"rotate --resume {PRODUCTION} {options}")
-        assert LIVE in team.valid
+    team.alice.do(f"rotate --resume {PRODUCTION} --yes")
+    team.alice.answer(f"rotate --resume {PRODUCTION} --no-wait", "n")
+    assert LIVE in team.valid
     assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run").err
     assert PRODUCTION in team.alice.fw("rotate --resume").err
 

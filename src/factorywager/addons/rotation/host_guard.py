@@ -92,7 +92,6 @@ class HostGuard:
         if hosts and not self.decide(revocation, hosts):
             raise HostInUseError(
                 f"the stored value would stop working, and may be in use on {join_labels(hosts)}; nothing was changed",
-                hint="to accept that, pass ignore_hosts=True, and run `fw push` afterwards",
                 service=revocation.refs[0].service,
                 name=revocation.refs[0].name,
             )

@@ -9,18 +9,19 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ...api.results import RotationInfo
-from ...errors import NotFoundError
+from ...errors import BestPracticeWarning, NotFoundError, warn
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.settings import Settings
 from ...records.journal import Journal
 from .drivers import make
-from .host_guard import HostGuard
+from .host_guard import HostGuard, join_labels
 from .record import RotationRecord, describe_state
 from .rotations import Rotations, RotationTask
 
 if TYPE_CHECKING:
     from ...api.secrets_base import SecretsBase
+    from .host_guard import AffectedHost, Revocation
 
 T = TypeVar("T")
 
@@ -84,7 +85,7 @@ class ServiceRotations:
     ) -> Flow[T]:
         """Act under the lock of the store's rotations, and release it."""
         operations = self._secrets.operations
-        guard = None if ignore_hosts else HostGuard([(operations, None)], Settings.current(), lambda *_: False)
+        guard = None if ignore_hosts else HostGuard([(operations, None)], Settings.current(), _warn_of_hosts)
         rotations = Rotations(operations, make, os.environ, int(time.time()), ask=ask, guard=guard)
         try:
             return (yield from act(rotations))
@@ -100,6 +101,12 @@ class ServiceRotations:
         if not journals:
             raise NotFoundError("no rotation found for this secret", service=self._service, name=name)
         return journals[-1]
+
+
+def _warn_of_hosts(revocation: Revocation, hosts: Sequence[AffectedHost]) -> bool:
+    name = revocation.refs[0].name
+    warn(f"a value of {name} that {join_labels(hosts)} may use stops working; run `fw push`", BestPracticeWarning)
+    return True
 
 
 def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:

@@ -32,7 +32,7 @@ _QUESTIONS: Final = {"revoke": "Revoke it anyway?", "replace": "Rotate it anyway
 
 
 class HostQuestion:
-    """Asks at a terminal, goes on with ``--yes``, and otherwise waits. Get it with `Session.get_cached`.
+    """Waits with ``--due``, asks at a terminal, and otherwise warns and goes on. Get it with `Session.get_cached`.
 
     Attributes:
         waiting: for each entry whose step was not taken, the reason and the next step.
@@ -54,36 +54,30 @@ class HostQuestion:
             advice = "afterwards, the app needs a valid value there"
         elif revocation.action != "revoke":
             advice = f"afterwards, {advice}"
-        if session.dry_run or getattr(session.options, "yes", False):
-            session.output.warning(f"{problem}; {advice}")
+        is_due = getattr(session.options, "due", False)
+        is_agreed = session.dry_run or getattr(session.options, "yes", False)
+        if is_due and not is_agreed:
+            self._wait(revocation, problem, advice)
+            return False
+        session.output.warning(f"{problem}; {advice}")
+        if is_agreed or not session.can_prompt_at_terminal:
             return True
-        override = f"`{self._format_override(revocation)}`"
+        if session.prompts.confirm(f"{escape_text(label_secret(session, ref))}: {_QUESTIONS[revocation.action]}"):
+            return True
+        self.waiting[ref] = f"{problem}; {advice}"
+        return False
+
+    def _wait(self, revocation: Revocation, problem: str, advice: str) -> None:
+        """Report a step that a scheduled rotation does not take, because nobody would push the new value."""
+        session, ref = self._session, revocation.refs[0]
+        words = ("--resume", "--no-wait") if revocation.action == "revoke" or revocation.is_begun else ()
+        override = f"`{format_entry_command(session, 'rotate', ref, *words, '--yes')}`"
         if revocation.action == "revoke":
             hint = f"{advice}; to revoke it anyway, run {override}"
         else:
             hint = f"to accept the downtime, run {override}; {advice}"
-        if session.can_prompt_at_terminal and not getattr(session.options, "due", False):
-            session.output.warning(f"{problem}; {advice}")
-            if session.prompts.confirm(f"{escape_text(label_secret(session, ref))}: {_QUESTIONS[revocation.action]}"):
-                return True
-        elif session.output.quiet:  # a timer's log must say why it failed
+        if session.output.quiet:  # a timer's log must say why it failed
             session.output.error(ConflictError(problem, hint=hint))
         else:
             session.output.warning(f"{problem}; {hint}")
         self.waiting[ref] = f"{problem}; {hint}"
-        return False
-
-    def _format_override(self, revocation: Revocation) -> str:
-        session, options = self._session, self._session.options
-        command, ref = session.command, revocation.refs[0]
-        if command != "rotate":
-            return format_entry_command(session, "secret revoke", ref, "--yes")
-        if revocation.action == "undo":
-            words = ["--undo", *options.to_arguments(("force",))]
-        elif revocation.action == "revoke" or revocation.is_begun:
-            words = ["--resume", "--no-wait"]
-        else:
-            given = (word for key, value in getattr(options, "given", ()) for word in ("--with", f"{key}={value}"))
-            also = (word for name in getattr(options, "also", ()) for word in ("--also", name))
-            words = [*options.to_arguments(("driver",)), *given, *also]
-        return format_entry_command(session, command, ref, *words, "--yes")

@@ -8,8 +8,8 @@ the new value. `--driver by-hand` always does: you create the value at its issue
 Each step is recorded before it runs, so the target always accepts either the stored value or the value that `--undo`
 restores. Use `--resume` to continue an interrupted rotation, and `--undo` to roll back an interrupted or completed one.
 
-If `fw push` has sent the value to a host, it is not revoked until that host has the new one. At a terminal you are
-asked; otherwise the rotation waits, and exits with 22. `--yes` and `--leaked` go on regardless.
+If `fw push` has sent the value to a host that lacks the new one, you are asked before it is revoked. A script gets a
+warning instead. `--due` waits for the push, and exits with 22.
 
 `--due` is meant for scheduled jobs. It resumes unfinished rotations, then rotates the secrets that are due according
 to factorywager.toml.
@@ -99,7 +99,7 @@ class Options(DryRunOptions, ReadingOptions):
     yes: bool = flag(
         "--yes",
         "-y",
-        help="go on even if a host still uses the value; "
+        help="do not ask or wait if a host still uses the value; "
         "with --all or --exposed: only rotate the secrets that need no input without asking",
     )
     at: str | None = option(
