@@ -100,7 +100,38 @@ def test_a_name_that_github_would_change_is_rejected(name, is_rejected):
 @pytest.mark.parametrize("arguments", ["--repos a/b", "-v all", "--body x", "KEY", "--env"])
 def test_gh_gets_only_options_that_select_a_destination(arguments):
     with pytest.raises(ArgumentValueError):
-        make_host("github", arguments).check_arguments(None, None, ())
+        run(make_host("github", arguments).find_destination(None, None))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "owner", "sharing"),
+    [
+        ("--org acme --visibility all", "--org=acme", "--visibility=all"),
+        ("-oacme -r a,b -a dependabot", "--org=acme --app=dependabot", "--repos=a,b"),
+        ("-u --repos acme/shop", "--user=true", "--repos=acme/shop"),
+    ],
+)
+def test_only_a_write_says_who_may_read_a_shared_secret(arguments, owner, sharing):
+    host = make_host("github", arguments)
+    destination = run(host.find_destination(Client(host, None), None))
+    write, removal = (" ".join(call.arguments) for call in host.build_calls({"KEY": b"v", "OLD": None}))
+    assert (write, removal) == (f"secret set KEY {owner} {sharing}", f"secret delete OLD {owner}")
+    assert " ".join(host.build_list_call()).endswith(f"visibility {owner}")
+    for other in (
+        make_host("github", "--repo acme/shop"),
+        make_host("github", "--org other"),
+        make_host("github", owner),
+    ):
+        assert not destination.is_same(run(other.find_destination(Client(other, None), None)))
+
+
+@pytest.mark.parametrize(("arguments", "skipped"), [("--org acme", ["all", "selected"]), ("--org acme -v all", [])])
+def test_a_write_does_not_reset_who_may_read_a_secret(arguments, skipped):
+    host = make_host("github", arguments)
+    run(host.find_destination(Client(host, None), None))
+    kinds = ["all", "selected", "private"]
+    host.parse_listing([{"name": kind, "updatedAt": 1, "visibility": kind} for kind in kinds])
+    assert [name for name in (*kinds, "new") if host.find_change_problem(name)] == skipped
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from factorywager.errors import ArgumentValueError, ConflictError, CorruptError
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, TooLongError
 
 from .project import LIVE, MAIL, PRODUCTION, TEST
 from .wrangler_cases import CASES, TOML, Case, find_destination
@@ -79,11 +79,32 @@ def test_a_plain_variable_of_the_worker_is_not_replaced(tmp_path, arguments, ski
     assert [name for name in ("TOP", "OWN", "SECRET") if host.find_change_problem(name)] == skipped
 
 
-@pytest.mark.external
-def test_a_wrangler_that_cannot_delete_in_bulk_is_not_used(shop):
-    shop.set_faults(version="4.95.0")
-    assert "install wrangler 4.96.0 or later" in shop.fw("push cloudflare --profile production --yes", 17)
-    assert [call["argv"] for call in shop.calls] == [["wrangler", "--version"]]
+@pytest.mark.parametrize(
+    ("words", "variables", "expected"),
+    [("", {}, ""), ("-e staging", {}, "-e staging"), ("", {"CLOUDFLARE_ENV": "staging"}, "--env staging")],
+)
+def test_an_old_wrangler_gets_the_options_as_they_were_typed(tmp_path, words, variables, expected):
+    """Wrangler 3.114 rejects --envFile, and takes `--env ""` for the Worker "shop-"."""
+    case = Case("", words, variables=variables)
+    host, _ = find_destination(case, case.write_files(tmp_path), "staging" if expected else "production", is_old=True)
+    assert list(host.arguments) == expected.split()
+
+
+def test_an_environment_may_name_the_top_level_worker(tmp_path):
+    case = Case("", files={"wrangler.toml": 'name = "shop"\n[env.production]\nname = "shop"\n[env.staging]\n'})
+    folder = case.write_files(tmp_path)
+    assert find_destination(case, folder, "production")[1] == {"worker": "shop"}
+    with pytest.raises(ArgumentValueError):
+        find_destination(case, folder, "staging")
+
+
+@pytest.mark.parametrize("name", ["wrangler.toml", ".env"])
+def test_a_huge_file_is_rejected(tmp_path, name):
+    folder = Case("").write_files(tmp_path)
+    with (folder / name).open("ab") as file:
+        file.truncate(3 << 30)
+    with pytest.raises(TooLongError):
+        find_destination(Case(""), folder, "production")
 
 
 @pytest.mark.external

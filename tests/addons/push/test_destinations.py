@@ -71,7 +71,7 @@ def test_a_destination_gets_one_profile(pushed, arguments):
     _add_staging(pushed)
     line = f"push github --profile staging --yes --force {arguments}"
     said = pushed.fw(line, STOPPED)
-    assert "gets profile production" in said
+    assert "from profile production" in said
     assert pushed.values == PRODUCTION
     _follow_forget_hint(pushed, said)
     pushed.fw(line)
@@ -81,7 +81,7 @@ def test_a_destination_gets_one_profile(pushed, arguments):
 def test_one_command_for_two_profiles_runs_only_when_named(shop):
     _add_staging(shop)
     shop.fw("push command --profile staging --yes -- deploy {name}")
-    assert "gets profile staging" in shop.fw("push command --profile production --yes -- deploy {name}")
+    assert "from profile staging" in shop.fw("push command --profile production --yes -- deploy {name}")
     shop.fw("push --yes --force", STOPPED)
     assert shop.values == PRODUCTION
 

@@ -98,17 +98,16 @@ def test_two_profiles_cannot_share_an_app(shop):
     shop.fw(FLY)
     for options in ("", "--force -- -ashop"):
         output = shop.fw(f"push fly --profile default --yes {options}", ConflictError.exit_status)
-        assert "Fly.io app shop gets profile production" in output
+        assert "Fly.io app shop gets STRIPE_SECRET_KEY from profile production" in output
     assert shop.values == PRODUCTION
 
 
 @pytest.mark.external
-def test_a_flyctl_before_the_minimum_is_rejected(shop):
+def test_a_flyctl_before_the_minimum_is_reported(shop):
     shop.set_faults(version="fly v0.3.177 linux/amd64 Commit: 0a1b2c3 BuildDate: 2025-09-08T10:00:00Z")
-    assert "install fly 0.3.178 or later" in shop.fw(FLY, 17)
-    assert [call["argv"] for call in shop.calls] == [["fly", "version"]]
+    assert "fly 0.3.178 or later" in shop.fw(FLY)
     shop.set_faults(version="fly v0.3.178 linux/amd64 Commit: 0a1b2c3 BuildDate: 2025-09-10T10:00:00Z")
-    shop.fw(FLY)
+    assert "or later" not in shop.fw(FLY)
 
 
 @pytest.mark.external

@@ -18,25 +18,16 @@ def test_arguments_that_change_the_write_are_rejected(shop, arguments):
     assert not any("secret" in call["argv"] for call in shop.calls)
 
 
-@pytest.mark.parametrize(
-    "arguments", ["--org acme", "--org=acme", "-o acme", "-oacme", "--user", "-u", "-ua codespaces"]
-)
-def test_secrets_of_organizations_and_users_are_rejected(shop, arguments):
-    shop.fw(f"{PUSH} --force -- {arguments}", 2)
-    assert shop.calls == []
-
-
-def test_an_organization_that_1_5_recorded_can_be_replaced(shop):
+def test_an_organization_that_1_5_recorded_is_updated(shop):
     shop.fw(f"{PUSH} --only MAIL_PASSWORD")
     document = json.loads(shop.record.read_text())
     (target,) = document["targets"]
     del target["destination"]
     target["arguments"] = ["--org", "acme"]
     shop.record.write_text(json.dumps(document))
-    output = shop.fw("push --yes", 2)
-    assert "fw push command --only MAIL_PASSWORD --profile production -- gh secret set" in output
-    shop.fw(output.split("then run `fw ")[1].partition("`")[0])
-    assert "has not been pushed" in shop.fw("push --check", 3)
+    shop.fw("set MAIL_PASSWORD --profile production", stdin="example-new")
+    assert "GitHub organization acme" in shop.fw("push --yes")
+    assert shop.values == {"MAIL_PASSWORD": "example-new"}
 
 
 def test_warnings_are_passed_on_once_and_update_notices_are_not(shop):

@@ -231,3 +231,13 @@ def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch, table):
     git(".", "commit -am third")
     write_files(FILES)
     assert plan(shop) == "update"
+
+
+def test_a_url_that_the_user_set_on_the_host_stays_theirs(shop):
+    shop.host["URL"] = "by hand"
+    assert (shop.push(), shop.host) == ({"KEY": "add", "URL": "exists"}, {"KEY": "k", "URL": "by hand"})
+    assert "URL" in shop.records[0].skipped  # so a rotation still names the host
+    shop.push("--only URL", 22)
+    shop.push("--only URL --force")
+    shop.host["URL"] = "by hand"
+    shop.push("", 22)

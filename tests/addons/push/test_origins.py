@@ -79,6 +79,7 @@ def test_a_value_with_only_the_profiles_own_secrets_is_sent(shop, secrets, produ
         ("X = {}", f"X={PLAIN}$word", "", "dotenv", 22),
         ("X = {}", f"X={PLAIN}$X", "", "dotenv", 22),
         ("X = {}", "", f"X={PLAIN}", "dotenv", 0),
+        ("", "X=sk_live_madeupZZZZ9999madeup", "", "dotenv", 0),
         ("X = {}", "X=changeme", "", "inherited", 22),
         ('X = { name = "own" }', f"X={PLAIN}", "", "dotenv", 22),
         ("X = {}", "## X=fw://local.shop/production/x", "", "dotenv", 22),

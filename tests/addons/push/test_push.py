@@ -215,10 +215,10 @@ def test_a_kill_does_not_license_overwriting_an_unsent_secret(pushed):
 
 
 @pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly"])
-def test_an_old_cli_is_not_used(shop, host):
+def test_an_old_cli_is_used_with_a_warning(shop, host):
     shop.set_faults(version="0.0.9")
-    assert "version 0.0.9, which is too old" in shop.fw(f"push {host} --profile production --yes", 17)
-    assert len(shop.calls) == 1
+    assert "or later" in shop.fw(f"push {host} --profile production --yes")
+    assert shop.values == PRODUCTION
 
 
 def test_a_warning_is_passed_on_without_the_value(shop):

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.errors import ConflictError, PlatformError
 from harness.command_line import Done
 from harness.deployment import Deployment
 from harness.mocks.hosts.github import GitHub
@@ -143,7 +143,7 @@ def test_no_spelling_gives_a_repository_a_second_profile(machine: Deployment, ha
         f"--repo={URL}/acme/shop.git --env=other --env=release",
         "-R=git@github.test:acme/shop.git -e=release",
     ):
-        _expect(machine.push_again(*push, *arguments.split()), ConflictError.exit_status, "gets profile production")
+        _expect(machine.push_again(*push, *arguments.split()), ConflictError.exit_status, "from profile production")
     _expect(machine.push_again(*push, "-R", "acme/shop"), 0, "acme/shop (profile default)")
     _expect(machine.push("--yes", "--", "-R", "acme/shop", "--app", "Dependabot"), 0, "acme/shop, Dependabot")
     assert machine.host.places == {
@@ -154,24 +154,28 @@ def test_no_spelling_gives_a_repository_a_second_profile(machine: Deployment, ha
 
 
 @pytest.mark.parametrize(
-    ("arguments", "who", "place", "visibility"),
+    ("arguments", "place", "visibility"),
     [
-        ("--org acme", "all", "orgs/acme/actions", "all"),
-        pytest.param("-oacme -v all -a dependabot", "", "orgs/acme/dependabot", "all", marks=pytest.mark.release),
-        pytest.param("--org acme", "selected --repos shop", "orgs/acme/actions", "selected", marks=pytest.mark.release),
-        pytest.param("-u", "acme/shop", "user/codespaces", None, marks=pytest.mark.release),
+        ("--org acme --visibility all", "orgs/acme/actions", "all"),
+        pytest.param("-oacme -v all -a dependabot", "orgs/acme/dependabot", "all", marks=pytest.mark.release),
+        pytest.param("--org acme --repos shop", "orgs/acme/actions", "selected", marks=pytest.mark.release),
+        pytest.param("-u -r acme/shop", "user/codespaces", None, marks=pytest.mark.release),
     ],
 )
-def test_shared_secrets_are_left_to_a_command_that_works(
-    machine: Deployment, arguments: str, who: str, place: str, visibility: str | None
+def test_a_shared_secret_arrives_with_its_visibility(
+    machine: Deployment, arguments: str, place: str, visibility: str | None
 ) -> None:
-    machine.create_project(LIVE | {"OTHER": "example-other"})
-    done = machine.push("--yes", "--force", "--only", "API_KEY", "--", *arguments.split())
-    _expect(done, ArgumentValueError.exit_status, "which repositories")
-    assert machine.host.server.requests == []
-    command = re.findall(r"`(fw push command .*?)`", done.err)[0]
-    machine.check("sh", "-c", command.replace("WHO", who).replace(" -- ", " --yes -- "))
+    _expect(machine.push("--yes", "--", *arguments.split()), 0)
     assert (machine.host.places[place], machine.host.access) == (LIVE, {"API_KEY": visibility})
+
+
+def test_a_push_does_not_reset_an_organizations_visibility(machine: Deployment) -> None:
+    machine.check("gh", "secret", "set", "API_KEY", "--org", "acme", "--visibility", "all", stdin=b"theirs")
+    _expect(machine.push("--yes", "--force", "--", "--org", "acme"), 22)
+    assert (machine.host.places["orgs/acme/actions"], machine.host.access) == (
+        {"API_KEY": "theirs"},
+        {"API_KEY": "all"},
+    )
 
 
 def test_a_secret_after_the_first_hundred_is_not_overwritten(machine: Deployment) -> None:
@@ -183,7 +187,7 @@ def test_a_secret_after_the_first_hundred_is_not_overwritten(machine: Deployment
     assert machine.host.values["API_KEY"] == LIVE["API_KEY"]
 
 
-def test_debians_gh_is_called_too_old(tmp_path: Path) -> None:
+def test_debians_gh_fails_with_advice_to_upgrade(tmp_path: Path) -> None:
     (program,) = require("gh")
     with Deployment(tmp_path, "github") as machine:
         machine.create_project(LIVE)
@@ -191,8 +195,8 @@ def test_debians_gh_is_called_too_old(tmp_path: Path) -> None:
         shutil.copy(program, machine.home / ".local/bin/gh")
         version = re.findall(r"(\d+)\.(\d+)", machine.run("gh", "--version").out.decode())[0]
         done = machine.push("--yes")
-        if tuple(map(int, version)) < (2, 70):
-            _expect(done, PlatformError.exit_status, "too old", "install gh 2.70.0 or later")
-            assert machine.host.server.requests == []
+        if tuple(map(int, version)) < (2, 36):  # it has no `secret list --json`
+            _expect(done, PlatformError.exit_status, "gh 2.70.0 or later")
+            assert machine.host.written == []
         else:  # on a newer distribution
             _expect(done, 0)

@@ -101,7 +101,7 @@ def test_a_custom_environment_has_two_names(machine: Deployment, host: Vercel) -
     found = [(row["customEnvironmentIds"], row["value"], row["type"]) for row in host.rows]
     assert found == [([Vercel.CUSTOM], KEY, "encrypted"), ([Vercel.CUSTOM], KEY, "sensitive")], done.err
     done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
-    assert "Vercel project shop, qa gets profile production" in done.err
+    assert "from profile production" in done.err
     done = machine.push("--yes", "--environment", "staging")
     assert (done.status, "development, qa" in done.err) == (2, True), done.err
 

@@ -176,7 +176,7 @@ def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeyp
     shop.declare("PLAIN = {}\nKEY = {}")
     shop.store(plain="p")
     shop.protect(key="k")
-    monkeypatch.setattr(MemoryHost, "check_arguments", lambda *_: shop.delete("key"))
+    monkeypatch.setattr(values.TargetValues, "read_tokens", lambda _: shop.delete("key"))
     shop.push("", 12)
     assert ("KEY was deleted" in shop.messages, shop.host) == (True, {})
 
@@ -184,7 +184,7 @@ def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeyp
 def test_a_change_during_the_push_is_left_for_the_next_one(shop, monkeypatch):
     shop.declare("KEY = {}")
     shop.store(key="planned")
-    monkeypatch.setattr(MemoryHost, "check_arguments", lambda *_: shop.store(key="changed"))
+    monkeypatch.setattr(values.TargetValues, "read_tokens", lambda _: shop.store(key="changed"))
     shop.push()
     assert shop.host == {"KEY": "planned"}
     assert (shop.push(), shop.host) == ({"KEY": "update"}, {"KEY": "changed"})

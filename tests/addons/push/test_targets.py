@@ -96,6 +96,32 @@ def test_a_second_profile_needs_its_own_destination(shop, stamps, is_recorded):
     shop.fw(f"{OTHER_PROFILE} -- --to=blog")
 
 
+def test_two_profiles_share_a_destination_if_their_names_differ(shop):
+    shop.declare("KEY = {}\nTEST_KEY = {}")
+    shop.store(DEVELOPMENT, **{"test-key": "for tests"})
+    shop.fw("push github --profile default --only TEST_KEY --yes")
+    assert shop.push() == {"KEY": "add", "TEST_KEY": "inherited"}
+    shop.fw("push --yes --force")
+    shop.push("--only TEST_KEY --force", STOPPED)
+    assert shop.host == {"KEY": "live", "TEST_KEY": "for tests"}
+
+
+def test_a_push_from_a_subfolder_continues_the_earlier_one(shop, monkeypatch):
+    shop.declare("KEY = {}\nMAIL = {}", '[scopes]\nweb = ["KEY"]\n')
+    shop.store(mail="m")
+    shop.push("--scope web")
+    shop.store(key="new")
+    Path("src").mkdir()
+    monkeypatch.chdir("src")
+    assert (shop.push(), shop.host) == ({"KEY": "update"}, {"KEY": "new"})
+    assert [each.target for each in shop.records] == [TARGET]
+    monkeypatch.setenv("PLACE", "blog")  # as another configuration file in that folder would
+    shop.push("--force")
+    assert [each.target.folder for each in shop.records] == [".", "src"]
+    shop.fw("push github --forget")
+    assert [each.target for each in shop.records] == [TARGET]
+
+
 def test_a_rival_keeps_its_recorded_destination(shop, monkeypatch):
     shop.push()
     monkeypatch.setenv("PLACE", "blog")
@@ -251,7 +277,7 @@ _TARGETS = {
     [
         ("github", "plain argument default preview folder"),
         ("github --dry-run", ""),
-        ("github --profile production", "plain"),
+        ("github --profile production", "plain argument preview folder"),
         ("github --profile production -- --to=blog", "argument"),
         ("github --environment preview", "preview"),
     ],

@@ -234,7 +234,7 @@ def test_an_uncertain_line_is_neither_sent_nor_pruned(shop, line, reason):
 
 def test_a_secret_of_another_branch_is_not_overlooked(pushed):
     _append(pushed, ".env.production", "# PAY_SECRET=fw://local.shop/production/pay-secret")
-    assert pushed.plan("--check", 20)["PAY_SECRET"] == "dotenv"
+    assert pushed.plan("--check")["PAY_SECRET"] == "dotenv"
 
 
 def test_a_rejected_name_fails_until_a_scope_leaves_it_out(empty):

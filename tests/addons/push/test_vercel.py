@@ -9,12 +9,6 @@ from .project import VERCEL
 pytestmark = pytest.mark.external
 
 
-def test_an_old_vercel_is_rejected(shop):
-    shop.set_faults(version="50.8.1")
-    assert "install vercel 50.9.0 or later" in shop.fw(f"push {VERCEL}", 17)
-    assert shop.values == {}
-
-
 @pytest.mark.parametrize("arguments", ["--git-branch feature", "--debug feature"])
 def test_a_branch_is_rejected(shop, arguments):
     assert "branch variables are not supported" in shop.fw(f"push {VERCEL} -- {arguments}", 2)

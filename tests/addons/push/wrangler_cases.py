@@ -48,10 +48,10 @@ class Case(NamedTuple):
         return top / "app"
 
 
-def find_destination(case: Case, folder: Path, profile: str, profiles=("production", "staging")):
+def find_destination(case: Case, folder: Path, profile: str, profiles=("production", "staging"), *, is_old=False):
     """Return the host, pinned to its destination, and that destination's address."""
     host = Cloudflare(PushTarget("cloudflare", ".", ("default", profile), "", tuple(case.words)))
-    client = SimpleNamespace(directory=str(folder), environment=case.variables)
+    client = SimpleNamespace(directory=str(folder), environment=case.variables, is_old=is_old)
     with pytest.raises(StopIteration) as finished:
         next(host.find_destination(client, SimpleNamespace(profiles=profiles)))
     return host, finished.value.value.address

@@ -40,6 +40,7 @@ class HostClient:
     Attributes:
         directory: where the CLI runs.
         environment: what it gets, apart from `Host.environment`.
+        is_old: whether `check_version` found it older than the host's minimum.
 
     Raises:
         PlatformError: the CLI is not installed.
@@ -55,21 +56,22 @@ class HostClient:
         inherited = {name: text for name, text in os.environ.items() if not name.startswith(_DROPPED_VARIABLES)}
         self.environment = {**inherited, **tokens, "NO_COLOR": "1", "PWD": self.directory}
         self._hidden = {name: os.fsencode(self.environment.get(name, "")) for name in host.tokens}
+        self.is_old = False
         self._name = os.path.basename(host.programs[0])
         self._program = self._find_program(root)
 
     def check_version(self) -> Flow[None]:
-        """Fail if the CLI is older than the host's minimum."""
+        """Warn if the CLI may be older than the host's minimum. Its list of secrets shows whether a write worked."""
         if not self._host.minimum_version:
             return
-        minimum = ".".join(map(str, self._host.minimum_version))
-        hint = f"install {self._name} {minimum} or later"
-        output = yield from self.run(self._host.version_call, "print its version", hint)
+        output = b""
+        with suppress(PlatformError):  # the next call reports a CLI that does not work
+            output = yield from self.run(self._host.version_call, "print its version", "")
         version = re.search(rb"(\d+)\.(\d+)\.(\d+)", output)
-        if version is None:
-            self._warn(f"{self._name} printed no version number; fw needs {minimum} or later")
-        elif tuple(map(int, version.groups())) < self._host.minimum_version:
-            raise PlatformError(f"{self._program} is version {version[0].decode()}, which is too old", hint=hint)
+        self.is_old = version is not None and tuple(map(int, version.groups())) < self._host.minimum_version
+        if version is None or self.is_old:
+            minimum = ".".join(map(str, self._host.minimum_version))
+            self._warn(f"fw is tested only with {self._name} {minimum} or later; upgrade it if the push fails")
 
     def list_secrets(self) -> Flow[Listing | None]:
         """Return the host's secrets; ``None`` if it cannot list them."""

@@ -1,4 +1,4 @@
-"""Name a target, and stop a push whose destination is not the recorded one, or is another profile's."""
+"""Name a target, and stop a push whose destination is not the recorded one, or has another profile's secret."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def format_label(target: PushTarget, place: str) -> str:
 
 
 def is_rival(target: PushTarget, other: PushTarget) -> bool:
-    """Whether two targets must not have one destination."""
+    """Whether two targets must not write the same name to one destination."""
     return target.host == other.host and format_profile(target) != format_profile(other)
 
 
@@ -36,9 +36,10 @@ def require_recorded_destination(record: PushRecord, destination: Destination, f
     )
 
 
-def describe_rival(record: PushRecord, rival: PushRecord, destination: Destination) -> str:
-    """Return a clause that says whose the destination is."""
-    return f"{destination.name} gets profile {format_profile(rival.target)}, not {format_profile(record.target)}"
+def describe_rival(record: PushRecord, rival: PushRecord, destination: Destination, name: str) -> str:
+    """Return a clause that says whose value of a secret the destination has."""
+    profile = format_profile(rival.target)
+    return f"{destination.name} gets {name} from profile {profile}, not {format_profile(record.target)}"
 
 
 def has_recorded_stamp(record: PushRecord, listing: Listing) -> bool:

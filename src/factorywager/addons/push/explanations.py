@@ -60,10 +60,9 @@ def explain_undeclared(resolver: Resolver) -> Iterator[PushStep]:
         for line in resolver.dotenv.list_undeclared(layout):
             file = layout.find_primary_file(line.name)
             assert file is not None
-            is_inherited = file.mode is None and len(resolver.manifest.profiles) > 1
             advice = f"run `{_format_import(resolver, file)}`, or remove {file.format_location(line.name)}"
             detail = f"the manifest does not declare it ({advice})"
-            yield PushStep(line.name, "skip", "dotenv", detail, is_excluded=is_inherited)
+            yield PushStep(line.name, "skip", "dotenv", detail, is_excluded=True)
 
 
 def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str, str]:

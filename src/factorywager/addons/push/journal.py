@@ -61,7 +61,7 @@ class PushJournal:
             if step.action == "unchanged":
                 known[name] = entries[name]
                 skipped.pop(name, None)
-            elif step.action == "skip" and step.is_outdated and is_foreign:
+            elif step.action == "skip" and is_foreign and (step.is_outdated or variables[name].is_own):
                 known[name] = {*known.get(name, ()), *entries[name]}
                 skipped[name] = variables[name].origin
         self._record = self._record._replace(entries=known, skipped=skipped)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, PlatformError
+from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, NotFoundError, PlatformError
 from ...project.local_values import are_comparable, list_input_entries
 from ...project.pushed_copies import format_forget_command, open_target_resolver
 from ...project.service_claims import identify_repository
@@ -46,6 +46,7 @@ class Push:
         self._request = request
         self._is_open = False
         self._listing: Listing | None = None
+        self._others: list[PushRecord] = []  # the project's other targets on this host
 
     @property
     def is_partial(self) -> bool:
@@ -71,6 +72,7 @@ class Push:
 
     def read_values(self, current: Resolver, key: Fingerprints) -> None:
         """Read the target's secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
+        self._current, self._key = current, key
         self._values = TargetValues(self._session, current, self.record, self.host, self._request.only)
         self._is_open = True
         self._values.read(key)
@@ -81,14 +83,19 @@ class Push:
         Args:
             unlock: whether to unlock the protected values that would be sent, so that they can be checked too.
         """
-        self.host.check_arguments(self._values.resolver, self.record, self._request.only)
         self._tokens = self._values.read_tokens()
         self._client = self._create_client(self.host)
         self._session.run(self._client.check_version())
         self._find_destination(records)
+        if earlier := self._find_push_from_elsewhere():
+            self._continue_push(earlier)
+            self.make_plan(records, unlock=unlock)
+            return
+        self._open_journal(records)
         self._journal.adopt_sibling_writes(self._values.variables, self._listing)
         self._journal.secrets = self._values.compare_lines(self._journal.secrets)
         steps = self._plan_steps()
+        self._require_own_names([step.name for step in steps if not step.is_excluded])
         if self.record.destination is None and any(step.is_change for step in steps):
             raise ConflictError(
                 f"{self._destination.name} does not have the secrets that you pushed to {self.record.label}",
@@ -98,7 +105,8 @@ class Push:
         if unlock:
             self._values.unlock([step.name for step in steps if step.action in ("add", "update")])
             steps = self._plan_steps()
-        self.steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
+        steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
+        self.steps = [self._excuse_skip(step) for step in steps]
 
     def warn_of_exposed_values(self) -> None:
         self._values.warn_of_exposed([step.name for step in self.steps if step.action in ("add", "update")])
@@ -151,12 +159,12 @@ class Push:
         """Ask where the target leads, compare that with the records, and list the secrets there."""
         project = self._values.resolver.project
         record = self.record
-        others = []
+        self._others = []
         for known in records.read_all():  # the push to an earlier target may have changed them
             if known.target == record.target:
                 record = record._replace(secrets=known.secrets, entries=known.entries, skipped=known.skipped)
             elif known.target.host == record.target.host:
-                others.append(known)
+                self._others.append(known)
         try:
             destination = self._destination = self._session.run(self.host.find_destination(self._client, project))
         except (ArgumentValueError, PlatformError) as error:
@@ -166,25 +174,49 @@ class Push:
             raise type(error)(error.message, hint=f"{error.hint}; {advice}") from None
         destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
         self._listing = self._list_secrets()
-        self._require_own_destination([other for other in others if other.secrets])
         record = record._replace(root=project.root, repository=identify_repository(project.root))
         force = self._request.force
         if record.destination or destinations.is_plausible_destination(record, self._listing, force=force):
             label = destinations.format_label(record.target, destination.name)
             record = record._replace(destination=destination, label=label)
         self.record = record
-        same = [other for other in others if destination.is_same(other.destination)]
+
+    def _find_push_from_elsewhere(self) -> PushRecord | None:
+        """Return the record of the same command line, typed in another folder of this app, if it leads here too."""
+        target = self.record.target
+        for other in () if self.record.secrets else self._others:
+            if other.secrets and other.target._replace(folder=target.folder) == target:
+                with suppress(NotFoundError), closing(open_target_resolver(self._current, other)) as resolver:
+                    is_same_app = resolver.project.directory == self._values.resolver.project.directory
+                    if is_same_app and self._has_same_destination(other):
+                        return other
+        return None
+
+    def _continue_push(self, earlier: PushRecord) -> None:
+        """Take over another record, as if the command had been typed in its folder."""
+        self.close()
+        is_complete = self.record.is_complete or earlier.is_complete
+        self.record = earlier._replace(scope=self.record.scope or earlier.scope, is_complete=is_complete)
+        self.host = HOSTS[earlier.target.host](earlier.target)
+        self.read_values(self._current, self._key)
+
+    def _open_journal(self, records: PushRecords) -> None:
+        record = self.record
+        same = [other for other in self._others if self._destination.is_same(other.destination)]
         siblings = [other for other in same if not destinations.is_rival(record.target, other.target)]
         for sibling in siblings if record.is_complete and not record.scope else ():
             if sibling.scope and sibling.target.folder == record.target.folder:
                 self._show_warning(f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`")
         self._journal = PushJournal(records, record, siblings)
 
-    def _require_own_destination(self, others: Sequence[PushRecord]) -> None:
-        for other in others:
-            if not destinations.is_rival(self.record.target, other.target) or not self._has_same_destination(other):
+    def _require_own_names(self, names: Sequence[str]) -> None:
+        """Fail if another profile has pushed one of these names to the destination."""
+        for other in self._others:
+            taken = [name for name in names if name in other.secrets]
+            is_rival = bool(taken) and destinations.is_rival(self.record.target, other.target)
+            if not is_rival or not self._has_same_destination(other):
                 continue
-            problem = destinations.describe_rival(self.record, other, self._destination)
+            problem = destinations.describe_rival(self.record, other, self._destination, taken[0])
             forget_command = self._format_forget_command(other)
             option = "with --environment" if self.record.target.environment else "after --"
             hint = f"name another destination {option}; or if it should get this profile, run `{forget_command}` first"
@@ -227,6 +259,14 @@ class Push:
             if step is not None:
                 steps.append(self._check_side_effects(values.explain_step(step)))
         return steps + [step for step in values.omitted if step.name not in pushed]
+
+    def _excuse_skip(self, step: PushStep) -> PushStep:
+        """An undeclared variable is the user's to keep up to date if they set it on the host, or did not import it."""
+        name, local = step.name, self._values.variables.get(step.name)
+        expected = (self._values.resolver.manifest.declarations, self._journal.secrets, self._request.only)
+        if step.action != "skip" or local is None or any(name in names for names in expected):
+            return step
+        return step._replace(is_excluded=True) if name in (*(self._listing or ()), *local.secrets) else step
 
     def _check_side_effects(self, step: PushStep) -> PushStep:
         """Turn a change into a skip if it would reach further than the destination. So too if ``--force`` would."""

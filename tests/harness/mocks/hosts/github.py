@@ -83,6 +83,8 @@ class GitHub(MockHost):
         stamps = self.stamps if place == _DEFAULT_PLACE else self._other_stamps.get(place, {})
         times = {name: datetime.fromtimestamp(stamps[name], UTC) for name in self.places.get(place, {})}
         rows = [{"name": name, "updated_at": f"{time:%Y-%m-%dT%H:%M:%SZ}"} for name, time in times.items()]
+        if place.startswith("orgs/"):
+            rows = [{**row, "visibility": self.access[row["name"]]} for row in rows]
         size = min(int(query.get("per_page", ["30"])[0]), 100)
         page = int(query.get("page", ["1"])[0])
         document = {"total_count": len(rows), "secrets": rows[(page - 1) * size : page * size]}

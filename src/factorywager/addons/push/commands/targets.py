@@ -76,7 +76,7 @@ def select_records(
         and (not options.only or any(name in record.deployed for name in options.only) or record.is_complete)
     ]
     if options.forget:
-        found = _narrow_to_folder(found, project, is_exact=bool(session.settings.profiles))
+        found = _narrow_to_folder(found, project)
     if not found:
         raise NotFoundError(
             "no earlier push matches these options" if known else "this project has not been pushed from this computer",
@@ -89,17 +89,11 @@ def _get_folder(project: Project) -> str:
     return make_relative_path(identify_path(os.curdir), identify_path(project.root)).replace(os.sep, "/")
 
 
-def _narrow_to_folder(records: list[PushRecord], project: Project, *, is_exact: bool) -> list[PushRecord]:
-    """Return the targets of the current app, or at the project's root, of all apps.
-
-    Args:
-        is_exact: whether the current folder's targets, if it has any, are the only ones. Of those, one without
-            arguments is the only one, since no other command line can select it.
-    """
+def _narrow_to_folder(records: list[PushRecord], project: Project) -> list[PushRecord]:
+    """Return the targets of the current subfolder, or else of the current app; at the project's root, all."""
     folder = _get_folder(project)
-    own = [record for record in records if record.target.folder == folder]
-    if own and is_exact:
-        return [record for record in own if not record.target.arguments] or own
+    if folder != "." and (own := [record for record in records if record.target.folder == folder]):
+        return own
     app = make_relative_path(identify_path(project.directory), identify_path(project.root)).replace(os.sep, "/")
     return [record for record in records if app == "." or f"{record.target.folder}/".startswith(f"{app}/")]
 

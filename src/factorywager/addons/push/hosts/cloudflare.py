@@ -39,12 +39,15 @@ class Cloudflare(Host):
         worker = self._worker = self._find_worker()
         if not worker.is_explicit:
             _require_clear_environment(worker, self.target.profiles[-1], project.profiles)
-        # Wrangler appends the value of --env to --name, but not that of the variable.
-        self.arguments = [f"--name={worker.name}", *worker.options]
-        if worker.environment:
+        if client.is_old:  # it may know neither the variable nor --envFile, so it gets the options as they were typed
+            self.arguments = self.target.arguments
+            if worker.environment and not worker.is_explicit:
+                self.arguments = [*self.arguments, "--env", worker.environment]
+        elif worker.environment:  # wrangler appends the value of --env to --name, but not that of the variable
+            self.arguments = [f"--name={worker.name}", *worker.options]
             self.environment[ENVIRONMENT_VARIABLE] = worker.environment
         else:
-            self.arguments = [*self.arguments, "--env", ""]
+            self.arguments = [f"--name={worker.name}", *worker.options, "--env", ""]
         address = {"worker": worker.name}
         if worker.account:
             address["account"] = self.environment[ACCOUNT_VARIABLE] = worker.account
@@ -81,7 +84,7 @@ def _require_clear_environment(worker: Worker, profile: str, profiles: Sequence[
     """Fail if a Worker that the user did not name may be meant for another profile."""
     modes = normalize_modes([profile])
     matching = [name for name in worker.environments if normalize_modes([name]) == modes]
-    if not worker.environments or worker.environment in matching:
+    if not worker.environments or not {worker.environment, *worker.aliases}.isdisjoint(matching):
         return
     if worker.environment:
         is_clear = not normalize_modes([worker.environment]) <= normalize_modes(profiles)

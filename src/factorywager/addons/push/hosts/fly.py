@@ -10,9 +10,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ....errors import ArgumentValueError, CorruptError
+from ....flow import Deadline
 from ....formats.yaml_tree import decode_yaml, read_documents
 from ....model.paths import format_path
 from ....records.pushes import Destination
+from ....system.files.reading import FileKind, read_user_file
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 _CONFIG_FILES: Final = ("fly.toml", "fly.json", "fly.yaml")  # flyctl reads the first that exists
 _OPTION: Final = re.compile(r"(?:--(?P<long>app|config)(?:=|$)|-(?P<short>[ac])=?)(?P<value>.*)")
 _SWITCHES: Final = ("--verbose", "--debug")
+_CONFIG_FILE: Final = FileKind("flyctl's configuration", max_size=1 << 24)
 _APP_HINT: Final = "name the app by ending the command with `-- --app NAME`"
 
 
@@ -116,7 +119,7 @@ def _read_app(directory: str, config: str) -> str:
 
 
 def _read_config(path: Path) -> Any:
-    raw = path.read_bytes()
+    raw = read_user_file(str(path), _CONFIG_FILE, Deadline(None)).raw
     if path.suffix == ".json":
         return json.loads(raw)
     if path.suffix == ".yaml":

@@ -7,24 +7,21 @@ import re
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....errors import ArgumentValueError, PlatformError
-from ....project.pushed_copies import format_forget_command, format_push_command
 from ....records.pushes import Destination
-from .command import NAME_PLACEHOLDER
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ....flow import Flow
     from ....project.project import Project
-    from ....project.resolver import Resolver
-    from ....records.pushes import PushRecord
     from ..client import HostClient
 
 _LETTERS: Final = {"repo": "R", "env": "e", "app": "a", "org": "o", "user": "u", "visibility": "v", "repos": "r"}
 _FLAGS: Final = {spelling: flag for flag, letter in _LETTERS.items() for spelling in (f"--{flag}", f"-{letter}")}
 _OPTION: Final = re.compile(r"(?P<flag>--[^=]+|-\w)(?:=?(?P<value>.+|(?<==)))?")
-_OTHER_ARGUMENTS: Final = "only --repo, --env and --app can be passed to gh"
+_SHARING_OPTIONS: Final = ("visibility", "repos")
+_OTHER_ARGUMENTS: Final = "only --repo, --env, --app, --org, --user, --visibility and --repos can be passed to gh"
 _REMOVE_THEM: Final = "remove the other arguments after --"
 _REPOSITORY: Final = re.compile(
     r"(?:(?:[\w+]+://)?(?:[^/@]+@)?(?P<server>[^/@]+)[/:])?(?P<name>[\w.-]+/[\w.-]+?)(?:\.git)?/?"
@@ -41,38 +38,18 @@ class _Repository(NamedTuple):
 
 class GitHub(Host):
     title, programs, tokens = "GitHub", ("gh",), ("GH_TOKEN", "GH_ENTERPRISE_TOKEN")
-    minimum_version = (2, 70, 0)  # the oldest that is tested; early versions pick one of several remotes
+    minimum_version = (2, 70, 0)
     max_bytes = 48 * 1024  # GitHub's documentation of secrets
-
-    def check_arguments(self, resolver: Resolver, record: PushRecord, only: Collection[str]) -> None:
-        """Reject the secrets of organizations and users, since each write also sets who may read them."""
-        options = _parse_options(self.arguments)
-        if not options.keys() & {"org", "user", "visibility", "repos"}:
-            return
-        if not options.keys() & {"org", "user"}:
-            raise ArgumentValueError(_OTHER_ARGUMENTS, hint=_REMOVE_THEM)
-        command = ["gh", "secret", "set", NAME_PLACEHOLDER, *self.arguments]
-        advice = ""
-        if not options.keys() & {"visibility", "repos"}:
-            if "org" in options:
-                command += ["--visibility", "WHO"]
-                advice = ", where WHO is all, private or `selected --repos NAME,NAME`"
-            else:
-                command += ["--repos", "WHO"]
-                advice = ", where WHO is OWNER/NAME,OWNER/NAME"
-        names = only or (() if record.is_complete else record.secrets)
-        selection = [word for name in names for word in ("--only", name)]
-        selection += ["--scope", record.scope] if record.scope else []
-        target = self.target._replace(host="command", arguments=tuple(command))
-        hint = f"say which may read them: run `{format_push_command(resolver, target, *selection)}`{advice}"
-        if record.secrets:
-            hint += f"; then run `{format_forget_command(resolver, record)}`"
-        raise ArgumentValueError(
-            "gh would reset which repositories may read the secrets of an organization or user", hint=hint
-        )
+    _sharing: Sequence[str] = ()  # the options that say which repositories may read a secret
+    _shared: Collection[str] = ()  # the listed secrets that a write without them would share differently
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
         options = _parse_options(self.arguments)
+        self._sharing = [f"--{flag}={options[flag]}" for flag in _SHARING_OPTIONS if flag in options]
+        if "org" in options or "user" in options:
+            return self._select_owner(options, client.environment.get("GH_HOST", ""))
+        if self._sharing:
+            raise ArgumentValueError("--visibility and --repos need --org or --user", hint=_REMOVE_THEM)
         named = options.get("repo") or client.environment.get("GH_REPO", "")
         if not named:
             # `gh secret` ignores `gh repo set-default`. This hides that setting, but not the remotes, from `gh repo`.
@@ -93,21 +70,37 @@ class GitHub(Host):
         known = {key: part for key, part in parts.items() if part}
         return Destination(name, {**known, "environment": environment.lower(), "app": app})
 
+    def _select_owner(self, options: Mapping[str, str], server: str) -> Destination:
+        """Address the secrets of an organization or of the user. gh rejects options that contradict each other."""
+        self.arguments = [f"--{flag}={value}" for flag, value in options.items() if flag not in _SHARING_OPTIONS]
+        owner = f"organization {options['org']}" if "org" in options else "user"
+        app = options.get("app", "").lower() or ("actions" if "org" in options else "codespaces")
+        # Every destination has the part "repository", so that it differs from those of the other kind.
+        address = {"server": server.lower(), "repository": owner.lower(), "app": app}
+        address["sharing"] = " ".join(self._sharing)  # so that a write with other readers does not count as this one
+        return Destination(f"GitHub {owner}, {app.title()}", address)
+
     def list_warnings(self, errors: str) -> Iterator[str]:
         yield from super().list_warnings(errors)
         yield from (line for line in errors.splitlines() if line.startswith("! "))
 
     def build_list_call(self) -> Sequence[str]:
-        return ["secret", "list", "--json", "name,updatedAt", *self.arguments]
+        return ["secret", "list", "--json", "name,updatedAt,visibility", *self.arguments]
 
     def parse_listing(self, document: Any) -> Listing:
+        self._shared = {row["name"] for row in document if row.get("visibility") in ("all", "selected")}
         return {row["name"]: str(row["updatedAt"]) for row in document}
 
+    def find_change_problem(self, name: str) -> str | None:
+        if name in self._shared and not self._sharing:
+            return "gh would reset which repositories may read it (add --visibility or --repos after --)"
+        return None
+
     def build_calls(self, changes: Changes) -> Iterator[Call]:
-        extra = self.arguments
+        extra = [*self.arguments, *self._sharing]
         for name, value in changes.items():
             if value is None:
-                yield Call([name], ["secret", "delete", name, *extra])
+                yield Call([name], ["secret", "delete", name, *self.arguments])
             elif value.endswith((b"\n", b"\r")):
                 # gh strips these from plain input. Its dotenv parser keeps them, but fails on a final " or \.
                 quoted = re.sub(rb'[\\"$]', rb"\\\g<0>", value).replace(b"\n", rb"\n").replace(b"\r", rb"\r")

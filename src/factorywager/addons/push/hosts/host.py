@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from ....flow import Flow
     from ....project.project import Project
-    from ....project.resolver import Resolver
-    from ....records.pushes import Destination, PushRecord, PushTarget
+    from ....records.pushes import Destination, PushTarget
     from ..client import HostClient
 
 Listing: TypeAlias = dict[str, str | None]  # each secret's modification time or digest, if the host reports one
@@ -33,7 +32,7 @@ class Host:
     Attributes:
         programs: the names of its CLI.
         tokens: the variables from which the CLI reads its credentials.
-        minimum_version: of the CLI; empty if it has none.
+        minimum_version: the oldest CLI that is tested; empty if there is none.
         max_bytes: of a value.
         has_digests: whether its stamps stay the same when the same value is written again.
         caution, afterwards: what the user should know before and after a push.
@@ -55,9 +54,6 @@ class Host:
         self.target = target
         self.arguments: Sequence[str] = target.arguments
         self.environment: dict[str, str | None] = {}
-
-    def check_arguments(self, resolver: Resolver, record: PushRecord, only: Collection[str]) -> None:
-        """Fail if the arguments after ``--`` cannot be pushed with. The parameters are for the hint."""
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:
         """Ask the CLI or its configuration where the target leads now, and make every later call go there.

@@ -12,13 +12,16 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from ....errors import ArgumentValueError, CorruptError
+from ....flow import Deadline
 from ....model.paths import format_path, identify_path
 from ....project.needs.wrangler import parse_config
+from ....system.files.reading import FileKind, read_user_file
 
 ENVIRONMENT_VARIABLE: Final = "CLOUDFLARE_ENV"
 ACCOUNT_VARIABLE: Final = "CLOUDFLARE_ACCOUNT_ID"
 
 _FILES: Final = ("wrangler.json", "wrangler.jsonc", "wrangler.toml")  # each is searched upward before the next
+_CONFIG_FILE: Final = FileKind("a file that wrangler reads", max_size=1 << 24)
 _OPTIONS: Final = ("--env", "--name", "--config", "--cwd", "--env-file", "--profile")
 _SHORT_OPTIONS: Final = {"-e": "--env", "-c": "--config"}
 _TYPES: Final = {"name": str, "account_id": str, "vars": dict}
@@ -35,6 +38,7 @@ class Worker(NamedTuple):
         account: empty if wrangler takes it from the login.
         environment: empty for the top level of the configuration.
         environments: all that the configuration has.
+        aliases: those of them that name this Worker.
         plain_variables: the names in its ``vars``.
         options: those that lead to the same configuration, dotenv files and login, without ``--env`` and ``--name``.
         is_explicit: whether the user typed ``--env`` or ``--name``.
@@ -44,6 +48,7 @@ class Worker(NamedTuple):
     account: str
     environment: str
     environments: Sequence[str]
+    aliases: Collection[str]
     plain_variables: Collection[str]
     options: Sequence[str]
     is_explicit: bool
@@ -90,6 +95,7 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
         account=account,
         environment=environment,
         environments=list(environments),
+        aliases=[each for each, table in environments.items() if table.get("name") == name],
         plain_variables=plain_variables,
         options=kept,
         is_explicit=is_explicit,
@@ -142,7 +148,7 @@ def _read_config(path: str) -> Mapping[str, Any]:
 
 
 def _read_text(path: str) -> str:
-    return Path(path).read_bytes().decode("utf-8-sig", errors="replace")
+    return read_user_file(path, _CONFIG_FILE, Deadline(None)).raw.decode("utf-8-sig", errors="replace")
 
 
 def _list_env_files(typed_environment: str | None) -> list[str]:
