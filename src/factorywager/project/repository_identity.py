@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Collection
+from contextlib import suppress
 from typing import Final
 
 from ..errors import PlatformError
@@ -17,6 +18,7 @@ _MAX_BYTES: Final = 1 << 20  # bytes of git's config file
 _TIMEOUT: Final = 30  # seconds
 
 _REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S.*?)\s*$', re.MULTILINE)
+_FETCHED_URL: Final = re.compile(r"^\w+\t[\w-]*\t(?:.*' of )?(.+)$", re.MULTILINE)  # a line of FETCH_HEAD
 # git-fetch's documentation, "GIT URLS": a URL, or host:path; an account before the host is not part of the name
 REMOTE_ADDRESS: Final = re.compile(
     r"(?:[a-z][a-z0-9+.-]*://)?(?:[^/@\s]*@)?(?P<host>[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)+)(?::[0-9]+(?=/))?[:/]+(?P<path>\S+)"
@@ -34,8 +36,18 @@ def read_remote_urls(git_directory: str) -> list[tuple[str, str]]:
 
 def list_remotes(checkout: Checkout) -> set[str]:
     """Its remotes without credentials, in a form that is the same for SSH and HTTPS."""
-    urls = read_remote_urls(checkout.git_directory) if checkout.git_directory else []
-    return {_normalize_remote(url, checkout.path) for _, url in urls}
+    if not checkout.git_directory:
+        return set()
+    urls = [url for _, url in read_remote_urls(checkout.git_directory)] or _read_fetched_urls(checkout)
+    return {_normalize_remote(url, checkout.path) for url in urls}
+
+
+def _read_fetched_urls(checkout: Checkout) -> list[str]:
+    """Where a checkout came from that `git init; git fetch URL` made, as CI runners do."""
+    with suppress(OSError):
+        fetched = read_regular_file(os.path.join(checkout.git_directory, "FETCH_HEAD"), _MAX_BYTES)
+        return _FETCHED_URL.findall(decode_file_text(fetched)) if checkout.is_clone else []
+    return []
 
 
 def _normalize_remote(url: str, folder: str) -> str:

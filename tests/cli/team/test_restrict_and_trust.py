@@ -154,9 +154,11 @@ def test_a_file_that_changes_during_the_question_is_not_trusted(tmp_path_factory
     assert team.alice.answer("team trust", lambda: replace_file(team), "y").status == CONFLICT
 
 
-def test_an_earlier_branch_starts_a_second_team_only_by_force(shop):
+@pytest.mark.parametrize(("option", "is_warned"), [("", True), ("--force", False)])
+def test_a_second_team_is_rejected_at_a_terminal_and_else_named(shop, option, is_warned):
     commit = "git -c user.name=Ada -c user.email=ada@example.com commit -qm"
     script = f"git add *.toml; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
     subprocess.run(["sh", "-ec", script], cwd=shop.directory, check=True, timeout=60)
-    assert (shop.carol.fw("team init carol").status, shop.file.exists()) == (CONFLICT, False)
-    shop.carol.do("team init carol --force")
+    assert (shop.carol.answer("team init carol").status, shop.file.exists()) == (CONFLICT, False)
+    done = shop.carol.fw(f"team init carol {option}")
+    assert (done.status, "already exists" in done.err) == (0, is_warned)

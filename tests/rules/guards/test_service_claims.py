@@ -376,3 +376,12 @@ def test_a_folder_record_is_private_and_checked(ada, monkeypatch):
         record_folder(ada, "blog")
     with pytest.raises(UnavailableError):
         find_folder_service(locate(ada, "blog"))
+
+
+@pytest.mark.parametrize(("url", "relation"), [("api", "own"), ("published", "foreign")])
+def test_a_fetch_without_a_remote_is_recognized_by_its_url(both, url, relation):
+    job = "cd ~; git init -q {0}; cd {0}; git fetch -q --depth 1 file://$HOME/{1}; git checkout -q FETCH_HEAD"
+    both.shell(job.format("first", "api"))
+    claim(both, "first")
+    both.shell(f"git commit -qm later --allow-empty; {job.format('second', url)}")
+    assert relate(both, "second") == relation

@@ -120,3 +120,17 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
         assert (terminal.screen.count("Passphrase for "), "shared" in terminal.screen) == (1, True)
     done = command("team", "list", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
     assert (done.status, "protected by a passphrase, but prompting is not possible" in done.err) == (7, True)
+
+
+def test_a_key_file_reads_another_teams_file_but_writes_none(command: CommandLine) -> None:
+    text, public = create_age_key()
+    env = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(write_key(command, text))}
+    assert command("team", "add", "ci", public).status == 0
+    assert command("get", "token", "--store", "team", env=env).err == ""
+    (command.directory / "factorywager.team").unlink()
+    for line in ("team init other", f"team add ci {public}", "set token theirs --store team"):
+        assert command(*line.split()).status == 0
+    for _ in range(2):  # reading does not make the file a trusted one
+        done = command("get", "token", "--store", "team", env=env)
+        assert (done.out, "may have been replaced" in done.err) == (b"theirs\n", True)
+        assert command("set", "token", "--store", "team", stdin=b"new", env=env).status == 7

@@ -168,9 +168,11 @@ def test_the_last_member_stays(alice: Member) -> None:
 
 
 def test_nobody_takes_himself_out(alice: Member, member: Make) -> None:
-    alice.add("bob", member().key)
-    with pytest.raises(ArgumentValueError, match="you cannot remove yourself"):
-        alice.remove("alice")
+    bob = member()
+    alice.add("Bob B", bob.key)
+    with pytest.raises(ArgumentValueError, match="you cannot remove yourself") as caught:
+        bob.remove("Bob B")
+    assert "`fw team remove 'Bob B'`" in str(caught.value.hint)
     assert _get(alice) == "made-up-one"
 
 

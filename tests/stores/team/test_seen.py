@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 from collections.abc import Callable
+from datetime import datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -23,6 +25,7 @@ from factorywager.flow import blocking
 from factorywager.model import Ref
 from factorywager.model.home import records_directory
 from factorywager.stores.choice import FixedChoice
+from factorywager.stores.team import seen_files, unlocked_file
 from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
 from factorywager.stores.team.store import TeamStore
 
@@ -294,6 +297,35 @@ def test_an_unreadable_record_stops_writes_and_not_reads(team, name: str, text: 
     if error is CorruptError:
         team.alice.trust()
         team.alice.set(TOKEN, "made-up-2")
+
+
+def test_an_oversized_record_is_damaged_and_is_not_read(team, monkeypatch: pytest.MonkeyPatch) -> None:
+    (record,) = _list_records()
+    os.truncate(record, 3 << 30)
+    team.alice.store.close()
+    read, opened = seen_files.read_regular_file, []
+    monkeypatch.setattr(seen_files, "read_regular_file", lambda *given: opened.append(given[0]) or read(*given))
+    with pytest.raises(CorruptError):
+        team.alice.set(TOKEN, "made-up-2")
+    assert (bool(opened), str(record) in opened) == (True, False)
+
+
+def test_a_removal_with_a_clock_that_is_ahead_exposes_no_later_value(team, monkeypatch: pytest.MonkeyPatch) -> None:
+    class NextYear(datetime):
+        @classmethod
+        def now(cls, zone):
+            return datetime.now(zone) + timedelta(days=365)
+
+    team.alice.set(OTHER, "made-up-other")
+    with monkeypatch.context() as patch:
+        patch.setattr(unlocked_file, "datetime", NextYear)
+        team.alice.remove("bob")
+    team.carol.check_out(team.alice.commit())
+    team.carol.set(TOKEN, "made-up-2")
+    team.alice.check_out(team.carol.commit())
+    assert [list(each.team().exposed) for each in (team.alice, team.carol)] == [[OTHER]] * 2
+    team.alice.remove("carol")
+    assert list(team.alice.team().exposed) == [OTHER, TOKEN]
 
 
 def test_reading_needs_no_writable_home(team, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

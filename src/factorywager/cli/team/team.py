@@ -16,7 +16,7 @@ from ...model.operation import Verb
 from ...operations import Operations
 from ...stores.store import Options, Store, Terms
 from ...stores.team.file import STORE
-from ...stores.team.other_branches import reject_second_team
+from ...stores.team.other_branches import check_second_team
 from ...stores.team.profiles import MAIN, OutsiderError, list_team_files
 from ...system.git import read_committed_file, read_deleted_file
 
@@ -60,11 +60,11 @@ class TeamOperations:
         """This user's public key; see `TeamAdmin.key`."""
         return self._administer(Verb.INIT, lambda admin, terms: admin.key(terms))
 
-    def init(self, name: str, *, force: bool = False) -> Flow[None]:
+    def init(self, name: str, *, force: bool = False, is_script: bool = False) -> Flow[None]:
         """Create a team with this user as its only member.
 
         Args:
-            force: do so even if another branch has a team file.
+            force, is_script: do so even if another branch has a team file; a script gets a warning.
 
         Raises:
             ConflictError: there is one, or its file is only lost here, or on another branch.
@@ -81,7 +81,7 @@ class TeamOperations:
                     store=STORE,
                 )
             if not (force or os.path.lexists(admin.path)):
-                yield Work(lambda: reject_second_team(admin.path), terms.deadline)
+                yield Work(lambda: check_second_team(admin.path, may_go_on=is_script), terms.deadline)
             yield from admin.init(name, terms)
 
         return self._administer(Verb.INIT, init)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, ConflictError, StoreError
+from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, StoreError, warn
 from ...flow import Flow, Work
 from ...model import Ref
 from ...model.ref import TEAM_KEYS_SERVICE
@@ -140,7 +140,12 @@ class MainAccess(TeamAccess):
         records = yield from self._open_records(opened, terms)
         teams: dict[str, str | None] = yield Work(lambda: records.find_teams(path), terms.deadline)
         if not {*teams.values()} <= {None, opened.first_key_id}:
-            raise make_foreign_error(opened.contents.name)
+            error = make_foreign_error(opened.contents.name)
+            if is_writing or not self.own_keys.uses_file:
+                raise error
+            # A CI runner may use one key and one workspace for several teams.
+            warn(f"{error.message}; {error.hint}", BestPracticeWarning)
+            teams = {}
         if not any(teams.values()) and not self.own_keys.uses_file:
             yield from self._import_trusted_keys(path, opened, terms)
         yield from self._record_file(path, opened, terms, is_writing=is_writing)

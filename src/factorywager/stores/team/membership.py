@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence, Set
 
 from ...errors import ArgumentValueError, ConflictError, NotFoundError
 from ...model.locked import LockedBuffer
+from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
 from .exposure import note_exposed_values
 from .file import STORE, TeamFileContents, TeamLine, compute_key_id, encrypt_line, join_keys, new_key
@@ -60,7 +61,7 @@ def remove_member(opened: UnlockedTeamFile, name: str, known_values: Set[str]) -
     if name == opened.find_own_name():  # whoever generates the new key could keep it
         raise ArgumentValueError(
             "you cannot remove yourself, because you would generate the new team key and so still know it",
-            hint=f"ask another member to run `fw team remove {name}`",
+            hint=f"ask another member to run `fw team remove {quote_argument(name)}`",
             store=STORE,
         )
     removal = opened.build_replacement(TeamLine((name,), public=leaver.public, gone=True))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from ...errors import ConflictError
+from ...errors import BestPracticeWarning, ConflictError, warn
 from ...model.paths import identify_path
 from ...model.shell import quote_argument
 from ...system.branches import find_unmerged_branch
@@ -24,16 +24,17 @@ def find_team_branch(path: str) -> str | None:
     return None if branch is None else quote_argument(branch.name)
 
 
-def reject_second_team(path: str) -> None:
+def check_second_team(path: str, *, may_go_on: bool) -> None:
     """Call this before creating a team: git would merge the two files without a conflict, and nobody could use them.
 
     Raises:
-        ConflictError: another branch has a team file.
+        ConflictError: another branch has a team file. With ``may_go_on``, that is a warning.
     """
     branch = find_team_branch(path)
-    if branch is not None:
-        raise ConflictError(
-            f"a team already exists: the branch {branch} has {TEAM_FILE_NAME}",
-            hint=f"run `git merge {branch}` to get it; if that branch will never be merged, add --force",
-            store=STORE,
-        )
+    if branch is None:
+        return
+    problem = f"a team already exists: the branch {branch} has {TEAM_FILE_NAME}"
+    if not may_go_on:
+        hint = f"run `git merge {branch}` to get it; if that branch will never be merged, add --force"
+        raise ConflictError(problem, hint=hint, store=STORE)
+    warn(f"{problem}; if you merge it, run `fw team repair` to keep one of the teams", BestPracticeWarning)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 _FILE_ERRORS: Final = FileErrors(STORE, {})
 _PATHS: Final = "paths"
 _MAX_PATHS: Final = 1000  # a CI runner has a new one for each job
-_MAX_SIZE: Final = 256 << 20  # bytes
+_MAX_SIZE: Final = 64 << 20  # bytes, as for a team file
 _LOCK_TIMEOUT: Final = 5  # seconds
 
 
@@ -183,7 +183,8 @@ class SeenFiles:
         except StoreError:  # there is no home directory, so nothing was recorded
             return None
         try:
-            return read_regular_file(path, _MAX_SIZE)
+            # An oversized file reads as an empty one, which is damaged too.
+            return read_regular_file(path, _MAX_SIZE) if os.path.getsize(path) <= _MAX_SIZE else b""
         except OSError as error:
             if not os.path.lexists(path):
                 return None

@@ -226,15 +226,16 @@ class TeamStore:
                 line = before[name] = _find_line(opened, Ref(service, name))
                 if (None if line is None else line.identity) != revision:
                     raise revised(STORE, Ref(service, name))
-            lines, author = [], opened.find_own_name()
+            lines, author, now = [], opened.find_own_name(), opened.choose_timestamp()
             for name, (value, _) in changes.items():
                 line = before[name]
                 if value is not None:
                     with value.bytes as view:
-                        new = TeamLine((service, name), by=author, expires=None if line is None else line.expires)
+                        expires = None if line is None else line.expires
+                        new = TeamLine((service, name), by=author, at=now, expires=expires)
                         lines.append(opened.build_replacement(new, view))
                 elif line is not None:
-                    lines.append(opened.build_replacement(TeamLine((service, name), by=author, gone=True)))
+                    lines.append(opened.build_replacement(TeamLine((service, name), by=author, at=now, gone=True)))
             written = {line.names[1]: line.identity for line in lines if not line.gone}
             return opened.contents.with_lines(lines), {name: written.get(name) for name in changes}
 
@@ -437,15 +438,15 @@ def _put_values(
     opened: UnlockedTeamFile, service: str, values: Mapping[str, Secret], options: Options
 ) -> TeamFileContents:
     expires = None if options.expires is None else options.expires.isoformat()
-    lines, author = [], opened.find_own_name()
+    lines, author, now = [], opened.find_own_name(), opened.choose_timestamp()
     for name, value in values.items():
         with value.bytes as view:
-            lines.append(opened.build_replacement(TeamLine((service, name), by=author, expires=expires), view))
+            lines.append(opened.build_replacement(TeamLine((service, name), by=author, at=now, expires=expires), view))
     return opened.contents.with_lines(lines)
 
 
 def _remove_entries(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
     existing = [ref for ref in refs if (lines := opened.current_lines(ref)) and not lines[0].gone]
-    author = opened.find_own_name() if existing else ""
-    gone = [opened.build_replacement(TeamLine(tuple(ref), by=author, gone=True)) for ref in existing]
+    author, now = (opened.find_own_name(), opened.choose_timestamp()) if existing else ("", "")
+    gone = [opened.build_replacement(TeamLine(tuple(ref), by=author, at=now, gone=True)) for ref in existing]
     return opened.contents.with_lines(gone), bool(existing)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from contextlib import nullcontext, suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from ...errors import AccessDeniedError, CorruptError
@@ -157,11 +157,19 @@ class UnlockedTeamFile(NamedTuple):
                 found.append(f"{'/'.join(names)} is damaged")
         return found
 
+    def choose_timestamp(self) -> str:
+        """Return the time for new lines. It follows the last removal, even if the clock was ahead for that."""
+        times = [datetime.now(UTC)]
+        if last_removal := self.find_last_removal():
+            times.append(datetime.fromisoformat(last_removal) + timedelta(microseconds=1))
+        return max(times).isoformat(timespec="microseconds")
+
     def build_replacement(self, line: TeamLine, value: memoryview = _NOTHING) -> TeamLine:
-        """Return the line encrypted, with its author and time, as the successor of the existing lines with
-        its names.
+        """Return the line encrypted, as the successor of the existing lines with its names.
+
+        It gets an author and a time unless it has them. Both take long to find, so set them for many lines.
         """
-        now = datetime.now(UTC).isoformat(timespec="microseconds")
+        now = line.at or self.choose_timestamp()
         before = [each for each in self.contents.lines.get(line.names, ()) if not each.gone]
         line = line._replace(
             by=line.by or self.find_own_name(), at=now, made=min((each.made for each in before), default=now)

@@ -33,7 +33,8 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
     size_before = _measure_attributes(session)
-    session.run(current_team.team(session).init(name, force=options.force))
+    is_script = not session.can_prompt_at_terminal
+    session.run(current_team.team(session).init(name, force=options.force, is_script=is_script))
     notes = [f"{options.past_or_would('created', 'create').capitalize()} a team with {name} as its first member."]
     if _measure_attributes(session) != size_before:
         notes.append("Commit .gitattributes with the team file.")
