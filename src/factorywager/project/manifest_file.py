@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from typing import Any, Final, Literal, cast
 
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
+from ..flow import Deadline, Flow
 from ..formats.toml_writing import format_toml_value
+from ..model.home import state_directory
 from ..model.named_tuple import NamedTuple
 from ..model.paths import format_path, identify_path
 from ..system.files.descriptor import FileErrors
@@ -208,6 +210,21 @@ class ManifestFile(NamedTuple):
         except UneditableManifestError as error:
             hint = f"add {format_toml_value(request)} to `requests` under [secrets.{variable}] manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
+
+
+def lock_project_files(deadline: Deadline) -> Flow[AbstractContextManager[object]]:
+    """Wait until this user's other commands have changed their manifests and dotenv files. Ask nothing meanwhile.
+
+    Without a home that can be written to there is no lock; `ManifestChange.write` still overwrites no change.
+    """
+    from ..system.files.lock import acquire
+
+    if (state := state_directory()) is not None:
+        with suppress(FactoryWagerError):
+            make_private_directory(state)
+            lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy_message="busy", hint="")
+            return closing(lock)
+    return nullcontext()
 
 
 def find_manifest_in(directory: str) -> ManifestFile | None:

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import os
 import re
+from contextlib import closing
 
 import pytest
 
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
+from factorywager.model.home import state_directory
 from factorywager.project.dotenv.header import HEADER, remove_header
 from factorywager.project.dotenv.linking import is_fresh, plan_blanks, plan_copies
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+from factorywager.system.files.lock import FileLock
 from project.dotenv.checkout import NEXT, PRODUCTION, PYTHON
 from rules.test_changes import NEW, change
 
@@ -320,3 +326,33 @@ def test_a_skipped_secret_gets_a_blank_line_that_hides_nothing(ada, shop):
     assert plan("KEY") is None
     move_outside(shop, ".env")
     assert plan("KEY") is None
+
+
+@pytest.mark.parametrize("line", ["set KEY", "delete A --undeclare"])
+def test_the_manifest_and_the_file_change_under_a_lock(ada, shop, monkeypatch, line):
+    def write(change, **options):
+        with closing(FileLock(os.path.join(state_directory(), "dotenv.lock"), DEFAULT_FILE_ERRORS)) as lock:
+            is_locked[os.path.basename(change.path)] = not lock.try_acquire()
+        original(change, **options)
+
+    original, is_locked = ManifestChange.write, {}
+    shop.add({".env": OTHER_LINK}, PYTHON, declare={"A": "required = false"})
+    monkeypatch.setattr(ManifestChange, "write", write)
+    assert ada.fw(line, NEW).status == 0
+    assert is_locked == {"factorywager.toml": True, ".env": True}
+
+
+@pytest.mark.parametrize("killed_at", [".env", "factorywager.toml"])
+def test_a_killed_undeclaring_can_be_repeated(ada, shop, monkeypatch, killed_at):
+    def write(change, *, dry_run=False):
+        if not dry_run and change.path.endswith(killed_at):
+            raise KeyboardInterrupt
+        original(change, dry_run=dry_run)
+
+    original = ManifestChange.write
+    shop.add({".env": f"{LINK}\nPORT=80"}, PYTHON, declare=DECLARED)
+    with monkeypatch.context() as patch:
+        patch.setattr(ManifestChange, "write", write)
+        assert ada.fw("delete KEY --undeclare").status != 0
+    assert (ada.fw("delete KEY --undeclare").status, read(shop)) == (0, "PORT=80")
+    assert "KEY" not in (shop.root / "factorywager.toml").read_text()

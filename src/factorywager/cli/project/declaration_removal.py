@@ -31,17 +31,20 @@ class DeclarationRemoval(NamedTuple):
 
     def apply(self, session: Session) -> list[str]:
         """Write the manifest and the dotenv files, and return the notes about them."""
+        from ...project.manifest_file import lock_project_files
         from ...project.permission_keeping import keep_permission
-
-        with keep_permission(self.variable, session.settings.profiles):
-            self.change.write(dry_run=session.dry_run)
-        removed = "Would remove" if session.dry_run else "Removed"
-        note = f"{removed} {self.variable} from {format_path(self.change.path)}."
-        if self.layout is None:
-            return [note]
         from .unlinking import remove_links
 
-        return [note, *remove_links(session, self.layout, self.variable, every_profile=True)]
+        name = self.variable
+        with session.run(lock_project_files(session.start_deadline())):
+            change = plan_removal(session, name, hint="try again").change  # another command may have come first
+            change.write(dry_run=True)
+            # The lines go first: only a variable that is still declared can be removed again after a kill.
+            notes = [] if self.layout is None else remove_links(session, self.layout, name, every_profile=True)
+            with keep_permission(name, session.settings.profiles):
+                change.write(dry_run=session.dry_run)
+        removed = "Would remove" if session.dry_run else "Removed"
+        return [f"{removed} {name} from {format_path(change.path)}.", *notes]
 
 
 def require_only_in(session: Session, variable: str, profiles: Sequence[str]) -> str:

@@ -12,6 +12,7 @@ from ...project.dotenv.guards import GUARD_EFFECT
 from ...project.dotenv.hiding import find_hiding_line
 from ...project.dotenv.lines import GUARD
 from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links, plan_references
+from ...project.manifest_file import lock_project_files
 from ...project.outcome import reveal_and_wipe
 
 if TYPE_CHECKING:
@@ -56,10 +57,11 @@ def link_variables(
             is_wanted = line.variable in named and (line.kind == "sample" or (line.kind == "disabled" and is_setup))
             if line.file.path in paths and (is_wanted or _confirm_replacing(session, line)):
                 replaced.add(line.variable)
-        for change, names in plan_links(
-            layout, resolver.manifest, files, values, replaced, replaces_samples=replaces_samples
-        ):
-            change.write()
+        with session.run(lock_project_files(session.start_deadline())):
+            changes = plan_links(layout, resolver.manifest, files, values, replaced, replaces_samples=replaces_samples)
+            for change, _ in changes:
+                change.write()
+        for change, names in changes:
             session.output.note(
                 f"Updated {format_path(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
             )

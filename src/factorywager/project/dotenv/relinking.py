@@ -7,18 +7,15 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline
-from ...model.home import state_directory
-from ...system.files.lock import acquire
-from ...system.files.private import make_private_directory
 from ...system.files.reading import read_regular_file
 from ...system.git import read_committed_file
 from ..location import is_within
-from ..manifest_file import ManifestChange
+from ..manifest_file import ManifestChange, lock_project_files
 from .layout import MAX_DOTENV_BYTES
 from .lines import index_lines, make_reference
 from .loaders import TURBO
@@ -35,16 +32,15 @@ def relink_comments(layout: DotenvLayout, file: DotenvFile, names: Collection[st
 
     A file stays as it is if git tracks it, if it lies outside of the repository, or if it cannot be written.
     """
-    deadline, state = Deadline(_TIMEOUT), state_directory()
+    deadline = Deadline(_TIMEOUT)
     with suppress(FactoryWagerError, OSError, UnicodeError):
-        if state is None or not is_within(file.real_path, layout.search_root) or not os.access(file.real_path, os.W_OK):
+        if not is_within(file.real_path, layout.search_root) or not os.access(file.real_path, os.W_OK):
             return False
         if (yield from read_committed_file(file.real_path, deadline)) is not None:
             return False
-        make_private_directory(state)
         # Commands that start together must end up with the same reference.
-        lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy_message="busy", hint="try again")
-        with closing(lock):
+        lock = yield from lock_project_files(deadline)
+        with lock:
             before = read_regular_file(file.real_path, MAX_DOTENV_BYTES)
             after = _replace_comments(before.decode(), names, turbo=TURBO in layout.table.loaders).encode()
             ManifestChange(file.real_path, before, after).write()

@@ -11,7 +11,7 @@ from ....model.paths import identify_path
 from ....model.ref import looks_like_variable, variable_to_entry_name
 from ....model.standard_names import variable_for_name
 from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.manifest_file import find_nearest_manifest
+from ....project.manifest_file import find_nearest_manifest, lock_project_files
 from ....project.permission_keeping import keep_permission
 from ...output import format_sentence
 from ...project import current
@@ -55,8 +55,8 @@ class PendingDeclaration(NamedTuple):
     ) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
-        At a terminal the user is asked. A script declares a name in upper case, unless it names the service too, and
-        any name for which a dotenv file has an empty or sample line.
+        At a terminal the user is asked. A script declares a name such as ``API_KEY`` or ``TF_VAR_key``, unless it names
+        the service too, and any name for which a dotenv file has an empty or sample line.
 
         Args:
             value: the one that the user has entered; any other is taken for a secret.
@@ -78,7 +78,8 @@ class PendingDeclaration(NamedTuple):
         if not is_plain and found is None:
             return cls(variable, ref, None) if typed.isupper() and project.manifest.dotenvs else None
         pending = cls(variable, ref, project, _draft_keys(project, variable, ref), has_line=found is not None)
-        return pending._decide(session, offer, is_variable=found is not None or looks_like_variable(name))
+        is_variable = found is not None or looks_like_variable(name) or (name[0].isupper() and "_" in name)
+        return pending._decide(session, offer, is_variable=is_variable)
 
     def _decide(self, session: Session, offer: TeamOffer | None, *, is_variable: bool) -> PendingDeclaration:
         """Ask at a terminal; elsewhere, declare what is clearly a variable."""
@@ -106,10 +107,11 @@ class PendingDeclaration(NamedTuple):
         if self.project is None:
             return [format_sentence(by_hand)]
         try:
-            # Read now: the value's prompt may have waited for long.
-            file = find_nearest_manifest(identify_path(self.project.directory), self.project.root)
-            with keep_permission(self.variable, session.settings.profiles):
-                file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
+            with session.run(lock_project_files(session.start_deadline())):
+                # Read now: the value's prompt may have waited for long.
+                file = find_nearest_manifest(identify_path(self.project.directory), self.project.root)
+                with keep_permission(self.variable, session.settings.profiles):
+                    file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
         except FactoryWagerError as error:
             session.output.warning(f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}")
             return []
