@@ -24,6 +24,7 @@ from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..project import legacy_names
 from ..project.dotenv.file_names import is_example
+from ..project.needs.declarable import is_declarable
 from ..project.value_files import ValueFile
 from .earlier_entries import find_earlier_entries
 from .unparsed import find_unparsed_secrets
@@ -45,6 +46,7 @@ class MigrationSelection(NamedTuple):
         without: these stay.
         entries: the entries of variables that the project declares.
         references: whether to take references, too.
+        by_label: whether a list element that has a name beside it is that variable, wherever it stands.
     """
 
     include_all: bool = False
@@ -54,6 +56,7 @@ class MigrationSelection(NamedTuple):
     without: Sequence[str] = ()
     entries: Mapping[str, str] = {}
     references: bool = False
+    by_label: bool = False
 
 
 class SkippedValue(NamedTuple):
@@ -192,6 +195,8 @@ def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[s
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
     """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
     known_names = {found.key for source in sources for found in source.values}
+    if selection.by_label:
+        known_names.update(*(_find_list_labels(source).values() for source in sources))
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
         if variable not in known_names:
@@ -212,11 +217,13 @@ def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) ->
 
 def _list_selected(source: ValueFile, selection: MigrationSelection, service: str) -> Iterator[tuple[FoundValue, str]]:
     known = standard_names.NAME_OF_VARIABLE.keys()
+    labels = _find_list_labels(source) if selection.by_label else {}
     for key, found in source.by_key().items():
-        if key in selection.without:
+        variable = labels.get(key, key)
+        if key in selection.without or (labels and found.label in selection.without):
             continue
         if selection.only is not None:
-            wanted = key in selection.only or key in selection.names
+            wanted = key in selection.only or variable in selection.only or key in selection.names
         else:
             wanted = selection.include_all or key in selection.names
         judgement = classify_value(source, found)
@@ -226,9 +233,17 @@ def _list_selected(source: ValueFile, selection: MigrationSelection, service: st
             is_empty = judgement.exclusion_reason == PLACEHOLDER and not refers
             wanted = is_secret or (key in known and not is_empty) or (refers and selection.references)
         if wanted and not judgement.must_stay:
-            name = selection.names.get(key) or selection.entries.get(key) or _find_referred_entry(found.value, service)
+            name = selection.names.get(key) or selection.entries.get(variable)
+            name = name or _find_referred_entry(found.value, service)
             name = name or (found.owner.name if found.owner else None)
-            yield found, name or standard_names.name_for_variable(service, found.title or key)
+            yield found, name or standard_names.name_for_variable(service, found.title or variable)
+
+
+def _find_list_labels(source: ValueFile) -> dict[str, str]:
+    """Return the variable for each key with a position, such as ``[0].value``. Only its first element gets it."""
+    elements = [found for found in source.values if "[" in found.key and not found.title]
+    first_keys = {found.label: found.key for found in reversed(elements)}
+    return {key: label for label, key in first_keys.items() if label and is_declarable(label)}
 
 
 def _list_distinctive_values(chosen: Sequence[ChosenValue]) -> list[str]:
@@ -282,7 +297,7 @@ def _separate_clashing_entries(chosen: Sequence[ChosenValue], named: Container[s
     owners = {value.name: value.found.key for value in reversed(chosen)}
     return [
         value
-        if owners[value.name] == value.found.key or value.found.key in named
+        if owners[value.name] == value.found.key or value.found.key in named or value.found.label in named
         else value._replace(name=value.found.key)
         for value in chosen
     ]

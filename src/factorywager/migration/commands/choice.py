@@ -67,14 +67,17 @@ def choose_values(
         NotFoundError, ArgumentValueError, ConflictError: see `selection.select_values`.
         CanceledError: the user did not answer.
     """
+    entries = _find_declared_entries(session, destination)
     selection = MigrationSelection(
         include_all=options.all,
         secrets=options.secrets or not options.from_env,  # an environment belongs to other programs too
         names=dict(options.map),
         only=tuple(dict.fromkeys(options.only)) or None,
         without=options.without,
-        entries=_find_declared_entries(session, destination),
+        entries=entries,
         references=options.declare,
+        # Scripts read what `migrate` stored by position, and releases up to 1.6.0 declared such entries too.
+        by_label=options.declare or any("[" in entry for entry in entries.values()),
     )
     chosen = select_values(sources, selection, destination.service)
     is_decided = options.all or options.secrets or options.map or options.only or options.from_env
@@ -129,6 +132,7 @@ def apply_selection(
             "use --service to read them"
         )
     left = list_skipped_values(sources, chosen)
+    excluded = set(options.without)
     named = frozenset((*options.only, *selection.names))
     if options.from_env:  # most of an environment is not secret
         left = [value for value in left if value.secret_reason or value.found.key in named]
@@ -136,7 +140,9 @@ def apply_selection(
         chosen,
         service,
         [
-            value._replace(skip_reason="--except", must_stay=False) if value.found.key in options.without else value
+            value
+            if excluded.isdisjoint((value.found.key, value.found.label))
+            else value._replace(skip_reason="--except", must_stay=False)
             for value in left
         ],
         named,

@@ -149,4 +149,8 @@ def _draft_missing(
     drafts.set_entries(entries)
     declarations = drafts.build_declarations(destination.service)
     existing = project.manifest.declarations
-    return {name: declarations[name] for name in entries if name in declarations and name not in existing}
+    missing = {name: declarations[name] for name in entries if name in declarations and name not in existing}
+    profile = project.manifest.profiles[-1]
+    if destination.service.endswith(f"/{profile}"):  # the other profiles have no value
+        return {name: {"required": [profile], **keys} for name, keys in missing.items()}
+    return missing
