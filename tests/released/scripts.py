@@ -8,6 +8,8 @@ PROGRAM is the released ``factorywager``, with that release's ``python`` and ``f
 The lines are those of `sessions.py`.  In addition, ``NAME=VALUE`` before a command sets a variable, ``sh CODE`` runs a
 shell, and ``use NAME`` stands for the lines of a setting.  Each script starts in a new git repository, and ends with a
 list of the store's entries.
+
+The scripts of ``scripts_1_5.txt`` need commands that 1.4.0 lacks, and 1.6.0 broke them, so only 1.5.0 records them.
 """
 
 from __future__ import annotations
@@ -34,9 +36,9 @@ _PRINT_DATA: Final = {"get", "get-token", "get-db", "run", "inject", "export", "
 _TIME: Final = re.compile(rb"\d{4}-\d\d-\d\dT[\d:.+Z]+")
 
 
-def _read_scripts() -> dict[str, list[str]]:
+def _read_scripts(file: str) -> dict[str, list[str]]:
     blocks: dict[str, list[str]] = {}
-    for block in (HERE / "scripts.txt").read_text().split("\n== ")[1:]:
+    for block in (HERE / file).read_text().split("\n== ")[1:]:
         name, *lines = block.strip().splitlines()
         blocks[name] = []
         for line in lines:
@@ -44,7 +46,13 @@ def _read_scripts() -> dict[str, list[str]]:
     return {name: [*lines, "list --all --names"] for name, lines in blocks.items() if not name.startswith("setting:")}
 
 
-SCRIPTS: Final = _read_scripts()
+SCRIPTS: Final = _read_scripts("scripts.txt")
+RESTORED: Final = _read_scripts("scripts_1_5.txt")
+
+
+def list_scripts(commit: str) -> dict[str, list[str]]:
+    """The lines of each script that a release records."""
+    return SCRIPTS | RESTORED if commit == "0e615b9" else SCRIPTS
 
 
 def read_recording(commit: str) -> dict[str, dict[str, list[str]]]:
@@ -63,7 +71,7 @@ def play_script(name: str, home: Path, run: Run) -> list[str]:
         status, output = run(words[len(variables) :], given, where, variables)
         return status, _TIME.sub(b"TIME", output).replace(bytes(home), b"~")
 
-    return play_lines(SCRIPTS[name], directory, run_line, _prints_data)
+    return play_lines((SCRIPTS | RESTORED)[name], directory, run_line, _prints_data)
 
 
 def _prints_data(words: Sequence[str]) -> bool:
@@ -74,7 +82,7 @@ def record_release(commit: str, program: str) -> None:
     """Write what the released program does with the scripts."""
     earlier = read_recording(commit)
     recorded = {}
-    for name, lines in SCRIPTS.items():
+    for name, lines in list_scripts(commit).items():
         is_current = name in earlier and earlier[name]["lines"] == lines
         recorded[name] = earlier[name] if is_current else {"lines": lines, "results": _play_released(name, program)}
     (HERE / commit / "scripts.json").write_text(json.dumps(recorded, indent=1) + "\n")

@@ -1,6 +1,6 @@
 """Scripts that were written for 1.4.0 print, return and store what they did then, and with 1.6.0.
 
-The results were recorded with the released programs: `scripts.py`.
+Those that 1.6.0 broke do what they did with 1.5.0. The results were recorded with the released programs: `scripts.py`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any, Final
 import pytest
 
 from harness.command_line import CommandLine
-from released.scripts import OTHER_PROGRAMS, SCRIPTS, play_script, read_recording
+from released.scripts import OTHER_PROGRAMS, RESTORED, SCRIPTS, list_scripts, play_script, read_recording
 
 FIRST: Final = read_recording("3ef5fb5")
 SECOND: Final = read_recording("0e615b9")
@@ -85,9 +85,7 @@ def _list_expected(name: str) -> list[str]:
     return [second if first.partition(" => ")[0] in LATER.get(name, ()) else first for first, second in pairs]
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name in ALWAYS)) for name in SCRIPTS])
-def test_script_has_its_released_results(name: str, command: CommandLine) -> None:
+def _play(name: str, command: CommandLine) -> list[str]:
     command.env["PATH"] = f"{Path(sys.executable).parent}:/usr/bin:/bin"
     command.env.pop("CI", None)
 
@@ -101,16 +99,33 @@ def test_script_has_its_released_results(name: str, command: CommandLine) -> Non
         done = command(*words, stdin=given, env=variables)
         return done.status, done.out
 
-    results = play_script(name, Path(command.env["HOME"]), run)
-    for expected in (_list_expected(name), THIRD[name]["results"]):  # the second has the JSON keys added since 1.4.0
-        pairs = zip(results, expected, strict=True)
-        differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
-        assert not differences, "\n".join(differences)
+    return play_script(name, Path(command.env["HOME"]), run)
+
+
+def _check_results(results: Sequence[str], expected: Sequence[str]) -> None:
+    pairs = zip(results, expected, strict=True)
+    differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
+    assert not differences, "\n".join(differences)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name in ALWAYS)) for name in SCRIPTS])
+def test_script_has_its_released_results(name: str, command: CommandLine) -> None:
+    results = _play(name, command)
+    _check_results(results, _list_expected(name))
+    _check_results(results, THIRD[name]["results"])  # which has the JSON keys added since 1.4.0
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("name", RESTORED)
+def test_script_has_the_results_of_1_5_0(name: str, command: CommandLine) -> None:
+    _check_results(_play(name, command), SECOND[name]["results"])
 
 
 def test_every_script_is_recorded_as_it_is_written() -> None:
-    for recording in (FIRST, SECOND, THIRD):
-        assert {name: recorded["lines"] for name, recorded in recording.items()} == SCRIPTS
+    for commit in ("3ef5fb5", "0e615b9", "a41e125"):
+        assert {name: recorded["lines"] for name, recorded in read_recording(commit).items()} == list_scripts(commit)
     assert set(ALWAYS) <= SCRIPTS.keys()
 
 
