@@ -36,6 +36,8 @@ CORRECTED = {
     ("3ef5fb5", "import, run"): {1: {"content": '{\n  "PORT": "3000"\n}\n'}},
     ("3ef5fb5", "import, profile"): {0: _DEVELOPMENT, 1: _PRODUCTION},
     ("3ef5fb5", "import, profile, undone"): {1: _DEVELOPMENT},
+    # only 1.6.0 stopped a script's rotation for a host
+    ("a41e125", "push record, skipped"): {1: {"status": 0}, 2: {"content": "made-up-minted-6Ju1tG82\n"}},
 }
 
 # The checks that are marked `long`, by release. For each format that a release introduced, one check must always run.

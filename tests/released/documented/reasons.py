@@ -42,7 +42,10 @@ REASONS: Final = {
         r"^a3c7766 .* inside a project -  local\.shop/api-token",
         r"^a3c7766 docs/guides/sync\.md \(text\) .*(  shop/api-token|sync (undo|plan --check))",
     ],
-    "A command that an earlier release rejected may work now": [r"^a3c7766 .*rotate --store team api-token --leaked"],
+    "A command that an earlier release rejected may work now": [
+        r"^a3c7766 .*rotate --store team api-token --leaked",
+        r"^a41e125 docs/reference/run\.md \(text\) .*fw export > \.env",
+    ],
     "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
     "1.4.0 omitted them from most exports": [r"^(5e5f8d5|3ef5fb5) docs/reference/cli\.md .* \+  \$COLOUR"],
     "updates the variable's line": [
