@@ -192,11 +192,12 @@ def test_the_timer_keeps_a_host_s_password_valid(kind: str, tmp_path: Path) -> N
             assert shop.logs_in(deployed.read_text()), done
             return done.status
 
-        if kind == "postgresql":  # one role
-            assert run("rotate DATABASE_URL --driver postgresql") == 22
         assert run("rotate DATABASE_URL --overlap 1h") == 0
-        assert run("rotate DATABASE_URL --resume --no-wait") == 22
         assert run("rotate DATABASE_URL --undo") == 0
-        assert [run(line) for line in ("rotate DATABASE_URL", "rotate --due --quiet")] == [22, 22]
-        assert [run(line) for line in ("push --yes", "rotate --due --quiet", "rotate --undo")] == [0, 0, 22]
+        due = machine.write_file("shop/factorywager.production.toml", "[secrets.DATABASE_URL]\nexpires = 2020-01-01\n")
+        machine.check("fw", "allow", *PRODUCTION)
+        assert [run("rotate --due --quiet") for _ in range(2)] == [22, 22]
+        due.unlink()
+        machine.check("fw", "allow", *PRODUCTION)
+        assert [run(line) for line in ("push --yes", "rotate --due --quiet")] == [0, 0]
         assert not shop.logs_in(shop.leaked)

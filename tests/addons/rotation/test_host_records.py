@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 
 from addons.push.project import LIVE, MAIL, VERCEL, Shop
-from addons.rotation.offboarding import DOOR, PRODUCTION
+from addons.rotation.offboarding import DOOR, PRODUCTION, answer
 
 pytestmark = pytest.mark.external
 
-RESUME = f"rotate --resume {PRODUCTION}"
+RESUME = f"rotate --due {PRODUCTION}"  # unlike --resume, it waits without a terminal
 URL = "smtp://app:{}@mail.example.com"
 
 
@@ -31,7 +31,11 @@ def shop(command) -> Shop:
 
 
 def rotate(shop: Shop) -> str:
-    return shop.fw(f"rotate MAIL_PASSWORD {PRODUCTION} --driver command --with command={shop.bin}/open", 22)
+    """Store a new value, and decline to revoke the old one."""
+    line = f"rotate MAIL_PASSWORD {PRODUCTION} --driver command --with command={shop.bin}/open"
+    status, screen = answer(shop.command, line, ("anyway?", "n"))
+    assert status == 22, screen
+    return " ".join(screen.split())
 
 
 def list_valid(shop: Shop) -> set[str]:

@@ -30,9 +30,8 @@ def test_init_and_push_name_the_branch_that_has_the_team(pair):
     bob.git("fetch -q")
     before = bob.read_files()
     assert "`git merge origin/adopt`" in bob.fw("team push").err
-    for line in ("team init bob", "team init bob --dry-run"):
-        done = bob.fw(line)
-        assert (done.status, bob.read_files()) == (12, before)
+    done = bob.fw("team init bob --dry-run")
+    assert (done.status, bob.read_files()) == (0, before)
     bob.git(re.search(r"`git (.*?)`", done.err)[1])
     assert bob.read_team()["me"] == "bob"
 

@@ -37,4 +37,4 @@ def check_second_team(path: str, *, may_go_on: bool) -> None:
     if not may_go_on:
         hint = f"run `git merge {branch}` to get it; if that branch will never be merged, add --force"
         raise ConflictError(problem, hint=hint, store=STORE)
-    warn(f"{problem}; if you merge it, run `fw team repair` to keep one of the teams", BestPracticeWarning)
+    warn(f"{problem}; to join that team instead, discard this one and run `git merge {branch}`", BestPracticeWarning)
