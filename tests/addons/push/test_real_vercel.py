@@ -100,6 +100,7 @@ def test_a_custom_environment_has_two_names(machine: Deployment, host: Vercel) -
     done = machine.push("--yes", "--force", "--environment", "qa")
     found = [(row["customEnvironmentIds"], row["value"], row["type"]) for row in host.rows]
     assert found == [([Vercel.CUSTOM], KEY, "encrypted"), ([Vercel.CUSTOM], KEY, "sensitive")], done.err
+    machine.check("fw", "set", "API_KEY", stdin=b"example-development")
     done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
     assert "from profile production" in done.err
     done = machine.push("--yes", "--environment", "staging")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from pathlib import Path
 
@@ -288,6 +289,16 @@ def test_forget_drops_only_the_targets_that_match(shop, line, forgotten):
         PushRecords.locate("vault", DEVELOPMENT).save(shop.records[0]._replace(target=target, label=label))
     shop.fw(f"push --forget {line}")
     assert {each.label for each in shop.records} == _TARGETS.keys() - set(forgotten.split())
+
+
+def test_the_hint_forgets_only_the_push_that_it_is_about(shop, monkeypatch):
+    shop.push()
+    for label, target in _TARGETS.items():
+        PushRecords.locate("vault", DEVELOPMENT).save(shop.records[0]._replace(target=target, label=label))
+    monkeypatch.setenv("PLACE", "moved")
+    shop.push("", STOPPED)
+    assert main(shlex.split(re.findall("`fw (push .*?)`", " ".join(shop.messages.split()))[0])) == 0
+    assert {each.label for each in shop.records} == _TARGETS.keys() - {"plain"}
 
 
 def test_forget_with_only_keeps_the_other_secrets(shop):

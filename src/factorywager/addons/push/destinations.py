@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError
 from ...project.pushed_copies import format_profile
@@ -10,6 +10,8 @@ from ...project.pushed_copies import format_profile
 if TYPE_CHECKING:
     from ...records.pushes import Destination, PushRecord, PushTarget
     from .hosts.host import Listing
+
+NO_ARGUMENTS: Final = ("",)  # after --, it selects the earlier push that had none
 
 
 def format_label(target: PushTarget, place: str) -> str:

@@ -243,6 +243,11 @@ class Push:
         return self._destination.is_same(destination)
 
     def _format_forget_command(self, record: PushRecord) -> str:
+        """Return a command that forgets no other push of the record's profile."""
+        target = record.target
+        others = [each.target for each in (self.record, *self._others) if each.target != target]
+        if not target.arguments and any(other.profiles == target.profiles for other in others):
+            record = record._replace(target=target._replace(arguments=destinations.NO_ARGUMENTS))
         return format_forget_command(self._values.resolver, record)
 
     def _list_secrets(self) -> Listing | None:

@@ -11,7 +11,7 @@ from ....model.paths import identify_path, make_relative_path
 from ....project.dotenv.modes import normalize_modes
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....records.pushes import PushRecord, PushTarget
-from ..destinations import format_label
+from ..destinations import NO_ARGUMENTS, format_label
 from ..hosts import HOSTS
 from ..hosts.command import NAME_PLACEHOLDER
 from ..hosts.vercel import Vercel
@@ -71,12 +71,12 @@ def select_records(
         for record in known
         if options.host in (None, record.target.host)
         and options.environment in (None, record.target.environment)
-        and options.arguments in ((), record.target.arguments)
+        and options.arguments in ((), record.target.arguments or NO_ARGUMENTS)
         and (not session.settings.profiles or record.target.profiles == tuple(project.manifest.profiles))
         and (not options.only or any(name in record.deployed for name in options.only) or record.is_complete)
     ]
     if options.forget:
-        found = _narrow_to_folder(found, project)
+        found = _narrow_to_folder(found, project, is_exact=bool(options.arguments))
     if not found:
         raise NotFoundError(
             "no earlier push matches these options" if known else "this project has not been pushed from this computer",
@@ -89,10 +89,10 @@ def _get_folder(project: Project) -> str:
     return make_relative_path(identify_path(os.curdir), identify_path(project.root)).replace(os.sep, "/")
 
 
-def _narrow_to_folder(records: list[PushRecord], project: Project) -> list[PushRecord]:
-    """Return the targets of the current subfolder, or else of the current app; at the project's root, all."""
+def _narrow_to_folder(records: list[PushRecord], project: Project, *, is_exact: bool) -> list[PushRecord]:
+    """Return the targets of the current folder, or else of the current app. At the root, all unless ``is_exact``."""
     folder = _get_folder(project)
-    if folder != "." and (own := [record for record in records if record.target.folder == folder]):
+    if (is_exact or folder != ".") and (own := [record for record in records if record.target.folder == folder]):
         return own
     app = make_relative_path(identify_path(project.directory), identify_path(project.root)).replace(os.sep, "/")
     return [record for record in records if app == "." or f"{record.target.folder}/".startswith(f"{app}/")]
