@@ -212,14 +212,14 @@ class ManifestFile(NamedTuple):
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
 
-def lock_project_files(deadline: Deadline) -> Flow[AbstractContextManager[object]]:
+def lock_project_files(deadline: Deadline, *, dry_run: bool = False) -> Flow[AbstractContextManager[object]]:
     """Wait until this user's other commands have changed their manifests and dotenv files. Ask nothing meanwhile.
 
     Without a home that can be written to there is no lock; `ManifestChange.write` still overwrites no change.
     """
     from ..system.files.lock import acquire
 
-    if (state := state_directory()) is not None:
+    if not dry_run and (state := state_directory()) is not None:
         with suppress(FactoryWagerError):
             make_private_directory(state)
             lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy_message="busy", hint="")

@@ -36,7 +36,7 @@ class DeclarationRemoval(NamedTuple):
         from .unlinking import remove_links
 
         name = self.variable
-        with session.run(lock_project_files(session.start_deadline())):
+        with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
             change = plan_removal(session, name, hint="try again").change  # another command may have come first
             change.write(dry_run=True)
             # The lines go first: only a variable that is still declared can be removed again after a kill.

@@ -57,7 +57,7 @@ def link_variables(
             is_wanted = line.variable in named and (line.kind == "sample" or (line.kind == "disabled" and is_setup))
             if line.file.path in paths and (is_wanted or _confirm_replacing(session, line)):
                 replaced.add(line.variable)
-        with session.run(lock_project_files(session.start_deadline())):
+        with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
             changes = plan_links(layout, resolver.manifest, files, values, replaced, replaces_samples=replaces_samples)
             for change, _ in changes:
                 change.write()

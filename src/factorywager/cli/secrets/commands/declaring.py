@@ -107,7 +107,7 @@ class PendingDeclaration(NamedTuple):
         if self.project is None:
             return [format_sentence(by_hand)]
         try:
-            with session.run(lock_project_files(session.start_deadline())):
+            with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
                 # Read now: the value's prompt may have waited for long.
                 file = find_nearest_manifest(identify_path(self.project.directory), self.project.root)
                 with keep_permission(self.variable, session.settings.profiles):
