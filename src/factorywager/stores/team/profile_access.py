@@ -102,7 +102,8 @@ class ProfileAccess(TeamAccess):
             strays = dict(_iterate_strays(main, opened, self.profile))
             moved = [names for names, _ in _iterate_values(main, self.profile) if names not in strays]
             author = main.find_own_name()
-            lines = [main.build_replacement(TeamLine(names, by=author, gone=True)) for names in moved]
+            now = main.choose_timestamp()
+            lines = [main.build_replacement(TeamLine(names, by=author, at=now, gone=True)) for names in moved]
             marker = TeamLine(name_note(MARKER, self.profile), gone=True)
             markers = main.contents.lines.get(marker.names, ())
             if [main.read_note(line) for line in markers if main.uses_current_key(line)] != [opened.first_key_id]:
