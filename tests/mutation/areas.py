@@ -55,7 +55,7 @@ AREAS = {
     ),
     "hosts": Area(
         files="""addons/push/destinations addons/push/pushing addons/rotation/host_guard addons/rotation/deployed_values
-            project/older_checkout""",
+            project/team/older_checkout""",
         folders="addons/push addons/rotation rules",
     ),
     "exposed": Area(
@@ -64,7 +64,7 @@ AREAS = {
         folders="addons/rotation",
     ),
     "owners": Area(
-        files="project/service_guard project/service_claims project/service_owners",
+        files="project/ownership/guard project/ownership/claims project/ownership/owners",
         folders="project rules",
     ),
     "changes": Area(

@@ -91,8 +91,8 @@ def read_setting(secrets: SecretsBase, service: str | None, variables: Sequence[
 
 def _list_project_services() -> Sequence[str]:
     """The services of the program's project, without those that its manifest may not use."""
+    from ..project.ownership.guard import ServiceGuard
     from ..project.project import load_project
-    from ..project.service_guard import ServiceGuard
     from ..project.trust import Trust
 
     profiles = Settings.current().profiles

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 
     from ..model import Ref
     from ..model.settings import Settings
+    from ..project.ownership.guard import ServiceGuard
     from ..project.project import Project
-    from ..project.service_guard import ServiceGuard
     from ..stores.vault.store import VaultStore
 
 
@@ -56,7 +56,7 @@ class CommandSession(Session):
         return vault
 
     def _find_app_guard(self, service: str) -> ServiceGuard | None:
-        from ..project.service_owners import BUILT_IN_PREFIX
+        from ..project.ownership.owners import BUILT_IN_PREFIX
 
         if service.startswith(BUILT_IN_PREFIX):
             return None

@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from ..middleware.protection.keys import KeyRecord
     from ..middleware.stack import ChangeLog, Middleware, Unlocker
     from ..operations import Operations
+    from ..project.ownership.guard import ServiceGuard
     from ..project.project import Project
-    from ..project.service_guard import ServiceGuard
     from ..stores.choice import StoreChoice
     from ..stores.registry import Registry
     from ..stores.store import Store

@@ -20,8 +20,8 @@ from ..model.ref import validate_name
 from ..project.folder_services import list_folder_services
 from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import find_migrated_service
-from ..project.repository_identity import REMOTE_ADDRESS, read_remote_urls
-from ..project.service_guard import find_ownership
+from ..project.ownership.guard import find_ownership
+from ..project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
 from ..records.journal import Journal
 from ..system.files.reading import decode_file_text, read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file

@@ -20,7 +20,7 @@ from ..project.dotenv.header import remove_header
 from ..project.dotenv.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from ..project.dotenv.loaders import LOADERS, DotenvLoader
 from ..project.dotenv.values import has_1password_reference, list_used_variables, unquote_template
-from ..project.service_guard import ServiceGuard
+from ..project.ownership.guard import ServiceGuard
 from ..project.trust import Trust
 from ..system.files.private import check_can_make_directory
 from . import drafts

@@ -24,9 +24,9 @@ from .sources.team_precedence import ProfileEntries, find_excluding_profile
 
 if TYPE_CHECKING:
     from ..operations import Operations
-    from .known_copies import CopyDates
     from .resolver import Resolver
-    from .team_copies import EntryPair
+    from .team.copies import EntryPair
+    from .team.known_copies import CopyDates
 
 PlaceKind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
 
@@ -455,7 +455,7 @@ def _choose_used(
         if first and first.operations and first.operations.name != "team" and team and team.operations:
             shared.setdefault((first.operations, team.operations), []).append((first, team))
     for (own_store, team_store), both in shared.items():
-        from .team_copies import TeamCopies
+        from .team.copies import TeamCopies
 
         copies = TeamCopies(resolver.manifest, own_store, team_store, Settings.current().named_store)
         dates: dict[EntryPair, CopyDates] = {}

@@ -35,7 +35,7 @@ def locate_records(resolver: Resolver) -> Flow[PushRecords]:
     answers: dict[str, bool] = {}  # an answer may need git
 
     def is_own(record: PushRecord) -> bool:
-        from .service_claims import is_same_repository
+        from .ownership.claims import is_same_repository
 
         origin = repr((record.root, record.repository))
         if origin not in answers:
@@ -127,7 +127,7 @@ def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = ()) -> Fl
 def _describe_shared_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
     """Name another repository's target if both use one entry of the user's store, and that has changed."""
     from .local_values import are_comparable, read_local_values
-    from .service_guard import find_ownership
+    from .ownership.guard import find_ownership
 
     service = resolver.manifest.document["services"][0]
     if any(find_ownership(folder, service).relation == "foreign" for folder in (resolver.project.root, record.root)):
@@ -171,8 +171,8 @@ def describe_record(
 
 def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[Ref]) -> Flow[list[str]]:
     from .local_values import are_comparable, read_local_values
-    from .older_checkout import find_older_variables, is_profile_closed
     from .pushed_lines import CheckoutLines
+    from .team.older_checkout import find_older_variables, is_profile_closed
     from .variable_inputs import limit_to_scope
 
     if (yield from is_profile_closed(resolver)):

@@ -10,7 +10,7 @@ from factorywager.migration.commands.old_values import find_line_entry
 from factorywager.migration.undo_files import LoaderFinder
 from factorywager.migration.write_back import FileWithPlaceholders
 from factorywager.project.dotenv.header import HEADER
-from factorywager.project.service_owners import read_record
+from factorywager.project.ownership.owners import read_record
 
 from .in_process import SERVICE
 from .workshop import OTHER, SECRET, commit, read, write

@@ -11,8 +11,8 @@ import pytest
 from factorywager.model import __version__
 from factorywager.model.settings import BROKER_ENV
 from factorywager.project.folder_services import MIGRATED, SET_UP, plan_service_record
+from factorywager.project.ownership.claims import claim_service
 from factorywager.project.project import Project, load_project
-from factorywager.project.service_claims import claim_service
 from factorywager.project.start_hooks.checkouts import (
     is_in_own_checkout,
     is_own_project,

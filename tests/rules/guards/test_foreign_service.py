@@ -20,9 +20,9 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret, __version__
 from factorywager.operations import Operations
 from factorywager.project.outcome import reveal_and_wipe
+from factorywager.project.ownership.owners import read_record
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
-from factorywager.project.service_owners import read_record
 from factorywager.stores.registry import open_store
 from harness.backups import KEY
 from harness.parts import require_from_conda

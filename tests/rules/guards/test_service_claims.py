@@ -12,7 +12,6 @@ import pytest
 
 from factorywager.errors import AccessDeniedError, UnavailableError
 from factorywager.model.settings import BROKER_ENV
-from factorywager.project import service_claims as claims
 from factorywager.project.folder_services import (
     MIGRATED,
     SET_UP,
@@ -20,9 +19,10 @@ from factorywager.project.folder_services import (
     list_folder_services,
     plan_service_record,
 )
-from factorywager.project.repository_identity import is_named_after, list_remotes
-from factorywager.project.service_guard import find_ownership
-from factorywager.project.service_owners import Checkout, can_be_owned, find_checkout, locate_record, read_record
+from factorywager.project.ownership import claims
+from factorywager.project.ownership.guard import find_ownership
+from factorywager.project.ownership.owners import Checkout, can_be_owned, find_checkout, locate_record, read_record
+from factorywager.project.ownership.repository_identity import is_named_after, list_remotes
 from rules.test_service_owners import HELPERS, RELATIVES, REWRITE, clone_stranger, commit, create, enter
 
 pytestmark = pytest.mark.external

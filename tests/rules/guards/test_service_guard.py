@@ -13,9 +13,9 @@ from factorywager.model import Ref, Secret, __version__
 from factorywager.model.operation import Caller, Operation, Verb
 from factorywager.model.ref import DEMO_SERVICE
 from factorywager.operations import Operations
+from factorywager.project.ownership.claims import claim_service, share_service
+from factorywager.project.ownership.guard import ServiceGuard, find_ownership
 from factorywager.project.project import load_project
-from factorywager.project.service_claims import claim_service, share_service
-from factorywager.project.service_guard import ServiceGuard, find_ownership
 from factorywager.stores.memory import MemoryStore
 from rules.test_service_owners import CHAIN, HELPERS, MANIFEST, MINE, SHARED, SOURCE, clone_stranger, create
 

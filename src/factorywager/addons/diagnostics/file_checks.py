@@ -12,8 +12,9 @@ from ...flow import Flow
 from ...middleware.audit.switching import get_log_directory
 from ...middleware.audit.verifying import verify
 from ...middleware.audit.writing import read_log_state
-from ...project import folder_services, service_claims, trust
+from ...project import folder_services, trust
 from ...project.location import resolve_start_directory
+from ...project.ownership import claims
 from ...stores.abilities import Diagnosis
 from ...stores.registry import PROVIDERS, Registry, open_provider
 from ...stores.team.storage import find
@@ -52,7 +53,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} elsewhere, {remedy}", True)
         for damaged, remedy in (
             (trust.list_damaged_records(), "then run `fw allow` in the project directory to recreate it"),
-            (service_claims.list_damaged_records(), "then store a secret in the project to recreate it"),
+            (claims.list_damaged_records(), "then store a secret in the project to recreate it"),
             (
                 folder_services.list_damaged_records(),
                 "then run `fw project init` in the project directory to create a manifest",

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, NotFoundError, PlatformError
 from ...project.local_values import are_comparable, list_input_entries
+from ...project.ownership.claims import identify_repository
 from ...project.pushed_copies import format_forget_command, open_target_resolver
-from ...project.service_claims import identify_repository
 from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
 from . import destinations
 from .client import HostClient

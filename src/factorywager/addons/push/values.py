@@ -10,10 +10,10 @@ from ...project.delivery import list_deliverable
 from ...project.hints import HintBuilder, format_project_command
 from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
 from ...project.manifest.compiled import DEFAULT_PROFILE
-from ...project.older_checkout import find_exposed_variables, find_older_variables
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ...project.pushed_copies import format_profile, list_from_shell, open_target_resolver
 from ...project.pushed_lines import CheckoutLines, LineDoubt
+from ...project.team.older_checkout import find_exposed_variables, find_older_variables
 from ...project.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
 from .explanations import describe_empty_settings, explain_obstacle, explain_removal, explain_undeclared
 from .plan import PushStep

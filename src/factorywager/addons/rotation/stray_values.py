@@ -18,8 +18,8 @@ from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
 from ...project.local_values import list_input_entries
 from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
-from ...project.team_checkout import find_exposed_entries, find_exposed_values, find_replaced_values
-from ...project.team_copies import TeamCopies, read_entries, wipe_entries
+from ...project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
+from ...project.team.copies import TeamCopies, read_entries, wipe_entries
 from ...records import keys
 from .deployed_values import guess_entries
 

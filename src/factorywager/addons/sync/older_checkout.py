@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...project.team_checkout import find_older_entries
+from ...project.team.checkout import find_older_entries
 from ...stores.team.file import STORE
 from .merging import EntryChange, SyncAction, SyncConsent
 from .side import ABSENT

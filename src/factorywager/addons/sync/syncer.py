@@ -13,9 +13,9 @@ from ...flow import Flow
 from ...model import Ref
 from ...model.ref import SYNCS_SERVICE
 from ...operations import Operations
-from ...project.known_copies import forget_copy
 from ...project.project import Project
-from ...project.team_copies import EntryPair, TeamCopies
+from ...project.team.copies import EntryPair, TeamCopies
+from ...project.team.known_copies import forget_copy
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals

@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from ...model import Info, Secret
     from ...project.inventory import Inventory
     from ...project.manifest.compiled import Declaration, Manifest
+    from ...project.ownership.guard import ServiceGuard
     from ...project.project import Project
     from ...project.resolver import Resolver
-    from ...project.service_guard import ServiceGuard
     from ...project.sources.lease_source import LeaseProvider
     from ..session import Session
 
@@ -50,7 +50,7 @@ def load_project(session: Session, profiles: Sequence[str], directory: str | Non
 
 def add_guard(session: Session, project: Project) -> ServiceGuard:
     """Have the session check its operations on the services that a project's manifest names."""
-    from ...project.service_guard import ServiceGuard
+    from ...project.ownership.guard import ServiceGuard
 
     guard = ServiceGuard(project, partial(_is_allowed, project))
     session.guards.append(guard)

@@ -116,7 +116,7 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
         return f"`fw run` takes its value from {place.description}"
     store = place.operations.name
     if store == "team" and session.command in ("history", "diff", "restore"):
-        from ...project.team_file import TeamFileIndex
+        from ...project.team.file import TeamFileIndex
 
         file = TeamFileIndex("").name_file(place.ref.service)
         return f"its value is in the team file, whose versions are in git; run `git log -- {file}`"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...project.team_checkout import find_exposed_values
-from ...project.team_copies import read_entries, wipe_entries
+from ...project.team.checkout import find_exposed_values
+from ...project.team.copies import read_entries, wipe_entries
 from .hints import get_hint_builder
 from .labels import label_secret
 from .team_changes import get_team_copy_updater

@@ -76,6 +76,6 @@ def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> 
 
 
 def _list_team_entries(_: Session) -> set[Ref]:
-    from ...project.team_file import list_team_entries
+    from ...project.team.file import list_team_entries
 
     return set(list_team_entries())

@@ -18,7 +18,7 @@ from ...model.reference import holds_reference
 from ...model.secret import is_protected
 from ...operations import Operations, leaks
 from ...operations.checked import overwrite
-from ...project.known_copies import update_copy_date
+from ...project.team.known_copies import update_copy_date
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.store import Options, Store, Terms

@@ -16,9 +16,9 @@ from ...errors import ConflictError, FactoryWagerError, UnavailableError
 from ...model import Ref, Secret
 from ...model.ref import describe_own_store
 from ...model.settings import Settings
-from ...project.known_copies import ChangedSide, mark_written
-from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
-from ...project.team_file import TeamFileIndex
+from ...project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from ...project.team.file import TeamFileIndex
+from ...project.team.known_copies import ChangedSide, mark_written
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ...stores.team.profiles import OutsiderError

@@ -15,8 +15,8 @@ from ...model.ref import describe_store
 from ...model.settings import is_behind_broker
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.project import preview_manifest
-from ...project.team_checkout import find_readers
-from ...project.team_copies import EntryPair, read_entries, wipe_entries
+from ...project.team.checkout import find_readers
+from ...project.team.copies import EntryPair, read_entries, wipe_entries
 from ...stores.store import Options as StoreOptions
 from .first_line import has_several_lines
 from .labels import label_secret

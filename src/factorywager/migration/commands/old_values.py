@@ -91,7 +91,7 @@ def _compare_with_team(
         entries: by label, the name of an entry and the value to compare.
     """
     from ...cli.secrets.team_changes import get_team_copy_updater
-    from ...project.team_checkout import find_exposed_values, find_replaced_values
+    from ...project.team.checkout import find_exposed_values, find_replaced_values
 
     updater = get_team_copy_updater(session)
     copies = None if updater is None else updater.find_copies(service)

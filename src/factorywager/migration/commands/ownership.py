@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from ...errors import FactoryWagerError
 from ...project.folder_services import list_folder_services
 from ...project.manifest_file import find_manifest_in
-from ...project.service_claims import build_foreign_error, claim_service, release_service, share_service
-from ...project.service_guard import find_ownership
-from ...project.service_owners import can_be_owned, strip_profile
+from ...project.ownership.claims import build_foreign_error, claim_service, release_service, share_service
+from ...project.ownership.guard import find_ownership
+from ...project.ownership.owners import can_be_owned, strip_profile
 
 if TYPE_CHECKING:
     from ...cli.session import Session

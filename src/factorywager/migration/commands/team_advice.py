@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError
-from ...project.team_file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
+from ...project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
 from ...stores.team.file import STORE
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from ...model import Ref
 from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ..outcome import ValueStatus, reveal_and_wipe
-from ..service_guard import ServiceGuard
+from ..ownership.guard import ServiceGuard
 from .lines import get_shadowed_entry_name
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from ...model.settings import Settings
 from ...operations import Operations
 from ..manifest.compiled import READ_ONLY_KINDS, Declaration
 from ..outcome import ValueStatus
-from ..service_guard import ServiceGuard
+from ..ownership.guard import ServiceGuard
 from .source import ONLY_INHERITED, AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source
 from .store_source import StoreSource
 
@@ -164,7 +164,7 @@ class ProjectSources:
         ]
         if not declarations or self._operations.name == "team":
             return []
-        from ..team_copies import TeamCopies
+        from ..team.copies import TeamCopies
         from .team_precedence import ProfileEntries, replace_with_team_values
 
         settings = self._settings or Settings.current()
@@ -196,7 +196,7 @@ class ProjectSources:
         }
         source = next((each.source for each in failed if isinstance(each.source, StoreSource)), None)
         if isinstance(source, StoreSource):
-            from ..team_conflicts import add_advice
+            from ..team.conflicts import add_advice
 
             errors = yield from add_advice(source.operations, failed, self._hints)
             for lookup, error in errors.items():

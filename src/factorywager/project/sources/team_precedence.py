@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ...model.settings import Settings
     from ..manifest.compiled import Manifest
     from ..project import Project
-    from ..team_file import TeamFileIndex
+    from ..team.file import TeamFileIndex
     from .search import ChainLookup, ChainSearch
 
 
@@ -64,7 +64,7 @@ class ProfileEntries:
     @cached_property
     def _index(self) -> TeamFileIndex:
         from ...stores.provider import find_store_address
-        from ..team_file import TeamFileIndex
+        from ..team.file import TeamFileIndex
 
         return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
 

@@ -12,8 +12,8 @@ from ...model.settings import is_behind_broker
 from ...system.repositories import find_worktree_root, list_search_path
 from ..folder_services import MIGRATED, SET_UP, find_folder_service, list_folder_services, plan_service_record
 from ..location import MANIFEST_NAME, is_within, may_have_project
+from ..ownership.guard import ServiceGuard, find_ownership
 from ..project import Project, load_project
-from ..service_guard import ServiceGuard, find_ownership
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

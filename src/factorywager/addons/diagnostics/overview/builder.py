@@ -267,8 +267,8 @@ class OverviewBuilder:
 
     def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:
         """Warn of merge conflicts, also to a member who has no copy of these secrets."""
-        from ....project.team_conflicts import add_advice, describe_unreadable
-        from ....project.team_copies import read_entries, wipe_entries
+        from ....project.team.conflicts import add_advice, describe_unreadable
+        from ....project.team.copies import read_entries, wipe_entries
 
         errors: dict[Ref, FactoryWagerError] = {}
         wipe_entries((yield from read_entries(team, refs, errors)))
@@ -279,7 +279,7 @@ class OverviewBuilder:
     def _compare_with_team(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
         from ....operations.leaks import list_leaks_from_metadata
-        from ....project.team_copies import TeamCopies
+        from ....project.team.copies import TeamCopies
 
         differing: dict[Ref, str] = {}
         for manifest, variables in self._manifests.items():

@@ -19,7 +19,7 @@ from ....model import Ref
 from ....operations.leaks import list_leaks
 from ....project.hints import format_project_command
 from ....project.manifest.policy import has_policy
-from ....project.team_file import find_in_team_file
+from ....project.team.file import find_in_team_file
 from ....project.trust import Trust
 from ....records.journal import Journal, Stage
 from ..host_guard import HostInUseError

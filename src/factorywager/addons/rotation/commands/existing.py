@@ -12,8 +12,8 @@ from ....cli.secrets.team_changes import get_team_copy_updater
 from ....errors import ConflictError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
 from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.team_checkout import find_exposed_values
-from ....project.team_copies import read_entries, wipe_entries
+from ....project.team.checkout import find_exposed_values
+from ....project.team.copies import read_entries, wipe_entries
 from ..host_guard import Revocation, join_labels
 from .host_question import HostQuestion
 from .opening import open_team_rotations

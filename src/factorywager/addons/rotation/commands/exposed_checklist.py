@@ -17,8 +17,8 @@ from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
 from ....model.ref import describe_own_store
 from ....model.settings import Settings
-from ....project.team_checkout import find_exposed_values
-from ....project.team_copies import read_entries, wipe_entries
+from ....project.team.checkout import find_exposed_values
+from ....project.team.copies import read_entries, wipe_entries
 from ....records.journal import Stage
 from ..copies import read_text_values
 from ..exposure import describe_lost_access

@@ -11,7 +11,7 @@ from ....cli.secrets.naming import find_project
 from ....errors import CanceledError, FactoryWagerError, UnavailableError
 from ....project.local_values import list_secret_inputs
 from ....project.pushed_copies import locate_records, open_target_resolver
-from ....project.team_copies import TeamCopies
+from ....project.team.copies import TeamCopies
 from ....stores.team.file import STORE
 from ...push.plan import PushRequest
 from ...push.sending import update_target

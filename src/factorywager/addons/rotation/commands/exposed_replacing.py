@@ -16,7 +16,7 @@ from ....detection.tokens import identify_token
 from ....errors import AccessDeniedError, CanceledError, ConflictError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model.ref import escape_text
-from ....project.team_checkout import find_exposed_values
+from ....project.team.checkout import find_exposed_values
 from ....project.trust import Trust
 from ....records.journal import Journal, Stage
 from ....stores.team.file import STORE

@@ -15,8 +15,8 @@ from ....model import Ref, Secret
 from ....model.operation import Verb
 from ....model.ref import describe_own_store
 from ....model.settings import Settings
-from ....project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
-from ....project.team_file import list_team_entries
+from ....project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from ....project.team.file import list_team_entries
 from ....stores.team.file import STORE
 from ..record import list_unfinished
 

@@ -13,8 +13,8 @@ from ....cli.project import current
 from ....cli.results import Table
 from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
 from ....model.ref import escape_text
-from ....project.team_checkout import is_outsider
-from ....project.team_copies import TeamCopies
+from ....project.team.checkout import is_outsider
+from ....project.team.copies import TeamCopies
 from ....project.trust import Trust
 from ..execution import ChangePlan
 from ..merging import PROTECTED, EntryChange, SyncAction, SyncConsent

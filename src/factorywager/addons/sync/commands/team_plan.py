@@ -20,8 +20,8 @@ from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref
 from ....model.ref import variable_to_entry_name
 from ....project.dotenv.lines import get_shadowed_entry_name
-from ....project.team_checkout import find_readers
-from ....project.team_copies import EntryPair, TeamCopies
+from ....project.team.checkout import find_readers
+from ....project.team.copies import EntryPair, TeamCopies
 from ....stores.team.file import STORE, TEAM_FILE_NAME
 from ..merging import EntryChange
 from ..one_way import Transfer, Verdict
@@ -32,8 +32,8 @@ from .common import list_project_names
 
 if TYPE_CHECKING:
     from ....cli.session import Session
-    from ....project.known_copies import ChangedSide
     from ....project.manifest.compiled import Manifest
+    from ....project.team.known_copies import ChangedSide
     from ....stores.team.checkout import Readers
 
 

@@ -18,7 +18,7 @@ from ....model.paths import format_path
 from ....model.plurals import format_count, join_first
 from ....model.ref import describe_store, variable_to_entry_name
 from ....project.inventory import list_other_entries
-from ....project.team_file import MANUAL_SETUP_HINT
+from ....project.team.file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
 from ....stores.team.file import STORE, TEAM_FILE_NAME

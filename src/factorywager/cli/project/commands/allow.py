@@ -56,7 +56,7 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
 
 def _share_services(session: Session, project: Project) -> list[str]:
     """Share the services of other repositories with this project and its apps, and return a note for each."""
-    from ....project.service_claims import describe_owner, share_service
+    from ....project.ownership.claims import describe_owner, share_service
 
     projects = [project]
     for folder in project.list_member_folders():

@@ -24,7 +24,7 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
-    from ....project.service_claims import unshare_services
+    from ....project.ownership.claims import unshare_services
     from ....project.trust import Trust
 
     project = current.project(session)

@@ -52,7 +52,7 @@ def _measure_attributes(session: Session) -> int:
 
 def _connect(session: Session, options: Options) -> Iterator[str]:
     """Have the project here read the team's file."""
-    from ....project.team_file import connect_team_file
+    from ....project.team.file import connect_team_file
     from ....project.trust import Trust
 
     try:

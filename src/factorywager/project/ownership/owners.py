@@ -5,7 +5,7 @@ first repository that stores a secret in a service owns it, with its profiles. A
 (`repository_identity`), or once the user shares it with `fw allow`.
 
 Each service has a record in ``owners/`` of the state directory. A checkout that is on record needs only that file and
-its own ``.git`` (`service_guard.find_ownership`); all other cases are in `service_claims`.
+its own ``.git`` (`guard.find_ownership`); all other cases are in `claims`.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from __future__ import annotations
 import os
 from typing import Any, Final, Literal, TypeAlias
 
-from ..errors import CorruptError
-from ..model.digests import blake2b
-from ..model.home import state_directory
-from ..model.json_reading import read
-from ..model.named_tuple import NamedTuple
-from ..model.stored_format import StoredFormat
-from ..system.files.reading import read_regular_file, read_trusted_file
-from ..system.repositories import find_worktree_root, resolve_git_file
+from ...errors import CorruptError
+from ...model.digests import blake2b
+from ...model.home import state_directory
+from ...model.json_reading import read
+from ...model.named_tuple import NamedTuple
+from ...model.stored_format import StoredFormat
+from ...system.files.reading import read_regular_file, read_trusted_file
+from ...system.repositories import find_worktree_root, resolve_git_file
 
 FORMAT: Final = StoredFormat("the record of a service's owner", 1)
 LOCAL_PREFIX: Final = "local."

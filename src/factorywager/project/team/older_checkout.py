@@ -10,16 +10,16 @@ from collections.abc import Collection, Mapping
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError, NotFoundError, UnavailableError
-from ..model.home import records_directory
-from ..stores.team import storage
-from ..stores.team.file import STORE
+from ...errors import AccessDeniedError, NotFoundError, UnavailableError
+from ...model.home import records_directory
+from ...stores.team import storage
+from ...stores.team.file import STORE
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..operations import Operations
-    from .local_values import LocalValue
-    from .resolver import Resolver
+    from ...flow import Flow
+    from ...operations import Operations
+    from ..local_values import LocalValue
+    from ..resolver import Resolver
 
 
 def find_older_variables(
@@ -45,7 +45,7 @@ def find_older_variables(
             except (AccessDeniedError, NotFoundError, UnavailableError):
                 found = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
-        from .newer_declarations import find_newer_declarations
+        from ..newer_declarations import find_newer_declarations
 
         found |= find_newer_declarations(resolver.project, undeclared)
     return found
@@ -64,7 +64,7 @@ def find_exposed_variables(resolver: Resolver, values: Mapping[str, LocalValue])
 
 def is_profile_closed(resolver: Resolver) -> Flow[bool]:
     """Whether the resolver's profile is restricted to other members of the team."""
-    from .team_checkout import is_outsider
+    from .checkout import is_outsider
 
     with ExitStack() as resources, suppress(AccessDeniedError, NotFoundError, UnavailableError):
         team = _open_team(resolver, resources)
@@ -74,7 +74,7 @@ def is_profile_closed(resolver: Resolver) -> Flow[bool]:
 
 def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:
     """Return the project's team store. A branch from before the team reads it from a branch that has the file."""
-    from ..stores.registry import open_store_by_name
+    from ...stores.registry import open_store_by_name
 
     if resolver.operations.name == STORE:
         return resolver.operations

@@ -8,23 +8,23 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import AccessDeniedError, FactoryWagerError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.partial_values import PartialValues
-from ..model.ref import describe_own_store, variable_to_entry_name
-from ..model.reference import format_reference
-from ..model.secret import is_protected
-from ..model.settings import Settings
-from ..operations import Operations
-from ..stores.team.file import STORE
-from . import known_copies, team_overrides
+from ...errors import AccessDeniedError, FactoryWagerError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...model.partial_values import PartialValues
+from ...model.ref import describe_own_store, variable_to_entry_name
+from ...model.reference import format_reference
+from ...model.secret import is_protected
+from ...model.settings import Settings
+from ...operations import Operations
+from ...stores.team.file import STORE
+from ..manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
+from . import known_copies, overrides
 from .known_copies import CopyDates
-from .manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
 
 if TYPE_CHECKING:
-    from .hints import HintBuilder
-    from .team_file import TeamFileIndex
+    from ..hints import HintBuilder
+    from .file import TeamFileIndex
 
 _REASON: Final = "compared with the team file"
 
@@ -170,7 +170,7 @@ class TeamCopies:
         """
         if not pairs:
             return {}
-        from .team_checkout import find_older_entries
+        from .checkout import find_older_entries
 
         try:
             older = yield from find_older_entries(self.team, {pair.team for pair in pairs})
@@ -182,7 +182,7 @@ class TeamCopies:
         """Return the pairs whose own value a removed member or an outsider knows. Never advise sharing one."""
         if not pairs:
             return set()
-        from .team_checkout import find_exposed_values
+        from .checkout import find_exposed_values
 
         own: dict[Ref, Secret | None] = {}
         try:
@@ -271,12 +271,12 @@ class TeamCopies:
         """Remember that the user has set these entries in place of the team's current values."""
         for pair, (_, team) in (yield from self._read_dates(pairs)).items():
             if team is not None:
-                team_overrides.record_override(self.own.name, pair.own, team)
+                overrides.record_override(self.own.name, pair.own, team)
 
     def find_overrides(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
         """The pairs whose team value has not changed since `record_overrides`."""
         dates = {pair: team for pair, (_, team) in (yield from self._read_dates(pairs)).items() if team is not None}
-        return {pair for pair, team in dates.items() if team_overrides.is_override(self.own.name, pair.own, team)}
+        return {pair for pair, team in dates.items() if overrides.is_override(self.own.name, pair.own, team)}
 
     def find_outdated(self, dates: Mapping[EntryPair, CopyDates]) -> Flow[set[EntryPair]]:
         """The pairs to which `TeamDifference.is_outdated` applies."""
@@ -337,7 +337,7 @@ class TeamCopies:
 
     @cached_property
     def _hints(self) -> HintBuilder:
-        from .hints import HintBuilder
+        from ..hints import HintBuilder
 
         profiles = ",".join(each for each in self.manifest.profiles if each != DEFAULT_PROFILE)
         return HintBuilder(Settings.current(store=self._own_store or "auto", profile=profiles or DEFAULT_PROFILE))
@@ -383,7 +383,7 @@ class TeamCopies:
 
     def _find_replaced(self, operations: Operations, refs: Mapping[EntryPair, Ref]) -> Flow[set[EntryPair]]:
         """Return the pairs whose entry in one of the stores has a value that the team has replaced."""
-        from .team_checkout import find_replaced_values
+        from .checkout import find_replaced_values
 
         values = yield from read_entries(operations, refs.values())
         try:
@@ -396,7 +396,7 @@ class TeamCopies:
         """Return the warning for each team's value that has a merge conflict or is damaged."""
         if not errors:
             return {}
-        from .team_conflicts import add_advice, describe_unreadable
+        from .conflicts import add_advice, describe_unreadable
 
         advised = yield from add_advice(self.team, errors, self._hints)
         return {pair: describe_unreadable(self.label_pair(pair), error) for pair, error in advised.items()}
@@ -420,7 +420,7 @@ class TeamCopies:
 
     @cached_property
     def _index(self) -> TeamFileIndex:
-        from .team_file import TeamFileIndex
+        from .file import TeamFileIndex
 
         return TeamFileIndex("")
 
@@ -430,7 +430,7 @@ class TeamCopies:
         """Return the end of a sentence about a difference. The command that copies the newer value comes first."""
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
         (own, team), newer = dates, ""
-        is_ahead = changed == "own" or (team is not None and team_overrides.is_override(self.own.name, pair.own, team))
+        is_ahead = changed == "own" or (team is not None and overrides.is_override(self.own.name, pair.own, team))
         push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=not is_ahead)
         suggestions = [f"to use the team's value, run {pull}", f"to share yours, run {push}"]
         if own is not None and team is not None:
@@ -473,7 +473,7 @@ def _is_plain(value: Secret | None) -> bool:
 def _read_modified_times(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, datetime | None]]:
     times: dict[Ref, datetime | None] = {}
     for service, names in _group_by_service(refs):
-        from ..operations.named_listing import list_modified_times
+        from ...operations.named_listing import list_modified_times
 
         with suppress(FactoryWagerError):  # not every store lists its entries
             found = yield from list_modified_times(operations, service, names)

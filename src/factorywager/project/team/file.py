@@ -6,16 +6,16 @@ import os
 from collections.abc import Iterable
 from typing import Final
 
-from ..errors import ConflictError, FactoryWagerError
-from ..formats.toml_writing import format_toml_value
-from ..model import Ref
-from ..stores.team import storage
-from ..stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
-from ..stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
-from .manifest.compiled import Manifest
-from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
-from .manifest.writing import UneditableManifestError
-from .manifest_file import find_manifest_in
+from ...errors import ConflictError, FactoryWagerError
+from ...formats.toml_writing import format_toml_value
+from ...model import Ref
+from ...stores.team import storage
+from ...stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
+from ...stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
+from ..manifest.compiled import Manifest
+from ..manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
+from ..manifest.writing import UneditableManifestError
+from ..manifest_file import find_manifest_in
 
 MANUAL_SETUP_HINT: Final = (
     f'add [sources.{TEAM_SOURCE}] with `kind = "{STORE}"` to the manifest, '

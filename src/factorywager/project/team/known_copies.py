@@ -13,10 +13,10 @@ from datetime import datetime
 from hashlib import blake2b
 from typing import Final, Literal, TypeAlias
 
-from ..errors import StoreError
-from ..model import Ref
-from ..model.home import records_directory
-from ..system.files.private import create_private, make_private_directory, try_remove
+from ...errors import StoreError
+from ...model import Ref
+from ...model.home import records_directory
+from ...system.files.private import create_private, make_private_directory, try_remove
 
 ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
 CopyDates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's last changed

@@ -12,10 +12,10 @@ from contextlib import suppress
 from datetime import datetime
 from hashlib import blake2b
 
-from ..errors import StoreError
-from ..model import Ref
-from ..model.home import records_directory
-from ..system.files.private import create_private, make_private_directory, try_remove
+from ...errors import StoreError
+from ...model import Ref
+from ...model.home import records_directory
+from ...system.files.private import create_private, make_private_directory, try_remove
 
 
 def record_override(store: str, own: Ref, team_modified: datetime) -> None:

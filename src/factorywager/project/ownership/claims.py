@@ -1,4 +1,4 @@
-"""Claim, share and release services, and decide about a checkout that `service_owners` does not have on record."""
+"""Claim, share and release services, and decide about a checkout that `owners` does not have on record."""
 
 from __future__ import annotations
 
@@ -7,11 +7,10 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ..errors import AccessDeniedError, StoreError, UnavailableError
-from ..model.home import shorten_path
-from .folder_services import list_folders_by_age
-from .repository_identity import has_any_commit, is_named_after, is_shallow, list_first_commits, list_remotes
-from .service_owners import (
+from ...errors import AccessDeniedError, StoreError, UnavailableError
+from ...model.home import shorten_path
+from ..folder_services import list_folders_by_age
+from .owners import (
     FORMAT,
     LOCAL_PREFIX,
     Checkout,
@@ -24,6 +23,7 @@ from .service_owners import (
     read_record_file,
     strip_profile,
 )
+from .repository_identity import has_any_commit, is_named_after, is_shallow, list_first_commits, list_remotes
 
 _MAX_CHECKOUTS: Final = 256  # on record for one service; CI makes a new one for each job
 
@@ -111,7 +111,7 @@ def claim_service(folder: str, service: str) -> None:
 
 def release_service(folder: str, service: str) -> None:
     """Forget that the project in a folder owns a service, which is empty again."""
-    from ..system.files.private import remove
+    from ...system.files.private import remove
 
     path = locate_record(service)
     if path is not None and decide_ownership(find_checkout(folder), service, read_record(service)).relation == "own":
@@ -220,8 +220,8 @@ def _merge_checkout(record: dict[str, Any], checkout: Checkout, commits: Iterabl
 def _write_record(record: dict[str, Any]) -> None:
     from json import dumps
 
-    from ..system.files.private import make_private_directory
-    from ..system.files.writing import write_atomically
+    from ...system.files.private import make_private_directory
+    from ...system.files.writing import write_atomically
 
     path = locate_record(record["service"])
     if path is None:

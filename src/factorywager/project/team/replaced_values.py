@@ -7,21 +7,21 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ..stores.team.advice import REPLACED_VALUE, advise_merge
-from ..stores.team.file import STORE, TEAM_FILE_NAME
-from ..system.branches import find_unmerged_branch
-from ..system.repositories import find_worktree_root
-from .team_checkout import find_exposed_values, find_replaced_values
-from .team_copies import TeamCopies, read_entries
+from ...stores.team.advice import REPLACED_VALUE, advise_merge
+from ...stores.team.file import STORE, TEAM_FILE_NAME
+from ...system.branches import find_unmerged_branch
+from ...system.repositories import find_worktree_root
+from .checkout import find_exposed_values, find_replaced_values
+from .copies import TeamCopies, read_entries
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Ref, Secret
-    from ..operations import Operations
-    from .inventory import ValueLocation
-    from .local_values import LocalValue
-    from .resolver import Resolver
-    from .team_copies import EntryPair
+    from ...flow import Flow
+    from ...model import Ref, Secret
+    from ...operations import Operations
+    from ..inventory import ValueLocation
+    from ..local_values import LocalValue
+    from ..resolver import Resolver
+    from .copies import EntryPair
 
 
 class ReplacedValues:

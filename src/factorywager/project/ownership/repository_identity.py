@@ -8,11 +8,11 @@ from collections.abc import Collection
 from contextlib import suppress
 from typing import Final
 
-from ..errors import PlatformError
-from ..flow import Deadline
-from ..model.paths import identify_path
-from ..system.files.reading import decode_file_text, read_regular_file
-from .service_owners import Checkout
+from ...errors import PlatformError
+from ...flow import Deadline
+from ...model.paths import identify_path
+from ...system.files.reading import decode_file_text, read_regular_file
+from .owners import Checkout
 
 _MAX_BYTES: Final = 1 << 20  # bytes of git's config file
 _TIMEOUT: Final = 30  # seconds
@@ -91,8 +91,8 @@ def is_shallow(checkout: Checkout) -> bool:
 
 def _run_git(checkout: Checkout, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails. The variables of a hook do not choose the repository."""
-    from ..system.git import git_command
-    from ..system.processes import RunProcess
+    from ...system.git import git_command
+    from ...system.processes import RunProcess
 
     if not checkout.git_directory:
         return None

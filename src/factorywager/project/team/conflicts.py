@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ..errors import ConflictError, FactoryWagerError, again
-from ..model import Ref
-from ..model.settings import Settings
-from ..stores.team.file import STORE
-from .team_checkout import find_older_entries
+from ...errors import ConflictError, FactoryWagerError, again
+from ...model import Ref
+from ...model.settings import Settings
+from ...stores.team.file import STORE
+from .checkout import find_older_entries
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..operations import Operations
-    from .hints import HintBuilder
+    from ...flow import Flow
+    from ...operations import Operations
+    from ..hints import HintBuilder
 
 K = TypeVar("K")
 

@@ -10,18 +10,18 @@ from collections.abc import Callable, Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ..errors import AccessDeniedError
-from ..model.operation import Verb
-from ..model.ref import DEMO_SERVICE
-from ..model.settings import DEFAULT_SERVICE, Settings
-from .manifest.compiled import READ_ONLY_KINDS
-from .service_owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
+from ...errors import AccessDeniedError
+from ...model.operation import Verb
+from ...model.ref import DEMO_SERVICE
+from ...model.settings import DEFAULT_SERVICE, Settings
+from ..manifest.compiled import READ_ONLY_KINDS
+from .owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..middleware.stack import CallNext, OperationContext
-    from ..model.operation import Operation
-    from .project import Project
+    from ...flow import Flow
+    from ...middleware.stack import CallNext, OperationContext
+    from ...model.operation import Operation
+    from ..project import Project
 
 # These work on the whole store, whichever directory they are started in.
 _STORE_COMMANDS: Final = ("scan", "prove", "checkup", "doctor", "vault backup", "vault restore", "store export")
@@ -47,11 +47,11 @@ def find_ownership(folder: str, service: str) -> Ownership:
     checkout = find_checkout(folder)
     if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
         return Ownership("own")
-    from .folder_services import has_folder_records
+    from ..folder_services import has_folder_records
 
     if record is None and not has_folder_records():
         return Ownership("unowned")
-    from .service_claims import decide_ownership
+    from .claims import decide_ownership
 
     return decide_ownership(checkout, service, record)
 
@@ -111,7 +111,7 @@ class ServiceGuard:
     def require_not_foreign(self, service: str) -> None:
         """Raise `AccessDeniedError` if `is_foreign`."""
         if self.is_foreign(service):
-            from .service_claims import advise_sharing, build_foreign_error
+            from .claims import advise_sharing, build_foreign_error
 
             allow = self._format_allow_command()
             hint = _APART_HINT if self._is_apart else advise_sharing(allow, reads_team=self.project.manifest.reads_team)
@@ -157,7 +157,7 @@ class ServiceGuard:
         return self._ownerships[base]
 
     def _claim(self, service: str) -> None:
-        from .service_claims import claim_service
+        from .claims import claim_service
 
         base = strip_profile(service)
         if base not in self._claimed:
@@ -166,7 +166,7 @@ class ServiceGuard:
 
     def _reject_unless_absent(self, operation: Operation, context: OperationContext, service: str) -> Flow[None]:
         """Let a read through if it finds nothing, so that the next source is asked, as in CI."""
-        from ..middleware.verbs import list_entries
+        from ...middleware.verbs import list_entries
 
         if not operation.verb.writes:
             if not operation.verb.reads:
@@ -182,14 +182,14 @@ class ServiceGuard:
         )
 
     def _format_allow_command(self) -> str:
-        from .hints import HintBuilder
+        from ..hints import HintBuilder
 
         return HintBuilder(Settings.current()).format_command("allow", project=self.project)
 
 
 def _find_nothing(verb: Verb) -> object:
     """The result of a lookup in an empty service. `find_protected` expects names from ``EXISTS``."""
-    from ..model.partial_values import PartialValues
+    from ...model.partial_values import PartialValues
 
     return {Verb.GET: None, Verb.GET_MANY: PartialValues()}.get(verb, [])
 
