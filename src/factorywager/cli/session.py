@@ -530,9 +530,12 @@ class Session(ABC):
             return
         changed, self.changes.entries = self.changes.entries, {}
         if not self.dry_run and any(changed.values()):
-            from ..records.deletions import record_deletions
+            from ..records.deletions import forget_released, record_deletions
 
-            record_deletions(entry for entry, is_deleted in changed.items() if is_deleted)
+            deleted = [entry for entry, is_deleted in changed.items() if is_deleted]
+            record_deletions(deleted)
+            for store, ref in () if self.is_deleting_service or self.command in ("import", "migrate") else deleted:
+                forget_released(store, ref)
         try:
             may_have_copies = self.may_have_copies
         except FactoryWagerError:  # a broken manifest, which this command did not need

@@ -26,6 +26,7 @@ from ..flow.progress import Progress
 from ..model import Ref, Secret
 from ..project.migrated import file_records
 from ..project.migrated.file_records import EntryRecord, FileRecord
+from ..records.deletions import record_released
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.reader import JournalReader
@@ -259,6 +260,7 @@ def undo_entries(
     protected_attachments = yield from writer.reader.read_protected(journal)
     protected_refs = protected_attachments.values()
     store = yield from context.operations.serving(context.operations.terms())
+    record_released(store.name, [Ref(service, each.name) for each in verdicts if each.outcome == "removed"])
     # Such a store rewrites a whole file for each change, so it gets as few changes as possible.
     is_one_file = isinstance(store, RevisesMany)
 

@@ -135,11 +135,14 @@ def find_shell_variables(resolver: Resolver, names: Collection[str]) -> list[str
     return [name for name in variables if name in resolver.environment]
 
 
-def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
-    """Return the origin of each of these resolved variables; see `LocalValue`."""
+def locate_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, LocalValue]]:
+    """Return the origin and the places of each of these resolved variables."""
     origins = ValueOrigins(resolver, outcomes.values())
     yield from origins.locate_inputs()
-    return {name: origins.find_origin(name) for name in outcomes}
+    return {
+        name: LocalValue(outcome, origins.find_origin(name), None, origins.list_places(name))
+        for name, outcome in outcomes.items()
+    }
 
 
 def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:

@@ -61,7 +61,7 @@ def _list_manifest_paths(project: Project, top: str) -> list[str]:
 def _read_other_manifests(top: str, paths: Sequence[str]) -> Iterator[tuple[bytes, str]]:
     """Yield the manifests of other branches, then those of other worktrees, which may not be committed yet."""
     for contents, branch in read_unmerged_versions(top, paths).items():
-        yield contents, advise_merge(branch.name)
+        yield contents, advise_merge(branch)
     for worktree in list_other_worktrees(top):
         advice = f"it is declared only in the worktree {format_path(worktree)}; run the command there"
         for path in paths:

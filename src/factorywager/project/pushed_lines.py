@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from ..records.fingerprints import Fingerprints
     from ..records.pushes import PushedSecret
+    from ..system.branches import Branch
     from .dotenv.layout import DotenvFile, DotenvLayout
     from .local_values import LocalValue
     from .resolver import Resolver
@@ -179,7 +180,7 @@ class CheckoutLines:
         return [path for path in self._paths if path not in present]
 
     @cached_property
-    def _newer_lines(self) -> dict[str, str]:
+    def _newer_lines(self) -> dict[str, Branch]:
         """The fingerprint of each line that another branch has and this one never had, with that branch."""
         root = self._resolver.project.root
         top = find_worktree_root(root)
@@ -189,7 +190,7 @@ class CheckoutLines:
         if not paths or not (versions := read_unmerged_versions(top, paths)):
             return {}
         past = {each for contents in read_past_versions(top, ["HEAD"], paths) for each in self._hash_file(contents)}
-        found = {each: branch.name for text, branch in reversed(versions.items()) for each in self._hash_file(text)}
+        found = {each: branch for text, branch in reversed(versions.items()) for each in self._hash_file(text)}
         return {each: branch for each, branch in found.items() if each not in past}
 
 

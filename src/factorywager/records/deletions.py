@@ -1,4 +1,7 @@
-"""Records which entries commands have deleted, so that pruning can tell them from entries that were lost."""
+"""Records which entries commands have deleted, so that pruning can tell them from entries that were lost.
+
+It also records which ones only went back into their files, so that a sync does not take them for deleted.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +16,8 @@ from ..model.home import records_directory
 from ..system.files.private import create_private, make_private_directory, try_remove
 
 RECORDS_DIRECTORY: Final = "backups"
+
+_RELEASED: Final = "released"
 
 
 def hash_name(store: str, ref: Ref) -> str:
@@ -31,6 +36,34 @@ def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
             for store, ref in entries:
                 try_remove(path := os.path.join(directory, hash_name(store, ref)))
                 create_private(path, b"")
+
+
+def record_released(store: str, refs: Iterable[Ref]) -> None:
+    """Record that the user is taking these entries out of a store, while a team or a remote still needs them.
+
+    Raises:
+        StoreError: it cannot be recorded, so they must stay.
+    """
+    if os.path.isdir(records_directory("syncs", store)):
+        make_private_directory(records_directory(_RELEASED, ""))
+        for ref in refs:
+            if not was_released(store, ref):
+                create_private(_locate_released(store, ref), b"")
+
+
+def forget_released(store: str, ref: Ref) -> None:
+    """Call this once the user has deleted an entry by its name."""
+    with suppress(StoreError):  # there is no home directory
+        try_remove(_locate_released(store, ref))
+
+
+def was_released(store: str, ref: Ref) -> bool:
+    """Whether `record_released` is the last word on an entry."""
+    return os.path.exists(_locate_released(store, ref))
+
+
+def _locate_released(store: str, ref: Ref) -> str:
+    return records_directory(_RELEASED, hash_name(store, ref))
 
 
 def was_deleted(name_hash: str, since: float) -> bool:

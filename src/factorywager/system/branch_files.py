@@ -7,9 +7,10 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ..model.paths import identify_path, make_relative_path
-from .branches import Branch, find_blobs, list_unmerged_branches, run_git
+from .branches import Branch, find_blobs, list_main_branches, list_unmerged_branches, run_git
 from .git import parse_blobs
 
+_MAX_COMMITS: Final = 10_000  # that are searched, so that a large repository takes under a second
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
 
 
@@ -22,6 +23,22 @@ def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch
     for branch, _, blob in find_blobs(top, list_unmerged_branches(top), paths):
         owners.setdefault(blob, branch)
     return {contents: owners[blob] for blob, contents in _read_blobs(top, owners).items()}
+
+
+def read_main_versions(top: str, path: str, *filters: str) -> list[bytes]:
+    """Return the contents of a file on the branches of `list_main_branches`."""
+    blobs = find_blobs(top, list_main_branches(top, *filters), [path])
+    return list(_read_blobs(top, dict.fromkeys(blob for _, _, blob in blobs)).values())
+
+
+def read_added_lines(top: str, paths: Sequence[str]) -> list[bytes]:
+    """Return the lines that the latest commits have added to these files, on any branch or in a reflog."""
+    relative = [make_relative_path(path, top).replace(os.sep, "/") for path in paths]
+    commits = run_git(top, "rev-list", "--all", "--reflog", "--no-merges", f"--max-count={_MAX_COMMITS}")
+    log = ("--literal-pathspecs", "log", "--no-walk", "--stdin", "--root", "--no-show-signature", "--format=")
+    patch = ("--unified=0", "--text", "--no-renames", "--no-color", "--no-ext-diff", "--no-textconv")
+    output = run_git(top, *log, *patch, "--", *relative, stdin=commits) if commits else None
+    return [line[1:] for line in (output or b"").splitlines() if line.startswith(b"+")]
 
 
 def read_past_versions(top: str, revisions: Sequence[str], paths: Sequence[str]) -> list[bytes]:

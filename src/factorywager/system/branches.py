@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache
-from itertools import islice
 from typing import Final
 
 from ..errors import PlatformError
@@ -16,20 +15,24 @@ from ..model.paths import make_relative_path
 from .files.reading import may_be_planted
 from .git import git_command
 from .processes import RunProcess
-from .repositories import find_repository, resolve_git_file
+from .repositories import resolve_git_file
 
 _TRUNKS: Final = ("main", "master", "develop", "HEAD")
 _REMOTE: Final = "refs/remotes/origin"
 _MAX_OUTPUT: Final = 64 << 20  # bytes that git may print
-_MAX_VERSIONS: Final = 50  # of a file that are read, each by one git process
 _TIMEOUT: Final = 30  # seconds
 
 
 class Branch(NamedTuple):
-    """A branch of the repository whose worktree is ``top``; ``ref`` is its full name."""
+    """A branch of the repository whose worktree is ``top``; ``ref`` is its full name.
+
+    Attributes:
+        is_main: whether `list_main_branches` has found it.
+    """
 
     worktree: str
     ref: str
+    is_main: bool = False
 
     @property
     def name(self) -> str:
@@ -101,6 +104,19 @@ def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
     return next((branch for branch, _, _ in find_blobs(top, list_unmerged_branches(top), paths)), None)
 
 
+def list_main_branches(top: str, *filters: str) -> list[Branch]:
+    """Return the main branches of every remote, as of the last fetch, and then the local ones.
+
+    Args:
+        filters: options of ``git for-each-ref``.
+    """
+    # Without a wildcard, a pattern would match ``develop/topic`` too.
+    patterns = [f"refs/{place}*/{name}" for place in ("remotes/", "heads") for name in _TRUNKS]
+    target = "--format=%(if)%(symref)%(then)%(symref)%(else)%(refname)%(end)"  # of a remote's HEAD
+    output = run_git(top, "for-each-ref", "--sort=-refname", target, *filters, *patterns) or b""
+    return [Branch(top, ref, is_main=True) for ref in dict.fromkeys(os.fsdecode(output).split("\n")[:-1])]
+
+
 def list_unmerged_branches(top: str) -> list[Branch]:
     """Return the branches that the checked-out commit lacks.
 
@@ -111,34 +127,10 @@ def list_unmerged_branches(top: str) -> list[Branch]:
     if output is None:  # this branch has no commit yet
         output = run_git(top, *listing) or b""
     refs = os.fsdecode(output).split("\n")[:-1]
-    trunks = [f"{place}/{name}" for place in (_REMOTE, "refs/heads") for name in _TRUNKS]
-    ordered = [*(ref for ref in trunks if ref in refs), *sorted(refs, key=lambda ref: ref.startswith("refs/remotes/"))]
-    return [Branch(top, ref) for ref in dict.fromkeys(ordered) if not ref.endswith("/HEAD")]
-
-
-def iterate_unmerged_versions(top: str, path: str) -> Iterator[tuple[Branch, bytes]]:
-    """Yield each version of a file on the branches of `list_unmerged_branches`."""
-    return _iterate_versions(top, path, list_unmerged_branches(top))
-
-
-def read_fetched_versions(top: str, path: str) -> list[bytes]:
-    """Return the versions of a file on the remote's main branches, as of the last fetch."""
-    repository = find_repository(top) or top
-    if not any(os.path.exists(os.path.join(repository, name)) for name in (_REMOTE, "packed-refs", "reftable")):
-        return []
-    trunks = [Branch(top, f"{_REMOTE}/{name}") for name in _TRUNKS]
-    return [raw for _, raw in _iterate_versions(top, path, trunks)]
-
-
-def _iterate_versions(top: str, path: str, branches: Sequence[Branch]) -> Iterator[tuple[Branch, bytes]]:
-    """Yield each version of a file once, with the first of these branches that has it."""
-    if may_be_planted(os.path.join(top, ".git"), os.curdir):
-        return
-    blobs: dict[str, Branch] = {}
-    for branch, _, blob in find_blobs(top, branches, [path]):
-        blobs.setdefault(blob, branch)
-    for blob, branch in islice(blobs.items(), _MAX_VERSIONS):
-        yield branch, run_git(top, "cat-file", "blob", blob) or b""
+    branches = {branch.ref: branch for branch in list_main_branches(top) if branch.ref in refs}
+    for ref in sorted(refs, key=lambda ref: ref.startswith("refs/remotes/")):
+        branches.setdefault(ref, Branch(top, ref))
+    return [branch for ref, branch in branches.items() if not ref.endswith("/HEAD")]
 
 
 def run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:

@@ -13,7 +13,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import __version__
 from factorywager.operations import Operations
 from factorywager.project.dotenv.layout import DotenvLayout
-from factorywager.project.local_values import find_origins, read_local_values
+from factorywager.project.local_values import locate_values, read_local_values
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
 from factorywager.records.fingerprints import Fingerprints
@@ -274,8 +274,12 @@ def test_a_value_from_the_shell_or_a_shared_service_is_foreign(shop, monkeypatch
     shop.store("local.shared", x="shared")
     monkeypatch.setenv("KEY", "shell")
     with open_resolver() as resolver:
-        origins = run(find_origins(resolver, run(resolver.resolve_all(["OWN", "KEY", "X"]))))
-    assert origins == {"OWN": "profile", "KEY": "environment", "X": "inherited"}
+        values = run(locate_values(resolver, run(resolver.resolve_all(["OWN", "KEY", "X"]))))
+    assert {name: each.origin for name, each in values.items()} == {
+        "OWN": "profile",
+        "KEY": "environment",
+        "X": "inherited",
+    }
 
 
 @pytest.mark.parametrize(("words", "origin"), [('"echo", "live"', "profile"), ('"true"', "inherited")])

@@ -119,8 +119,9 @@ def test_a_deployed_value_that_was_never_shared_is_not_listed(load):
 @pytest.mark.parametrize("is_outdated", [True, False])
 def test_an_exposed_copy_is_listed_unless_the_team_s_value_wins(load, is_outdated):
     alice = load(remove_bob, replace_in_team).alice
+    alice.forget_copies()
     if not is_outdated:
-        alice.forget_copies()
+        alice.do(f"set API_KEY {PRODUCTION}", LIVE)
     assert ("production/api-key" in alice.read_checklist()[0]) != is_outdated
 
 
@@ -130,7 +131,7 @@ def test_an_undeclared_copy_is_listed_if_it_counts_as_the_user_s(load):
     remove_bob(team)
     team.carol.do(f"set pay-token {IN_TEAM}", OTHER)
     assert TOKEN not in team.alice.read_checklist()[0]
-    team.alice.forget_copies()
+    team.alice.do(f"set pay-token {PRODUCTION}", PAY)
     assert TOKEN in team.alice.read_checklist()[0]
 
 
@@ -138,7 +139,7 @@ def test_a_restriction_alone_exposes_a_copy(load):
     team = load()
     team.alice.do("team restrict production carol")
     replace_in_team(team)
-    team.alice.forget_copies()
+    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
     steps, problems = team.alice.read_checklist()
     assert (steps, "tee" in problems) == ({"production/api-key": "replace"}, True)
 

@@ -99,12 +99,12 @@ def test_a_dry_run_does_not_update_an_outdated_copy(load):
     assert (done.status, "Updated" in done.err, alice.read_own()) == (0, False, LIVE)
 
 
-@pytest.mark.parametrize(("line", "is_replaced"), [(FINISH, True), ("rotate --store team", False)])
-def test_a_copy_of_an_earlier_value_is_replaced_if_it_is_exposed(tmp_path_factory, line, is_replaced):
+@pytest.mark.parametrize("line", [FINISH, "rotate --store team"])
+def test_a_copy_of_an_earlier_value_is_replaced_even_without_a_record(tmp_path_factory, line):
     alice = load_team(tmp_path_factory, declare_drivers, change_in_team, remove_bob).alice
     alice.forget_copies()
     alice.do(f"{line} API_KEY")
-    assert alice.read_own("") == (alice.read("--store team") if is_replaced else DEVELOPMENT)
+    assert alice.read_own("") == alice.read("--store team")
 
 
 @pytest.mark.parametrize("line", [f"{ROTATE} --store team", f"{FINISH} {PRODUCTION}"], ids=["plain", "exposed"])

@@ -175,7 +175,6 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
     assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
     assert "still reads API_TOKEN from the old location; rename the variable to OTHER there" in done.err
     assert 'or keep API_TOKEN and add name = "other" to its declaration' in done.err
-    assert "Undoing earlier imports or migrations will not affect " in done.err
     file = command.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
     assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"

@@ -353,26 +353,43 @@ def test_move_at_a_terminal_removes_the_old_declaration(ada, shop):
     assert list(shop.open().manifest.declarations) == ["NEW_KEY"]
 
 
+@pytest.mark.parametrize("profile", ["default", "production"])
+def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
+    shop.add(PROFILES)
+    values = [ada.do(f"get KEY --profile {each}") for each in ("default", "production")]
+    ada.sit_at_terminal()
+    assert ada.fw(f"secret move KEY NEW_KEY --profile {profile}").err.count("\n") == 1
+    assert [read(shop, name).partition("=")[0] for name in PROFILES] == ["# NEW_KEY", "# NEW_KEY"]
+    assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == values
+    declarations = shop.open().manifest.declarations
+    assert (list(declarations), declarations["NEW_KEY"].required) == (["NEW_KEY"], True)
+
+
 @pytest.mark.parametrize(
     ("profile", "after", "required"),
-    [
-        ("default", ["# NEW_KEY=fw://shop/new-key", PROFILE_LINK], [False, True]),
-        ("production", [LINK, "# NEW_KEY=fw://shop%2Fproduction/new-key"], [True, True]),
-    ],
+    [("default", ["# NEW_KEY", "# KEY"], [False, True]), ("production", ["# KEY", "# NEW_KEY"], [True, True])],
 )
-def test_move_leaves_the_variable_to_another_profile(ada, shop, profile, after, required):
-    shop.add(PROFILES)
-    ada.sit_at_terminal("yes")
-    ada.do(f"secret move KEY NEW_KEY --profile {profile}")
-    assert [read(shop, name) for name in PROFILES] == after
+def test_move_onto_a_value_leaves_the_variable_to_another_profile(ada, shop, profile, after, required):
+    shop.add(PROFILES, declare={"NEW_KEY": ""})
+    shop.store("shop/new-key" if profile == "default" else "shop/production/new-key", "replaced")
+    ada.do(f"secret move KEY NEW_KEY --yes --profile {profile}")
+    assert [read(shop, name).partition("=")[0] for name in PROFILES] == after
     assert [shop.open(profiles=each).manifest.declarations["KEY"].required for each in ("", "production")] == required
+
+
+def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
+    shop.add(PROFILES)
+    ada.do("delete KEY --profile production --yes")
+    (ada.directory / ".env.production").write_text(f"KEY={NEW}\n")
+    done = ada.fw("secret move KEY NEW_KEY")
+    assert (done.status, ".env.production" in done.err, ada.do("get KEY")) == (12, True, OLD)
 
 
 def test_move_keeps_the_line_of_the_teams_value(ada, shop):
     shop.add(COMMENT)
     ada.do("team init ada")
     ada.do("set KEY --store team", NEW)
-    ada.do("secret move KEY NEW_KEY")
+    assert ada.fw("secret move KEY NEW_KEY").status == 12
     assert LINK in read(shop).splitlines()
 
 
@@ -418,9 +435,10 @@ def test_a_command_that_stores_offers_the_unknown_profile(ada, shop, line):
 
 
 def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
-    shop.add(COMMENT, toml=f"{PRODUCTION}[profiles.staging]\ninherits = []")
+    shop.add(COMMENT, toml=f"{PRODUCTION}[profiles.staging]\ninherits = []", declare={"NEW_KEY": ""})
     shop.store("shop/staging/key", NEW)
-    ada.do("secret move KEY NEW_KEY --profile staging")
+    shop.store("shop/staging/new-key", OLD)
+    ada.do("secret move KEY NEW_KEY --profile staging --yes")
     assert shop.open(profiles="production").manifest.declarations["KEY"].required
     assert "required" not in read_manifest(shop).partition("NEW_KEY")[0]
 

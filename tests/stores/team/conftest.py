@@ -68,9 +68,9 @@ class Member:
         return blocking.run(self.store.checkout.find_older_entries(refs, self.terms()))
 
     def find_replaced(self, ref: Ref, value: str | None) -> str | None:
-        """Why this value must not be deployed."""
+        """Why this value is not the team's newest."""
         values = {ref: None if value is None else Secret(value)}
-        return blocking.run(self.store.checkout.find_replaced_values(values, self.terms())).get(ref)
+        return blocking.run(self.store.checkout.find_replaced_values(values, "compare", self.terms())).get(ref)
 
     def commit(self) -> dict[str, bytes]:
         """The team files in the clone."""

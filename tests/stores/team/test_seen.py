@@ -379,7 +379,8 @@ def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
     team.alice.set(TOKEN, "made-up-2")
     _commit_all(team.alice)
     _git(team.alice, "switch", "-q", "main")
-    assert team.alice.find_older(TOKEN) == {TOKEN: f"{OLDER_CHECKOUT}; run `git merge new-key`"}
+    advice = team.alice.find_older(TOKEN)[TOKEN]
+    assert ("branch new-key" in advice, "`fw team trust`" in advice, "git merge" in advice) == (True, True, False)
     _git(team.alice, "merge", "-q", "--strategy=ours", "-m", "merge", "new-key")
     assert "`fw team trust`" in team.alice.find_older(TOKEN)[TOKEN]
 

@@ -1,7 +1,7 @@
 """`StrayValues`: the exposed values that may be in use although this checkout's team files do not have them.
 
-They are on another branch, in the user's own store, or on a host. `rotate --exposed` cannot replace them, so it and
-`fw status` list each with the command that does.
+They are on another branch, in the user's own store, in a dotenv file, or on a host. `rotate --exposed` cannot replace
+them, so it and `fw status` list each with the command that does.
 """
 
 from __future__ import annotations
@@ -12,14 +12,15 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
-from ...model import Ref
+from ...model import Ref, Secret
+from ...model.paths import format_path
 from ...model.ref import describe_own_store
 from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
 from ...project.local_values import list_input_entries
 from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
 from ...project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
-from ...project.team.copies import TeamCopies, read_entries, wipe_entries
+from ...project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
 from ...records import keys
 from .deployed_values import guess_entries
 
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from ...flow import Flow
-    from ...model import Secret
     from ...operations import Operations
     from ...project.hints import HintBuilder
     from ...project.resolver import Resolver
@@ -39,7 +39,7 @@ class StrayReport(NamedTuple):
     """What `StrayValues.find` has found. Each text is a clause with the next step.
 
     Attributes:
-        stored: the entries with an exposed value on another branch, or in the user's store.
+        stored: the entries with an exposed value on another branch, in the user's store or in a dotenv file.
         deployed: those whose exposed value a host has, and would keep.
         unchecked: the hosts with a value that may be exposed, each with its profile.
     """
@@ -91,12 +91,33 @@ class StrayValues:
             if ref not in revoked
         )
         for resolver in self._resolvers:
+            listed = {*status.exposed, *report.stored}
+            report.stored.update((yield from self._find_lines(resolver, listed)))
+            for member in resolver.open_members():
+                with closing(member):
+                    report.stored.update((yield from self._find_lines(member, listed)))
             records: list[PushRecord] = []
             with suppress(CorruptError, UnavailableError):  # the checklist and `fw status` report that themselves
                 records = (yield from locate_records(resolver)).read()
             for record in records:
                 yield from self._check_host(resolver, record, entries, report)
         return report
+
+    def _find_lines(self, resolver: Resolver, listed: Collection[Ref]) -> Flow[dict[Ref, str]]:
+        """Find the exposed values that are in plaintext, as after `import --undo`. No rotation changes a line."""
+        manifest = resolver.manifest
+        found = {}
+        for file in resolver.dotenv.layouts[-1].imported if manifest.dotenvs else ():
+            service = f"{manifest.service}/{file.mode}" if file.mode in resolver.project.profiles else manifest.service
+            values = {
+                Ref(service, manifest.declarations[name].entry): Secret(line.text.strip("'\""))
+                for name, line in file.lines.items()
+                if line.form == "value" and name in manifest.declarations
+            }
+            for ref in (yield from find_exposed_values(self._team, values)).difference(listed):
+                found[ref] = f"{format_path(file.path)} has an exposed value; replace or remove that line"
+            wipe_entries(values)
+        return found
 
     # --- the user's store -------------------------------------------------------------------------
 
@@ -107,12 +128,7 @@ class StrayValues:
             refs = yield from self._list_own_entries(self._own, entries)
         except UnavailableError:  # a CI job has no store of its own
             return {}
-        values = yield from read_entries(self._own, refs.difference(listed))
-        try:
-            readable = {ref: value for ref, value in values.items() if value is not None}
-            exposed = yield from find_exposed_values(self._team, readable)
-        finally:
-            wipe_entries(values)
+        exposed = yield from find_exposed_in_store(self._team, self._own, refs.difference(listed))
         by_service: dict[str, list[Ref]] = {}
         for ref in sorted(exposed):
             by_service.setdefault(ref.service, []).append(ref)

@@ -42,18 +42,21 @@ class Transfer(NamedTuple):
         """The name of the command."""
         return "push" if self.is_push else "pull"
 
-    def judge_change(self, change: EntryChange, *, is_override: bool = False) -> Verdict:
+    def judge_change(self, change: EntryChange, *, is_override: bool = False, is_outdated: bool = False) -> Verdict:
         """Return what happens to an entry.
 
         Args:
             is_override: whether the user's value was set to replace the one that the team still has.
+            is_outdated: whether it is a copy of one that the team has replaced.
         """
         if change.here.unreadable or change.there.unreadable:
             return "protected" if isinstance(change.here, ProtectedState) else "unreadable"
         if change.action is SyncAction.NONE:
             return "unchanged"
         source, target = (change.here, change.there) if self.is_push else (change.there, change.here)
-        action = SyncAction.PUSH if is_override and change.action is SyncAction.CONFLICT else change.action
+        action = change.action
+        if action is SyncAction.CONFLICT and (is_override or is_outdated):
+            action = SyncAction.PUSH if is_override else SyncAction.PULL
         is_conflict = action is SyncAction.CONFLICT
         is_ahead = not is_conflict and action.changes_remote == self.is_push
         if source == ABSENT:

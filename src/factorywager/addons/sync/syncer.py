@@ -16,6 +16,7 @@ from ...operations import Operations
 from ...project.project import Project
 from ...project.team.copies import EntryPair, TeamCopies
 from ...project.team.known_copies import forget_copy
+from ...records.deletions import was_released
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...records.journal import Journal, Stage
 from ...records.reader import JournalReader, open_persistent_journals
@@ -303,6 +304,9 @@ class Syncer:
         if older is None:
             known = compared = {**known} | (yield from self._find_equal_since(comparison, here, there))
             comparison = comparison._replace(known=known)
+        absent = [name for name in compared if local_states.get(name, ABSENT) == ABSENT]
+        released = {name for name in absent if was_released(here.store, here.ref(name))}
+        compared = {name: each for name, each in compared.items() if name not in released}
         found = merge(local_states, remote_states, compared)
         seal = fingerprints.compute("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
         consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})

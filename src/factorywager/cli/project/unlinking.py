@@ -27,14 +27,12 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
     return [f"{verb} the line of {variable} from {format_path(file.path)}." for file in edited]
 
 
-def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> list[str]:
-    """Rename a variable in the selected profile's files, and return a note for each file."""
-    files = layout.list_profile_files()
-    edited = [
-        file for file in files if _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
-    ]
-    verb = "Would rename" if session.dry_run else "Renamed"
-    return [f"{verb} {old} to {new} in {format_path(file.path)}." for file in edited]
+def rename_links(
+    session: Session, layout: DotenvLayout, old: str, new: str, entry: str, *, every_profile: bool
+) -> None:
+    """Rename a variable in the selected profile's files, or in all."""
+    for file in layout.imported if every_profile else layout.list_profile_files():
+        _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
 
 
 def _edit_file(

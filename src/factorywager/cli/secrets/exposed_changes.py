@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...project.team.checkout import find_exposed_values
-from ...project.team.copies import read_entries, wipe_entries
+from ...project.team.copies import find_exposed_in_store
 from .hints import get_hint_builder
 from .labels import label_secret
 from .team_changes import get_team_copy_updater
@@ -30,12 +29,7 @@ def warn_of_exposed_values(session: Session, changes: Mapping[tuple[str, Ref], b
     exposed: set[Ref] = set()
     for operations in (copies.own, copies.team):
         written = [ref for (store, ref), is_deleted in changes.items() if store == operations.name and not is_deleted]
-        values = session.run(read_entries(operations, written))
-        try:
-            readable = {ref: value for ref, value in values.items() if value is not None}
-            exposed |= session.run(find_exposed_values(copies.team, readable))
-        finally:
-            wipe_entries(values)
+        exposed |= session.run(find_exposed_in_store(copies.team, operations, written))
     warn_of_exposed_entries(session, exposed)
     return bool(exposed)
 

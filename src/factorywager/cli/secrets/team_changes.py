@@ -18,7 +18,7 @@ from ...model.ref import describe_own_store
 from ...model.settings import Settings
 from ...project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ...project.team.file import TeamFileIndex
-from ...project.team.known_copies import ChangedSide, mark_written
+from ...project.team.known_copies import ChangedSide, forget_copy, mark_written
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ...stores.team.profiles import OutsiderError
@@ -38,6 +38,7 @@ _SHARED_SERVICE_COMMANDS: Final = ("store-db", "store-token", "generate-jwt")
 # With these, the user chooses a value in place of the one that `run` has used.
 _OVERRIDING_COMMANDS: Final = ("set", "edit")
 _IMPORTING_COMMANDS: Final = ("import", "migrate")
+_RESTORING_COMMAND: Final = "vault restore"
 
 
 class TeamCopyUpdater:
@@ -209,13 +210,25 @@ class TeamCopyUpdater:
         if session.command in _OVERRIDING_COMMANDS and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         unreported = [pair for pair in stale if (store_override.name, refs[pair][1]) not in reported]
+        self._warn_of_copies({pair: pairs[pair] for pair in unreported}, errors, in_team=in_team)
+
+    def _warn_of_copies(
+        self, pairs: Mapping[EntryPair, bool], errors: Mapping[Ref, FactoryWagerError], *, in_team: bool
+    ) -> None:
+        """Warn of the copies that `_compare` has found to differ."""
+        session, copies = self._session, self.copies
+        store_override, unreported = copies.own if in_team else copies.team, list(pairs)
         protected = session.run(copies.find_protected([pair for pair in unreported if not pairs[pair]]))
         obstacles = session.run(self.find_obstacles(unreported)) if unreported else {}
         team_errors = {pair: errors[pair.team] for pair in unreported if not in_team and pair.team in errors}
         unreadable = session.run(copies.describe_unreadable(team_errors))
         exposed = set() if in_team or session.dry_run else session.run(copies.find_exposed(unreported))
-        is_imported = session.command in _IMPORTING_COMMANDS and not (in_team or session.dry_run)
+        is_imported = session.command in (*_IMPORTING_COMMANDS, _RESTORING_COMMAND) and not (in_team or session.dry_run)
         replaced = session.run(copies.find_replaced(unreported)) if is_imported else set()
+        for pair in replaced:  # it is no change of the user's, but an outdated copy
+            forget_copy(copies.own.name, pair.own)
+        if session.command == _RESTORING_COMMAND and not in_team:
+            return  # a backup is no choice of a value, so it must not be pushed; `run` names what differs
         for pair, changed in session.run(copies.find_changes(unreported)).items():
             if pair in obstacles:
                 advice = f"{self._describe(store_override, pair)} keeps its value of {pair.name}: {obstacles[pair]}"

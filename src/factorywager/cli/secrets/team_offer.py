@@ -1,4 +1,4 @@
-"""`TeamOffer`: the one question with which `set` and `secret edit` change the team's value along with the user's."""
+"""`TeamOffer`: the one question with which `set` and `secret edit` change the team's value, and the user's copy."""
 
 from __future__ import annotations
 
@@ -18,11 +18,14 @@ from ...project.project import preview_manifest
 from ...project.team.checkout import find_readers
 from ...project.team.copies import EntryPair, read_entries, wipe_entries
 from ...stores.store import Options as StoreOptions
+from ...stores.team.file import STORE
+from ...stores.team.profiles import MAX_NAMED_MEMBERS
+from .after_change import check_entries
 from .first_line import has_several_lines
 from .labels import label_secret
 from .moving import EntryLocation, find_entry_info
 from .naming import list_declarations
-from .team_changes import get_team_copy_updater
+from .team_changes import get_team_copy_updater, get_team_session
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -34,7 +37,6 @@ if TYPE_CHECKING:
 
 KeptPart: TypeAlias = Literal["nothing", "other lines", "text"]  # what a new value keeps of the user's current one
 
-_MAX_MEMBERS: Final = 8  # named in the question
 _ANSWERS: Final = {"yes": "team", "no": None, "mine": "mine"}
 
 
@@ -43,11 +45,13 @@ class _TeamEntry(NamedTuple):
 
     Attributes:
         value: ``None`` if the team has none yet.
+        has_copy: whether the user's store has the secret too.
     """
 
     pair: EntryPair
     readers: Readers
     value: Secret | None
+    has_copy: bool
 
 
 class TeamOffer:
@@ -73,6 +77,11 @@ class TeamOffer:
         self._value: Secret | None = None
         self._expires: datetime | None = None
         self.answer: str | None = None
+
+    @property
+    def is_team_only(self) -> bool:
+        """Whether `finish` stores the value in place of the command. A new copy would only become outdated."""
+        return self.answer == "team" and self._entry is not None and not (self._entry.has_copy or self._in_team)
 
     def ask_for_new_variable(self, project: Project, variable: str, keys: Mapping[str, Any]) -> bool:
         """Ask about a variable that is about to be declared, and return whether the user was asked.
@@ -108,14 +117,21 @@ class TeamOffer:
         try:
             if not self._in_team:
                 session.run(self._write(self._entry, self._value))
-                places = f"{describe_store(session.store)} and in {places}"
         except FactoryWagerError as error:
+            if self.is_team_only:  # or the value would be lost
+                session.run(
+                    session.operations.declared().set(self.ref, self._value, StoreOptions(expires=self._expires))
+                )
             error.message = f"the team's value was not changed: {error.message}"
             result.failure = error
             return
         finally:
             wipe_entries({self.ref: self._value})
             wipe_entries({self.ref: self._entry.value})
+        if self.is_team_only:
+            check_entries(get_team_session(session), {(STORE, self._entry.pair.team): False})
+        elif not self._in_team:
+            places = f"{describe_store(session.store)} and in {places}"
         result.notes = (f"Stored {label_secret(session, self.ref)} in {places}. Commit the file.", *result.notes[1:])
 
     def _ask(self, value: Secret | None, *, is_declared: bool) -> bool:
@@ -129,7 +145,7 @@ class TeamOffer:
         profile = self._updater.manifest.profiles[-1]
         if profile != DEFAULT_PROFILE:  # FACTORYWAGER_PROFILE may have selected it
             session.output.note(f"This value is for the profile {profile}.")
-        people = f"for you and for the team ({join_first(entry.readers.members, _MAX_MEMBERS)})"
+        people = f"for the team ({join_first(entry.readers.members, MAX_NAMED_MEMBERS)})"
         # Where nothing is replaced, Enter keeps the value, as it does without a team.
         is_new = entry.value is None
         question = f"Add {entry.pair.name} {people}? [y/n/Mine]" if is_new else f"Replace it {people}? [y/N/mine]"
@@ -156,7 +172,7 @@ class TeamOffer:
                 return None
         finally:
             wipe_entries(own)
-        return _TeamEntry(pair, (yield from find_readers(copies.team, pair.team.service)), team_value)
+        return _TeamEntry(pair, (yield from find_readers(copies.team, pair.team.service)), team_value, bool(own))
 
     def _is_same_profile(self, pair: EntryPair) -> bool:
         """Whether both entries are the selected profile's. A source with a `service` has one entry for all profiles."""
@@ -180,7 +196,7 @@ class TeamOffer:
 
     def _check_unchanged(self, entry: _TeamEntry) -> Flow[None]:
         """Raise `ConflictError` if the team's value or its readers are not those that the user was asked about."""
-        pair, readers, value = entry
+        pair, readers, value, _ = entry
         now = yield from read_entries(self._updater.copies.team, [pair.team])
         is_same = now == ({} if value is None else {pair.team: value})
         wipe_entries(now)
@@ -195,7 +211,9 @@ class TeamOffer:
         info = yield from find_entry_info(EntryLocation(self._updater.copies.team, entry.pair.team))
         if expires is None and info and info.expires and (self._keeps == "text" or info.expires > datetime.now(UTC)):
             expires = info.expires
-        yield from self._updater.writer.declared().set(entry.pair.team, value, StoreOptions(expires=expires))
+        yield from self._updater.writer.declared().set(
+            entry.pair.team, Secret(value.bytes), StoreOptions(expires=expires)
+        )
 
 
 def open_team_offer(session: Session, ref: Ref, keeps: KeptPart, *, in_team: bool = False) -> TeamOffer | None:

@@ -16,7 +16,7 @@ from ...project.manifest.conversion import accepts_any_text, is_delivered_as_sto
 from ...project.outcome import ValueStatus, wipe_outcomes
 from ...project.resolver import Resolver
 from ..project import current
-from .remaining_values import advise_removal, is_place_of, make_reported_variables
+from .remaining_values import advise_removal, is_place_of, make_reported_entries, make_reported_variables
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -139,7 +139,10 @@ def _find_problem(
     if used is None:
         explain = format_project_command(resolver, "project explain", name)
         return f"`fw run` does not read {ref} here; run `{explain}` to see where it looks"
-    if used.error is None and not is_place_of(session, used, ref):
+    is_moved_too = session.command == "rename" and (session.store, used.ref) in session.get_cached(
+        make_reported_entries
+    )
+    if used.error is None and not (is_moved_too or is_place_of(session, used, ref)):
         where, advice = advise_removal(session, used)
         return f"`fw run` still takes {name} from {where}; {advice}"
     is_invalid = outcome is not None and outcome.status is ValueStatus.INVALID

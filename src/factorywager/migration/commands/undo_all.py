@@ -16,6 +16,7 @@ from ...model.paths import format_path, identify_path
 from ...project.location import MANIFEST_NAME
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.start_hooks.python_hooks import list_python_hooks
+from ...records.deletions import record_released
 from ...system.files.exchange import Permissions
 from ..checkout import Checkout, find_checkout
 from ..leaving.planning import LeavingPlanner
@@ -71,6 +72,8 @@ def undo_all(
         report.stored = [ref for ref in others if ref not in cleanup.removed and ref not in dry_run_state.entries]
         tracked = warn_of_committable(session, {write.file.path: write.after for write in writes})
         writes = [_make_private(write) if write.file.path in tracked else write for write in writes]
+        if not options.dry_run:  # the report says how to delete the rest
+            record_released(session.store, others)
         _carry_out(session, scope, writes, cleanup, report, dry_run=options.dry_run)
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
         if options.dry_run or not (report.undone or report.writes):

@@ -164,7 +164,7 @@ class ProjectSources:
         ]
         if not declarations or self._operations.name == "team":
             return []
-        from ..team.copies import TeamCopies
+        from ..team.copies import TeamCopies, describe_unchecked
         from .team_precedence import ProfileEntries, replace_with_team_values
 
         settings = self._settings or Settings.current()
@@ -179,6 +179,11 @@ class ProjectSources:
             names = [each.variable for each in declarations]
             inherited = {name for name in names if entries.overrides(name, lookups[name].service)}
             found = []
+            copied = entries.list_copies(
+                [lookups[name] for name in names if name not in inherited], self._operations.name, error
+            )
+            if copied:
+                warn(describe_unchecked(copied, self._operations.name, error), BestPracticeWarning)
         warned = [each for each in found if not (each.is_outdated and each.is_unreadable)]
         for each in warned:  # the others fail below
             warn(each.detail, BestPracticeWarning)

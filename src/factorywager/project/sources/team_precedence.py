@@ -10,7 +10,8 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
+from ...errors import FactoryWagerError, NotFoundError, UnavailableError
+from ...model import Ref
 from ..manifest.compiled import Declaration
 from .source import SourceAttempt
 
@@ -60,6 +61,18 @@ class ProfileEntries:
         if team_service not in services or own_service not in services:
             return False
         return services.index(team_service) < services.index(own_service)
+
+    def list_copies(self, lookups: Iterable[ChainLookup], store: str, error: FactoryWagerError) -> list[str]:
+        """Return the variables whose value in the user's store may stand in for the team's, which is unreadable.
+
+        Somebody without a key or a team file works with values of their own, unless they once had the team's.
+        """
+        from ..team.known_copies import list_unrecorded
+
+        shared = [each for each in lookups if _find_team_source(self._manifest, each.declaration)]
+        refs = {each.declaration.variable: Ref(each.service or "", each.declaration.entry) for each in shared}
+        own = list_unrecorded(store, refs.values()) if isinstance(error, NotFoundError | UnavailableError) else ()
+        return [name for name, ref in refs.items() if ref not in own and self._index.may_have(ref)]
 
     @cached_property
     def _index(self) -> TeamFileIndex:

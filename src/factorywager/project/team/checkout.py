@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ...model import Ref, Secret
     from ...operations import Operations
     from ...stores.store import Terms
-    from ...stores.team.checkout import Readers, TeamCheckout
+    from ...stores.team.checkout import Purpose, Readers, TeamCheckout
     from ...stores.team.store import TeamStore
 
 T = TypeVar("T")
@@ -25,18 +25,26 @@ def find_older_entries(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref
     return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_older_entries(refs, terms)))
 
 
-def find_replaced_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[dict[Ref, str]]:
+def find_replaced_values(
+    team: Operations, values: Mapping[Ref, Secret | None], purpose: Purpose = "compare"
+) -> Flow[dict[Ref, str]]:
     """See `TeamCheckout.find_replaced_values`."""
     if not values:
         return {}
-    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_replaced_values(values, terms)))
+    return (yield from _ask_checkout(team, lambda each, terms: each.find_replaced_values(values, purpose, terms)))
 
 
-def find_exposed_values(team: Operations, values: Mapping[Ref, Secret]) -> Flow[set[Ref]]:
-    """See `TeamCheckout.find_exposed_values`."""
-    if not values:
+def accept_lines(team: Operations, services: Collection[str]) -> Flow[None]:
+    """See `TeamCheckout.accept_lines`."""
+    return _ask_checkout(team, lambda checkout, terms: checkout.accept_lines(services, terms))
+
+
+def find_exposed_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[set[Ref]]:
+    """See `TeamCheckout.find_exposed_values`. A value that could not be read is left out."""
+    readable = {ref: value for ref, value in values.items() if value is not None}
+    if not readable:
         return set()
-    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_exposed_values(values, terms)))
+    return (yield from _ask_checkout(team, lambda checkout, terms: checkout.find_exposed_values(readable, terms)))
 
 
 def find_exposed_entries(team: Operations, refs: Collection[Ref]) -> Flow[set[Ref]]:

@@ -18,6 +18,7 @@ from ...model.secret import is_protected
 from ...model.settings import Settings
 from ...operations import Operations
 from ...stores.team.file import STORE
+from ...stores.team.profiles import find_profile
 from ..manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
 from . import known_copies, overrides
 from .known_copies import CopyDates
@@ -116,7 +117,6 @@ class TeamCopies:
             own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
             both = [pair for pair in reversed(used.values()) if pair.team in team_values]
-            both = [pair for pair in both if not isinstance(errors.get(pair.team), AccessDeniedError)]
             same = {pair: team_values[pair.team] == own[pair.own] for pair in both if _is_plain(own[pair.own])}
         finally:
             wipe_entries(own)
@@ -127,7 +127,7 @@ class TeamCopies:
             equal = [pair for pair in equal if pair.own in unrecorded]
         yield from self.record_copies(equal)
         dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
-        changes = self.compare_dates(dates)
+        changes = yield from self._compare_copies(dates)
         protected = yield from self.find_protected(dates)
         differing = [
             pair
@@ -136,15 +136,18 @@ class TeamCopies:
         ]
         older = yield from self.find_older(differing)
         outdated = yield from self._select_outdated(dates, changes, older)
+        closed = {pair for pair in differing if isinstance(errors.get(pair.team), AccessDeniedError)}
         unreadable = yield from self.describe_unreadable(
-            {pair: errors[pair.team] for pair in differing if pair.team in errors}
+            {pair: errors[pair.team] for pair in differing if pair.team in errors and pair not in closed}
         )
         exposed = yield from self.find_exposed([pair for pair in differing if pair not in outdated])
         replaced = yield from self.find_replaced([pair for pair in differing if pair not in outdated])
         found = []
         for pair in differing:
             is_protected_copy = pair in protected
-            if pair in unreadable:
+            if pair in closed:
+                detail = describe_unchecked([self.label_pair(pair)], self.own.name, errors[pair.team])
+            elif pair in unreadable:
                 detail = unreadable[pair]
             elif pair in outdated:
                 detail = self._describe_outdated(pair, older.get(pair), is_protected=is_protected_copy)
@@ -187,8 +190,7 @@ class TeamCopies:
         own: dict[Ref, Secret | None] = {}
         try:
             own = yield from read_entries(self.own, (pair.own for pair in pairs))
-            values = {pair.team: value for pair in pairs if (value := own.get(pair.own)) is not None}
-            exposed = yield from find_exposed_values(self.team, values)
+            exposed = yield from find_exposed_values(self.team, {pair.team: own.get(pair.own) for pair in pairs})
         except FactoryWagerError:
             return set()
         finally:
@@ -215,11 +217,7 @@ class TeamCopies:
     def describe_replaced(self, pair: EntryPair, *, is_protected: bool) -> str:
         """Return the warning for a pair of `find_replaced`."""
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
-        push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=True)
-        return (
-            f"{self._describe_own(pair)} differs from {self.name_file(pair)} (the team has replaced this value); "
-            f"to use the team's value, run {pull}; to go back to yours, run {push}"
-        )
+        return f"{self._describe_own(pair)} has a value that the team has replaced; to update your copy, run {pull}"
 
     def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
         """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
@@ -259,13 +257,18 @@ class TeamCopies:
         yield from self.record_copies(equal)
 
     def find_changes(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, known_copies.ChangedSide]]:
-        """Which entry of each pair has changed since both were equal; no value is read."""
-        return self.compare_dates((yield from self._read_dates(pairs)))
+        """Which entry of each pair has changed since both were equal."""
+        return (yield from self._compare_copies((yield from self._read_dates(pairs))))
 
-    def compare_dates(self, dates: Mapping[EntryPair, CopyDates]) -> dict[EntryPair, known_copies.ChangedSide]:
-        """Like `find_changes`, for a caller that has listed both stores."""
+    def _compare_copies(self, dates: Mapping[EntryPair, CopyDates]) -> Flow[dict[EntryPair, known_copies.ChangedSide]]:
+        """Where the dates do not tell, a value that the team has replaced is a copy, unless the user has chosen it."""
         paths = known_copies.locate_records(self.own.name, (pair.own for pair in dates))
-        return {pair: known_copies.find_changed_side(paths[pair.own], dates[pair]) for pair in dates}
+        changes = {pair: known_copies.find_changed_side(paths[pair.own], dates[pair]) for pair in dates}
+        unknown = {pair: team for pair, (own, team) in dates.items() if changes[pair] == "unknown" and own and team}
+        unshared = known_copies.list_unrecorded(self.own.name, (pair.own for pair in unknown))
+        chosen = {pair for pair, team in unknown.items() if overrides.is_override(self.own.name, pair.own, team)}
+        copied = [pair for pair in unknown if not (pair in chosen and pair.own in unshared)]
+        return changes | dict.fromkeys((yield from self.find_replaced(copied)), "team")
 
     def record_overrides(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that the user has set these entries in place of the team's current values."""
@@ -280,7 +283,7 @@ class TeamCopies:
 
     def find_outdated(self, dates: Mapping[EntryPair, CopyDates]) -> Flow[set[EntryPair]]:
         """The pairs to which `TeamDifference.is_outdated` applies."""
-        changes = self.compare_dates(dates)
+        changes = yield from self._compare_copies(dates)
         older = yield from self.find_older([pair for pair in dates if changes[pair] == "team"])
         return (yield from self._select_outdated(dates, changes, older))
 
@@ -387,7 +390,8 @@ class TeamCopies:
 
         values = yield from read_entries(operations, refs.values())
         try:
-            found = yield from find_replaced_values(self.team, {pair.team: values.get(refs[pair]) for pair in refs})
+            readable = {pair.team: value for pair in refs if (value := values.get(refs[pair])) is not None}
+            found = yield from find_replaced_values(self.team, readable, "run")
         finally:
             wipe_entries(values)
         return {pair for pair in refs if pair.team in found}
@@ -411,7 +415,7 @@ class TeamCopies:
 
     def label_pair(self, pair: EntryPair) -> str:
         """Return a pair's name with its profile, as a warning may be about another one than the command's."""
-        profile = pair.own.service.rpartition("/")[2]
+        profile = find_profile(pair.own.service)
         return f"{pair.name} ({profile})" if self.manifest.is_profile_service(pair.own.service) else pair.name
 
     def name_file(self, pair: EntryPair) -> str:
@@ -440,6 +444,12 @@ class TeamCopies:
         return f"{newer}; {'; '.join(suggestions)}"
 
 
+def describe_unchecked(names: Sequence[str], store: str, error: FactoryWagerError) -> str:
+    """Return the warning for own values that are used, although the team's cannot be read."""
+    problem = f"{', '.join(names)} in {describe_own_store(store)} may differ from the team's value: {error.message}"
+    return "; ".join(filter(None, (problem, error.hint)))
+
+
 def read_entries(
     operations: Operations, refs: Iterable[Ref], errors: dict[Ref, FactoryWagerError] | None = None
 ) -> Flow[dict[Ref, Secret | None]]:
@@ -456,6 +466,17 @@ def read_entries(
         if errors is not None:
             errors.update({Ref(service, name): error for name, error in values.unreadable.items()})
     return found
+
+
+def find_exposed_in_store(team: Operations, operations: Operations, refs: Iterable[Ref]) -> Flow[set[Ref]]:
+    """Return the entries of a store whose value a removed member or an outsider knows."""
+    from .checkout import find_exposed_values
+
+    values = yield from read_entries(operations, refs)
+    try:
+        return (yield from find_exposed_values(team, values))
+    finally:
+        wipe_entries(values)
 
 
 def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:

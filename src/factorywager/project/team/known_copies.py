@@ -1,7 +1,7 @@
 """Record when a user's entry last matched the team's, so that `run` and `sync` can tell which one changed.
 
 A record holds the modification times of both entries, and nothing about the value, so it also works for a protected
-entry.  It is a cache: without it, `run` uses the user's own value with a warning, and `sync` goes by its last run.
+entry.  It is a cache: without it, `TeamCopies` compares the values, and `sync` goes by its last run.
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
-from ...errors import AccessDeniedError, NotFoundError, UnavailableError
+from ...errors import AccessDeniedError, CorruptError, NotFoundError, UnavailableError
 from ...model.home import records_directory
 from ...stores.team import storage
 from ...stores.team.file import STORE
@@ -51,6 +51,23 @@ def find_older_variables(
     return found
 
 
+def describe_older_values(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
+    """Return a warning for each cause of `find_older_variables`, for a command that delivers the values all the same.
+
+    Only stored values are compared, since reading another one again may run a command.
+    """
+    stored = {
+        name: local
+        for name, local in values.items()
+        if all(place.kind == "store" for places in local.places.values() for place in places if place.is_used)
+    }
+    by_advice: dict[str, list[str]] = {}
+    with suppress(CorruptError):  # reading the values has reported it
+        for name, advice in (yield from find_older_variables(resolver, stored, stored)).items():
+            by_advice.setdefault(advice, []).append(name)
+    return [f"the value of {', '.join(names)} was replaced: {advice}" for advice, names in by_advice.items()]
+
+
 def find_exposed_variables(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
     """See `ReplacedValues.find_exposed`. Without a team there are none."""
     with ExitStack() as resources, suppress(AccessDeniedError, NotFoundError, UnavailableError):
@@ -60,6 +77,15 @@ def find_exposed_variables(resolver: Resolver, values: Mapping[str, LocalValue])
 
             return (yield from ReplacedValues(resolver, team).find_exposed(values))
     return []
+
+
+def record_deployment(resolver: Resolver) -> Flow[None]:
+    """Call this before a host gets this checkout's values. No checkout that lacks them may then turn it back."""
+    from .checkout import accept_lines
+
+    with ExitStack() as resources, suppress(AccessDeniedError, NotFoundError, UnavailableError):
+        if (team := _open_team(resolver, resources)) is not None:
+            yield from accept_lines(team, resolver.manifest.services)
 
 
 def is_profile_closed(resolver: Resolver) -> Flow[bool]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...stores.team.advice import REPLACED_VALUE, advise_merge
 from ...stores.team.file import STORE, TEAM_FILE_NAME
-from ...system.branches import find_unmerged_branch
+from ...system.branches import Branch, find_unmerged_branch
 from ...system.repositories import find_worktree_root
 from .checkout import find_exposed_values, find_replaced_values
 from .copies import TeamCopies, read_entries
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from ..inventory import ValueLocation
     from ..local_values import LocalValue
     from ..resolver import Resolver
-    from .copies import EntryPair
 
 
 class ReplacedValues:
@@ -43,8 +42,6 @@ class ReplacedValues:
         team = self._copies.team
         shared = {place.ref for each in located.values() for place in each if place.ref and _is_in_store(place, team)}
         replaced, absent = yield from self._compare_secrets(located, places, shared)
-        pairs = [self._find_own_pair(places[part]) for part in replaced if replaced[part] == REPLACED_VALUE]
-        exposed = yield from self._copies.find_exposed([pair for pair in pairs if pair is not None])
         found = {}
         for name, parts in inputs.items():
             is_sent = name in expected or values[name].origin == "profile"
@@ -52,7 +49,7 @@ class ReplacedValues:
                 if part in absent:
                     found[name] = absent[part]
                 elif part in replaced and is_sent:
-                    found[name] = self._advise(part, places[part], replaced[part], exposed)
+                    found[name] = self._advise(part, places[part], replaced[part])
         return found
 
     def find_exposed(self, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
@@ -85,7 +82,7 @@ class ReplacedValues:
                 for ref, value in self._match_entries(refs, places.get(name), values.get(name), shared).items():
                     compared[ref] = value
                     owners.setdefault(ref, []).append(name)
-            found = yield from find_replaced_values(self._copies.team, compared)
+            found = yield from find_replaced_values(self._copies.team, compared, "deploy")
         finally:
             for value in values.values():
                 if value is not None:
@@ -152,35 +149,26 @@ class ReplacedValues:
             outcomes = yield from resolver.resolve_all(names, unlock=False, files_first=True)
             values |= {name: outcome.value for name, outcome in outcomes.items()}
 
-    def _find_own_pair(self, place: ValueLocation) -> EntryPair | None:
-        """Return the pair of a place in the user's own store."""
-        if place.ref is None or not _is_in_store(place, self._copies.own):
-            return None
-        return self._copies.find_pair(place.ref, in_team=False)
-
-    def _advise(self, name: str, place: ValueLocation, advice: str, exposed: Collection[EntryPair]) -> str:
+    def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
         """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""
         if advice != REPLACED_VALUE:
             return advice
         if not self._manifest.reads_team and self._resolver.operations.name != STORE:
             return advise_merge(self._team_branch)
         advice = f"the team has replaced this value of {name}"
-        pair = self._find_own_pair(place)
+        is_own = _is_in_store(place, self._copies.own)
+        pair = self._copies.find_pair(place.ref, in_team=False) if place.ref and is_own else None
         if pair is None:
             source = "your shell" if place.kind == "env" else place.description
             return f"{advice}; update or remove it in {source}"
         pull = self._copies.format_copy_command(pair, to_team=False, is_protected=place.is_protected, force=True)
-        if pair in exposed:
-            return f"{advice}, which a removed member or an outsider knows; to use the team's, run {pull}"
-        push = self._copies.format_copy_command(pair, to_team=True, is_protected=place.is_protected, force=True)
-        return f"{advice}; to use the team's, run {pull}; to go back to yours, run {push}"
+        return f"{advice}; to use the team's, run {pull}"
 
     @cached_property
-    def _team_branch(self) -> str | None:
+    def _team_branch(self) -> Branch | None:
         """The branch that has the team file, which this one lacks."""
         root = self._resolver.project.root
-        branch = find_unmerged_branch(find_worktree_root(root) or root, [os.path.join(root, TEAM_FILE_NAME)])
-        return None if branch is None else branch.name
+        return find_unmerged_branch(find_worktree_root(root) or root, [os.path.join(root, TEAM_FILE_NAME)])
 
 
 def _is_in_store(place: ValueLocation, operations: Operations) -> bool:

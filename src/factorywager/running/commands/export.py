@@ -144,7 +144,7 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
         raise ArgumentValueError(
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
-    _warn_of_inherited(session, resolver, chosen)
+    _warn_of_origins(session, resolver, chosen)
     if options.format == _SYSTEMD:
         return {}, _format_systemd_creds(chosen, Deadline(options.timeout)), notes
     # a file has no value for a variable
@@ -222,16 +222,19 @@ def _build_record(
     return build_record_variables(values, resolver, selection.settings, modes, _FIXED_TIME, step)
 
 
-def _warn_of_inherited(session: Session, resolver: Resolver, chosen: Mapping[str, ValueOutcome]) -> None:
-    """Name the secrets for which the selected profile has only another profile's value."""
+def _warn_of_origins(session: Session, resolver: Resolver, chosen: Mapping[str, ValueOutcome]) -> None:
+    """Name the secrets for which the profile has only another profile's value, or one that the team has replaced."""
     manifest = resolver.manifest
     secrets = {name: each for name, each in chosen.items() if each.declaration.secret and name in manifest.declarations}
-    if len(manifest.profiles) == 1 or not secrets:
+    if not secrets or (len(manifest.profiles) == 1 and not manifest.reads_team):
         return
-    from ...project.local_values import find_origins
+    from ...project.local_values import locate_values
+    from ...project.team.older_checkout import describe_older_values
 
-    origins = session.run(find_origins(resolver, secrets))
-    if inherited := [name for name, origin in origins.items() if origin == "inherited"]:
+    values = session.run(locate_values(resolver, secrets))
+    for text in session.run(describe_older_values(resolver, values)) if manifest.reads_team else ():
+        session.output.warning(text)
+    if len(manifest.profiles) > 1 and (inherited := [name for name in values if values[name].origin == "inherited"]):
         profile = manifest.profiles[-1]
         session.output.warning(
             f"{profile} has no value of its own for {', '.join(inherited)}, so the inherited one is exported; "

@@ -25,7 +25,6 @@ from ...errors import (
 from ...flow import Flow, Lock, Work, forks
 from ...flow.abandoned_calls import run_after_abandoned_calls
 from ...model.locked import LockedBuffer
-from ...system.repositories import find_worktree_root
 from ..store import Terms
 from . import storage
 from .file import (
@@ -39,8 +38,9 @@ from .file import (
     make_damage_error,
     parse_line_names,
 )
+from .history import read_main_files, read_past_lines
 from .identity import TeamIdentity, needs_plugin
-from .profiles import MAIN
+from .profiles import MAIN, is_entry
 from .seen import SeenRecord
 from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members
 
@@ -52,6 +52,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+_HISTORY: Final = b"history"  # stands for git's history among the files that were tried
 _OUTDATED_MESSAGE: Final = "is an old version from before a member was removed"
 
 
@@ -74,6 +75,8 @@ class TeamAccess(ABC):
         self._checked: tuple[str, bytes] | None = None  # the path and the bytes that were last found in order
         self._warned: tuple[str, str] | None = None  # the path and the key that were last reported as old
         self._has_observed_fetched = False
+        self._has_observed_history = False
+        self._has_named_key_holders = False
         self.after_fork()
         forks.reset_in_child(self)
 
@@ -184,7 +187,17 @@ class TeamAccess(ABC):
         finally:
             run_after_abandoned_calls(locks.close)
             self._writing.release()
+        with suppress(StoreError):
+            yield from self._warn_of_key_holders(terms)
         return result
+
+    def _warn_of_key_holders(self, terms: Terms) -> Flow[None]:
+        from .key_holders import describe_key_holders
+
+        if not self._has_named_key_holders:
+            self._has_named_key_holders = True
+            for text in (yield from describe_key_holders(self, terms)):
+                warn(text, BestPracticeWarning)
 
     def load_record(self, terms: Terms) -> Flow[SeenRecord]:
         """Return what this user has seen of the team, in any process."""
@@ -194,39 +207,57 @@ class TeamAccess(ABC):
         return record
 
     def observe_fetched(self, terms: Terms) -> Flow[None]:
-        """Record the file on the remote's main branch: a user may fetch a change and never run `fw` beside it."""
+        """Record the file on the main branches: a user may fetch a change and never run `fw` beside it."""
         if not self._has_observed_fetched:
             for raw in (yield from self.read_fetched(terms)):
-                yield from self.observe_copy(raw, terms)
+                yield from self.observe_copy(raw, terms, is_accepted=True)
             self._has_observed_fetched = True
 
     def read_fetched(self, terms: Terms) -> Flow[list[bytes]]:
-        """Return the file's versions on the remote's main branches, as of the last fetch."""
-        path = self.path
-        top = find_worktree_root(os.path.dirname(path))
-        if top is None:
-            return []
-        from ...system.branches import read_fetched_versions
-
-        versions: list[bytes] = yield Work(lambda: read_fetched_versions(top, path), terms.deadline)
+        """Return the file's versions on the local main branches, and on every remote's as of the last fetch."""
+        versions: list[bytes] = yield Work(lambda: read_main_files(self.path), terms.deadline)
         return versions
 
-    def observe_copy(self, raw: bytes, terms: Terms) -> Flow[None]:
+    def observe_history(self, terms: Terms, *, is_once: bool = False) -> Flow[None]:
+        """Record the values and members that the file has had in git, also before this user saw it.
+
+        Args:
+            is_once: skip it if any earlier command has done so, since it takes time in a large repository.
+        """
+        mark = _HISTORY + self.profile.encode()
+        if self._has_observed_history or (is_once and (yield from self.load_record(terms)).has_tried(mark)):
+            return
+        self._has_observed_history = True
+        opened = yield from self.read(terms)
+        past: TeamFileContents = yield Work(lambda: read_past_lines(self.entry_paths), terms.deadline)
+
+        def observe(record: SeenRecord) -> None:
+            record.observe_history(self.profile, opened._replace(contents=past))
+            record.mark_tried(mark)
+
+        if past.lines:
+            yield from (yield from self.open_records(terms)).update_record(observe, is_optional=True)
+
+    def observe_copy(self, raw: bytes, terms: Terms, *, is_accepted: bool = False) -> Flow[None]:
         """Record a version of the file that is not in use, if it continues the known one.
 
         Of one that does not open without a prompt, only the removals are recorded.
+
+        Args:
+            is_accepted: whether it is on a main branch or was deployed, so that none of its lines is tentative.
         """
         record = yield from self.load_record(terms)
         if record.has_tried(raw) or not record.keys.get(self.profile):
             return
         copy = yield from self._unlock_copy(raw, terms)
+        tentative = () if is_accepted or copy is None else (yield from self._find_unmerged_lines(copy, terms))
 
         def observe(record: SeenRecord) -> None:
             if copy is None:
                 with suppress(StoreError):
                     record.observe_removals(self.profile, decode_team_file(raw))
             if copy is not None and record.is_related(self.profile, list(copy.keys)):
-                record.observe_file(self.profile, copy)
+                record.observe_file(self.profile, copy, tentative)
             else:
                 record.mark_tried(raw)
 
@@ -317,7 +348,7 @@ class TeamAccess(ABC):
         """Forget the keys; the next operation obtains them again."""
         self._opened = None  # a buffer wipes itself at its last use
         self._checked = None
-        self._has_observed_fetched = False
+        self._has_observed_fetched = self._has_observed_history = False
 
     def _read_contents(self, path: str, terms: Terms) -> Flow[tuple[bytes, TeamFileContents]]:
         """Read the file, and parse it if it has changed."""
@@ -348,9 +379,19 @@ class TeamAccess(ABC):
             self._warned = state
         records = yield from self.open_records(terms)
         if not record.has_seen(opened.raw) or (is_writing and records.has_unsaved):
+            tentative = () if is_writing else (yield from self._find_unmerged_lines(opened, terms))
             yield from records.update_record(
-                lambda latest: latest.observe_file(self.profile, opened), is_optional=not is_writing
+                lambda latest: latest.observe_file(self.profile, opened, tentative), is_optional=not is_writing
             )
+
+    def _find_unmerged_lines(self, opened: UnlockedTeamFile, terms: Terms) -> Flow[set[str]]:
+        """Return the IDs of teammates' new lines that no main branch has. Looking at them must not block that one."""
+        record = yield from self.load_record(terms)
+        me = opened.find_own_name()
+        lines = (line for names, each in opened.contents.lines.items() if is_entry(names) for line in each)
+        new = {line.identity for line in lines if line.by != me and record.is_tentative(line)}
+        merged = b"".join((yield from self.read_fetched(terms))) if new else b""
+        return new.difference(merged.decode(errors="replace").split('"')) if merged else set()
 
     def _unlock_copy(self, raw: bytes, terms: Terms) -> Flow[UnlockedTeamFile | None]:
         try:
@@ -428,7 +469,8 @@ def _decrypt_team_keys(
         device = ", or your key's device is not connected" if any(each.is_plugin for each in identities) else ""
         raise AccessDeniedError(
             f"you are not a member of this team{device}",
-            hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`",
+            hint="run `fw team key` to print your public key, then ask a member to add you with `fw team add`; "
+            "if you were added after this commit, merge the main branch",
             store=STORE,
         )
     found = sorted(((decode_keys(text), public) for text, public in texts), key=lambda each: len(each[0]))

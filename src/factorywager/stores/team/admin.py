@@ -12,6 +12,7 @@ from ...model.named_tuple import NamedTuple
 from ..store import Terms
 from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, compute_key_id, new_key
 from .identity import check_public_keys, generate_identity
+from .key_holders import list_key_holders
 from .profiles import MAIN
 from .status import RestrictedProfile, TeamStatus, describe_profile, read_status
 from .unlocked_file import UnlockedTeamFile, decrypt_value, encrypt_keys_to_members
@@ -135,6 +136,8 @@ class TeamAdmin:
     def remove(self, name: str, terms: Terms, profile: str | None = None) -> Flow[Removal]:
         """Remove a member from every file that this user can change, and give each a new key.
 
+        Whoever was given a file's key counts as its member here, even if git has taken the addition back.
+
         Args:
             profile: the one restricted profile that the member leaves. It is ignored if the team has none.
 
@@ -149,15 +152,18 @@ class TeamAdmin:
             files, unfinished = yield from self._find_memberships(name, terms)
         else:
             members = (yield from only.read(terms)).members()
-            if name not in members:
+            if name not in members and name not in (yield from list_key_holders(only, terms)):
                 is_typo = name not in (yield from self._access.read(terms)).members(strict=False)
                 raise make_not_member_error(name, members if is_typo else (), f" of the profile {only.profile}")
             files = [only]
             unfinished = []
         records = yield from self._access.open_records(terms)
+        given = {}
+        for access in files:
+            given[access] = (yield from list_key_holders(access, terms)).get(name, [])
 
         def change(access: TeamAccess, opened: UnlockedTeamFile) -> TeamFileContents:
-            return remove_member(opened, name, records.load_record().list_fingerprints(access.profile))
+            return remove_member(opened, name, records.load_record().list_fingerprints(access.profile), given[access])
 
         yield from self._change_files(files, change, terms)
         return Removal(sorted(access.profile for access in files), unfinished)
@@ -258,13 +264,14 @@ class TeamAdmin:
         files: list[TeamAccess] = []
         unfinished = []
         is_in_team = name in (yield from self._access.read_for_write(terms)).members()
+        is_in_team = is_in_team or name in (yield from list_key_holders(self._access, terms))
         restricted = yield from self._access.list_profiles(terms)
         seen = (yield from self._access.load_record(terms)).keys
         for moved in sorted(seen.keys() - {MAIN, *(access.profile for access in restricted)}):
             yield from self._access.reject_moved_profile(moved, terms)  # the member would stay in its file
         for access in restricted:
             profile = yield from describe_profile(access, terms)
-            if name in profile.members and profile.is_member:
+            if profile.is_member and name in [*profile.members, *(yield from list_key_holders(access, terms))]:
                 files.append(access)
             elif name in profile.members or (profile.problem is not None and is_in_team):
                 unfinished.append(profile)

@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
-from .advice import REPLACED_VALUE, advise_update
-from .older import find_older_key, find_older_lines, has_line
+from .advice import REPLACED_VALUE, advise_team_update, advise_update
+from .older import find_older_key, find_older_lines, has_line, locate_newer_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile
-from .seen import SeenLine, SeenRecord
+from .seen import SeenRecord
 from .status import list_exposed_values
 
 if TYPE_CHECKING:
+    from ...system.branches import Branch
     from .access import TeamAccess
     from .file import TeamFileContents
     from .main_access import MainAccess
+
+Purpose: TypeAlias = Literal["compare", "run", "deploy"]  # see `_accepts_newest`
 
 
 class Readers(NamedTuple):
@@ -66,11 +69,13 @@ class TeamCheckout:
                 found |= yield from find_older_lines(access, group, terms)
         return found
 
-    def find_replaced_values(self, values: Mapping[Ref, Secret | None], terms: Terms) -> Flow[dict[Ref, str]]:
-        """Return the advice for each entry whose given value must not be deployed, because the team has a later one.
+    def find_replaced_values(
+        self, values: Mapping[Ref, Secret | None], purpose: Purpose, terms: Terms
+    ) -> Flow[dict[Ref, str]]:
+        """Return the advice for each entry whose given value the team has had, and has replaced or not merged.
 
         A value that the team never had is not among them. The advice is `REPLACED_VALUE` if this checkout has the
-        later one.
+        team's current one.
 
         Args:
             values: ``None`` for no value, which is reported if a newer checkout has changed the entry.
@@ -81,23 +86,36 @@ class TeamCheckout:
             yield from self._main.observe_fetched(terms)
             yield from access.observe_fetched(terms)
             (yield from access.open_records(terms)).require_readable()
+            if is_member:  # a new laptop has the old copies, but has seen none of the old files
+                yield from access.observe_history(terms, is_once=True)
             record = yield from access.load_record(terms)
             contents = yield from _read_lines(access, terms)
             moved = yield from self._find_moved_profile(access, profile, terms)
-            if moved is not None:  # an outsider cannot know what has happened to the values since
-                older = dict.fromkeys(group, moved)
-            else:
-                older = (yield from find_older_lines(access, group, terms)) if is_member else {}
+            newer = (yield from locate_newer_lines(access, group, terms)) if is_member and not moved else {}
             versions = record.list_versions()
-            for ref in filter(versions.__contains__, group):
+            newest = record.find_newest(contents)
+            for ref in filter(newest.__contains__, group):
                 value = values[ref]
                 fingerprint = None if value is None else _fingerprint_secret(record, value)
-                advice = older.get(ref)
-                if _is_replaced(
-                    fingerprint, versions[ref], contents, is_older=advice is not None, is_moved=bool(moved)
-                ):
-                    found[ref] = advice or REPLACED_VALUE
+                matching = [line for line in versions.get(ref, ()) if line.fingerprint == fingerprint]
+                is_here = any(has_line(contents, line) for line in matching)
+                if fingerprint is not None and not matching:
+                    continue
+                if moved:  # an outsider cannot know what has happened to the values since
+                    found[ref] = moved
+                elif ref in newer:
+                    if fingerprint != newest[ref].fingerprint or not (is_here or _accepts_newest(newer[ref], purpose)):
+                        found[ref] = advise_team_update(newer[ref])
+                # Once the team has stopped sharing a secret, its last value stays in use.
+                elif matching and not is_here and (newest[ref].fingerprint or versions[ref][-1] not in matching):
+                    found[ref] = REPLACED_VALUE
         return found
+
+    def accept_lines(self, services: Iterable[str], terms: Terms) -> Flow[None]:
+        """Record that the values in these services' files are in use, although they may not be merged."""
+        for service in services:
+            access = yield from self._main.select(service, terms)
+            yield from access.observe_copy((yield from access.read_bytes(terms)), terms, is_accepted=True)
 
     def find_exposed_values(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[set[Ref]]:
         """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
@@ -116,10 +134,7 @@ class TeamCheckout:
             if (yield from _is_member(access, terms)):
                 exposed = yield from list_exposed_values(self._main, access, terms)
                 versions = (yield from access.load_record(terms)).list_versions()
-                for ref in group:
-                    lines = [line for line in versions.get(ref, ()) if line.fingerprint]
-                    if lines and max(lines, key=lambda line: line.at).fingerprint in exposed:
-                        found.add(ref)
+                found.update(ref for ref in group if ref in versions and versions[ref][-1].fingerprint in exposed)
         return found
 
     def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[str | None]:
@@ -161,18 +176,9 @@ def _fingerprint_secret(record: SeenRecord, value: Secret) -> str:
         return record.compute_fingerprint(view)
 
 
-def _is_replaced(
-    fingerprint: str | None, versions: Sequence[SeenLine], contents: TeamFileContents, *, is_older: bool, is_moved: bool
-) -> bool:
-    """Whether the team had this value, and has a later one."""
-    matching = [line for line in versions if line.fingerprint == fingerprint]
-    newest = versions[-1]
-    if fingerprint is None or (matching and is_moved):
-        return is_older
-    if not matching:
-        return False
-    if is_older:
-        return newest.fingerprint != fingerprint
-    if not newest.fingerprint:  # the team has stopped sharing the secret, which leaves its last value in use
-        return max((line for line in versions if line.fingerprint), key=lambda line: line.at) not in matching
-    return not any(has_line(contents, line) for line in matching)
+def _accepts_newest(branch: Branch | None, purpose: Purpose) -> bool:
+    """Whether a copy of the newest value may be used in a checkout that lacks it, given the branch that has it.
+
+    If none has, the change was reverted or discarded, and the copy may be all that is left of a rotation.
+    """
+    return purpose == "compare" or (purpose == "run" if branch is None else branch.is_main)

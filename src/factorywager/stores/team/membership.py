@@ -23,7 +23,7 @@ def add_member(opened: UnlockedTeamFile, name: str, publics: Sequence[str]) -> T
     if name in members:
         raise ConflictError(
             f"{name} is already a member",
-            hint="to change a member's key, remove the member and add them again",
+            hint="on an older branch, they must merge the main one; to change their key, remove and add them again",
             store=STORE,
         )
     other = next((each for each, line in members.items() if {*line.public_keys} & {*publics}), None)
@@ -36,13 +36,16 @@ def add_member(opened: UnlockedTeamFile, name: str, publics: Sequence[str]) -> T
     return encrypt_keys_to_members(contents, opened.keys.values(), [*members.values(), line])
 
 
-def remove_member(opened: UnlockedTeamFile, name: str, known_values: Set[str]) -> TeamFileContents:
+def remove_member(
+    opened: UnlockedTeamFile, name: str, known_values: Set[str], given: Sequence[str]
+) -> TeamFileContents:
     """Return the contents without a member, re-encrypted with a new key for the others.
 
     The envelope also has the previous keys, so that lines which other branches encrypted with them stay readable.
 
     Args:
         known_values: the fingerprints of the values that the member could read.
+        given: the public keys to which the file's key was given under this name, by an addition that it lacks.
 
     Raises:
         NotFoundError: there is no such member.
@@ -50,7 +53,7 @@ def remove_member(opened: UnlockedTeamFile, name: str, known_values: Set[str]) -
     """
     members = opened.members()
     leaver = members.pop(name, None)
-    if leaver is None:
+    if leaver is None and not given:
         raise make_not_member_error(name, members)
     if not members:
         raise ArgumentValueError(
@@ -64,7 +67,8 @@ def remove_member(opened: UnlockedTeamFile, name: str, known_values: Set[str]) -
             hint=f"ask another member to run `fw team remove {quote_argument(name)}`",
             store=STORE,
         )
-    removal = opened.build_replacement(TeamLine((name,), public=leaver.public, gone=True))
+    public = join_keys([*dict.fromkeys([*(leaver.public_keys if leaver else ()), *given])])
+    removal = opened.build_replacement(TeamLine((name,), public=public, gone=True))
     contents = _record_member(note_exposed_values(opened, known_values), removal)
     key = new_key()
     keys = {compute_key_id(key): key, **opened.keys}

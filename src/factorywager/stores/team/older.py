@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from ...flow import Flow
 from ...model import Ref
 from ..store import Terms
-from .advice import advise_update, advise_updates
+from .advice import advise_team_update, advise_update, locate_marks
 
 if TYPE_CHECKING:
+    from ...system.branches import Branch
     from .access import TeamAccess
     from .file import TeamFileContents
     from .seen import SeenLine
@@ -29,16 +30,20 @@ def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None
 
 def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
     """Return the advice for each of a file's entries whose newest seen version the file lacks."""
+    return {ref: advise_team_update(each) for ref, each in (yield from locate_newer_lines(access, refs, terms)).items()}
+
+
+def locate_newer_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, Branch | None]]:
+    """For the same entries, return the branch that has the newest version, if any does."""
     opened = yield from access.read(terms)
     contents = opened.contents
-    versions = (yield from access.load_record(terms)).list_versions()
-    newest = {ref: versions[ref][-1] for ref in refs if ref in versions}
-    missing = {ref: line.identity for ref, line in newest.items() if not has_line(contents, line)}
+    newest = (yield from access.load_record(terms)).find_newest(contents)
+    missing = {ref: newest[ref].identity for ref in refs if ref in newest and not has_line(contents, newest[ref])}
     absent = missing.keys() - contents.lines.keys()
     if absent and opened.list_damage():  # they may be on the damaged lines, which reading them reports
         missing = {ref: identity for ref, identity in missing.items() if ref not in absent}
-    advice = yield from advise_updates(access.entry_paths, missing.values(), terms)
-    return {ref: advice[identity] for ref, identity in missing.items()}
+    branches = yield from locate_marks(access.entry_paths, missing.values(), terms)
+    return {ref: branches.get(identity) for ref, identity in missing.items()}
 
 
 def has_line(contents: TeamFileContents, seen: SeenLine) -> bool:

@@ -177,7 +177,8 @@ class ProfileAccess(TeamAccess):
         members = ", ".join(sorted(_list_claimed_members(contents)))
         error = OutsiderError(
             f"you are not a member of the profile {self.profile}",
-            hint=f"ask one of its members ({members}) to run `fw team add YOUR_NAME --profile {self.profile}`",
+            hint=f"ask one of its members ({members}) to run `fw team add YOUR_NAME --profile {self.profile}`; "
+            "if you were added after this commit, merge the main branch",
             store=STORE,
         )
         error.profile = self.profile

@@ -7,7 +7,7 @@ The record holds IDs, names and fingerprints. These are keyed with the team's fi
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Final
 
@@ -50,8 +50,10 @@ class SeenRecord:
     Attributes:
         keys: the IDs of each file's keys, the newest first. None are known if no current member vouches for a profile.
         removals: the IDs of the keys that removals led to in files that the user could not open, the last seen first.
-        members: who holds each file's newest key, with their public keys.
+        members: who was given each file's newest key, with their public keys, whether or not it lists them.
         lines: the versions of all entries, by ID.
+        tentative: the IDs of the lines that count only in a checkout that has them: a teammate's that the user has only
+            looked at, on a branch that is not merged, and those that are known only from git's history.
         replaced: the IDs of the lines that others have replaced.
         values: the fingerprints of the values that were seen under each key.
         noted: the fingerprints that each file lists as exposed.
@@ -61,13 +63,17 @@ class SeenRecord:
     def __init__(self, first_key: LockedBuffer) -> None:
         self._first_key = first_key
         self.values: dict[str, set[str]] = {}
-        self.reset()
-
-    def reset(self) -> None:
-        """Forget which keys and lines are the newest. Who could read a value stays true, so `values` is kept."""
         self.keys: dict[str, list[str]] = {}
-        self.removals: dict[str, list[str]] = {}
         self.members: dict[str, dict[str, list[str]]] = {}
+        self.reset({})
+
+    def reset(self, keys: Mapping[str, list[str]]) -> None:
+        """Take these keys for the newest, and forget the lines. Who could read a value or has a key stays true."""
+        given = [profile for profile in keys if keys[profile][0] in self.keys.get(profile, ())]
+        self.members = {profile: self.members.get(profile, {}) for profile in given}
+        self.keys = {**keys}
+        self.removals: dict[str, list[str]] = {}
+        self.tentative: set[str] = set()
         self.lines: dict[str, SeenLine] = {}
         self.replaced: set[str] = set()
         self.noted: dict[str, set[str]] = {}
@@ -87,6 +93,7 @@ class SeenRecord:
             self.removals = {profile: [*keys] for profile, keys in document.get("removals", {}).items()}
             self.members = {profile: {**members} for profile, members in document["members"].items()}
             self.lines = {fields[0]: SeenLine(*fields) for fields in document["lines"]}
+            self.tentative = {*document.get("tentative", ())}
             self.replaced = {*document["replaced"]}
             self.values = {key: {*fingerprints} for key, fingerprints in document["values"].items()}
             self.noted = {profile: {*fingerprints} for profile, fingerprints in document["noted"].items()}
@@ -102,6 +109,7 @@ class SeenRecord:
             "removals": self.removals,
             "members": self.members,
             "lines": list(self.lines.values()),
+            "tentative": self.tentative,
             "replaced": self.replaced,
             "values": self.values,
             "noted": self.noted,
@@ -125,7 +133,7 @@ class SeenRecord:
         self._add_digest(_TRIED + _compute_digest(raw))
 
     def _add_digest(self, digest: str) -> None:
-        self.digests = [digest, *self.digests][:_MAX_DIGESTS]
+        self.digests = [*dict.fromkeys([digest, *self.digests])][:_MAX_DIGESTS]
 
     def is_older(self, profile: str, keys: Collection[str]) -> bool:
         """Whether a file lacks a key that was seen."""
@@ -150,15 +158,15 @@ class SeenRecord:
         keys = [line.key for lines in people for line in lines if line.gone]
         self.removals[profile] = list(dict.fromkeys([*keys, *self.removals.get(profile, ())]))
 
-    def observe_file(self, profile: str, opened: UnlockedTeamFile) -> None:
-        """Record a file for which `is_related` holds."""
+    def observe_file(self, profile: str, opened: UnlockedTeamFile, tentative: Collection[str] = ()) -> None:
+        """Record a file for which `is_related` holds. If any lines are tentative, it is looked at again next time."""
         is_newest = opened.keys.keys() >= {*self.keys.get(profile, ())}
         if is_newest:
             if self.keys.get(profile) != list(opened.keys):
                 self.keys[profile] = list(opened.keys)
                 self.members[profile] = {}
-            members = opened.members(strict=False)
-            self.members.setdefault(profile, {}).update({name: line.public_keys for name, line in members.items()})
+            for line in opened.members(strict=False).values():
+                self._observe_member(profile, line)
         if profile == MAIN:
             self._observe_markers(opened, is_newest=is_newest)
         for names, lines in opened.contents.lines.items():
@@ -166,10 +174,27 @@ class SeenRecord:
                 has_moved = self.find_home(names[0]) != profile
                 for line in lines:
                     if not (line.gone and has_moved):  # which is no deletion
-                        self._observe_line(opened, line)
+                        self._observe_line(opened, line, is_tentative=line.identity in tentative)
         self._observe_earlier_values(opened)
         self.noted.setdefault(profile, set()).update(*read_exposure_notes(opened).values())
-        self._add_digest(_compute_digest(opened.raw))
+        if not tentative:
+            self._add_digest(_compute_digest(opened.raw))
+
+    def observe_history(self, profile: str, past: UnlockedTeamFile) -> None:
+        """Record the values in a file's history, and who was given its newest key."""
+        for line in (line for lines in past.contents.lines.values() for line in lines if not line.gone):
+            if is_entry(line.names) and line.identity not in self.lines:
+                self._observe_line(past, line, is_tentative=True)
+            elif len(line.names) == 1 and line.key in self.keys.get(profile, ())[:1] and past.is_intact([line]):
+                self._observe_member(profile, line)
+
+    def is_tentative(self, line: TeamLine) -> bool:
+        """Whether a line is in `tentative`, or was never seen."""
+        return line.identity in self.tentative or line.identity not in self.lines
+
+    def _observe_member(self, profile: str, line: TeamLine) -> None:
+        members = self.members.setdefault(profile, {})
+        members[line.names[0]] = list(dict.fromkeys([*members.get(line.names[0], ()), *line.public_keys]))
 
     def _observe_earlier_values(self, opened: UnlockedTeamFile) -> None:
         """Record that the values from before the last removal were under the previous key, as 1.5.0 notes none."""
@@ -188,9 +213,9 @@ class SeenRecord:
                     is_vouched = is_newest and main.uses_current_key(line)
                     self.keys[profile] = [first_key] if is_vouched else []
 
-    def _observe_line(self, opened: UnlockedTeamFile, line: TeamLine) -> None:
+    def _observe_line(self, opened: UnlockedTeamFile, line: TeamLine, *, is_tentative: bool) -> None:
         known = self.lines.get(line.identity)
-        if known is not None and known.key == line.key:
+        if known is not None and known.key == line.key and line.identity not in self.tentative:
             return
         try:
             fingerprint = self.fingerprint_line(opened, line)
@@ -198,7 +223,11 @@ class SeenRecord:
             return
         if fingerprint:
             self.values.setdefault(line.key, set()).add(fingerprint)
-        self.replaced.update(line.replaces)
+        if is_tentative and self.is_tentative(line):
+            self.tentative.add(line.identity)
+        else:
+            self.tentative.discard(line.identity)
+            self.replaced.update(line.replaces)
         service, name = line.names
         if known is None or line.key == self._find_current_key(service):
             self.lines[line.identity] = SeenLine(line.identity, service, name, line.at, fingerprint, line.key)
@@ -224,19 +253,27 @@ class SeenRecord:
         return profile if profile in self.keys else MAIN
 
     def list_versions(self) -> dict[LineNames, list[SeenLine]]:
-        """Return the versions of each entry, with the newest one last.
+        """Return the versions of each entry that have a value, in the order of their dates."""
+        versions: dict[LineNames, list[SeenLine]] = {}
+        for line in sorted((each for each in self.lines.values() if each.fingerprint), key=lambda each: each.at):
+            versions.setdefault((line.service, line.name), []).append(line)
+        return versions
+
+    def find_newest(self, *files: TeamFileContents) -> dict[LineNames, SeenLine]:
+        """Return the newest version of each entry, for a checkout with these files.
 
         Of two versions of which neither replaced the other, one that no removed member can read is the newer.
         """
+        present = {line.identity: line for file in files for lines in file.lines.values() for line in lines}
+        replaced = self.replaced.union(*(present[each].replaces for each in self.tentative & present.keys()))
 
         def rank_line(line: SeenLine) -> tuple[bool, bool, str]:
-            is_current = line.identity not in self.replaced
+            is_current = line.identity not in replaced
             return is_current, is_current and line.key == self._find_current_key(line.service), line.at
 
-        versions: dict[LineNames, list[SeenLine]] = {}
-        for line in sorted(self.lines.values(), key=rank_line):
-            versions.setdefault((line.service, line.name), []).append(line)
-        return versions
+        absent = self.tentative - present.keys()
+        lines = sorted((line for line in self.lines.values() if line.identity not in absent), key=rank_line)
+        return {(line.service, line.name): line for line in lines}
 
     def list_fingerprints(self, profile: str) -> set[str]:
         """Return the fingerprints of all values that a file's entries ever had."""

@@ -23,7 +23,7 @@ from ...system.files.private import make_private_directory
 from ...system.files.reading import read_regular_file
 from ...system.files.writing import write_atomically
 from ...system.repositories import find_repository, find_worktree_root
-from .file import STORE
+from .file import MAX_FILE_SIZE, STORE
 from .seen import FORMAT, SeenRecord, make_record_error
 
 if TYPE_CHECKING:
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 _FILE_ERRORS: Final = FileErrors(STORE, {})
 _PATHS: Final = "paths"
 _MAX_PATHS: Final = 1000  # a CI runner has a new one for each job
-_MAX_SIZE: Final = 64 << 20  # bytes, as for a team file
 _LOCK_TIMEOUT: Final = 5  # seconds
 
 
@@ -100,13 +99,12 @@ class SeenFiles:
             change(self.load_record())
 
     def replace_record(self, fill: Callable[[SeenRecord], None]) -> Flow[None]:
-        """Reset the team's record, also a damaged one, and fill it again."""
+        """Like `update_record`, but a damaged record is replaced by a new one."""
 
         def replace() -> None:
             record = SeenRecord(self._first_key)
             with suppress(CorruptError):
                 record = self._decode_record(self._read_file(self._team))
-            record.reset()
             fill(record)
             self._write_record(record)
 
@@ -184,7 +182,7 @@ class SeenFiles:
             return None
         try:
             # An oversized file reads as an empty one, which is damaged too.
-            return read_regular_file(path, _MAX_SIZE) if os.path.getsize(path) <= _MAX_SIZE else b""
+            return read_regular_file(path, MAX_FILE_SIZE) if os.path.getsize(path) <= MAX_FILE_SIZE else b""
         except OSError as error:
             if not os.path.lexists(path):
                 return None

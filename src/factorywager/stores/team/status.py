@@ -13,6 +13,7 @@ from ...model.named_tuple import NamedTuple
 from ..store import Terms
 from .advice import advise_update
 from .file import TeamLine
+from .key_holders import describe_key_holders
 from .older import find_older_key, find_older_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile, is_entry
 
@@ -57,6 +58,7 @@ class TeamStatus(NamedTuple):
         older: what to do, if a file is from before a removal or a restriction that the user has seen.
         exposed_elsewhere: what to do for each other entry whose newest value is exposed, but is only in another
             checkout, such as an unmerged branch.
+        key_holders: a warning for each person who has a file's key, and is not among its members.
     """
 
     path: str
@@ -69,6 +71,7 @@ class TeamStatus(NamedTuple):
     profiles: Sequence[RestrictedProfile] = ()
     older: str | None = None
     exposed_elsewhere: Mapping[Ref, str] = {}
+    key_holders: Sequence[str] = ()
 
 
 def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
@@ -83,8 +86,10 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
     conflicts: list[tuple[Ref, Sequence[str]]] = []
     elsewhere: dict[Ref, str] = {}
     damaged: list[str] = []
+    key_holders: list[str] = []
     refs: dict[str, list[Ref]] = {}
     for each in readable:
+        key_holders += yield from describe_key_holders(each, terms)
         file = yield from each.read(terms)
         entries = _list_values(file, restricted - {each.profile})
         refs[each.profile] = sorted(entries)
@@ -107,6 +112,7 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         profiles=[profile._replace(entries=refs.get(profile.name, ())) for profile in profiles],
         older=(yield from _advise_if_older(main, readable, restricted, terms)),
         exposed_elsewhere={ref: elsewhere[ref] for ref in sorted(elsewhere.keys() - {*exposed})},
+        key_holders=key_holders,
     )
 
 
@@ -158,7 +164,7 @@ def _find_exposed_elsewhere(access: TeamAccess, fingerprints: Set[str], terms: T
     if not fingerprints:
         return {}
     record = yield from access.load_record(terms)
-    newest = [versions[-1] for versions in record.list_versions().values()]
+    newest = record.find_newest((yield from access.read(terms)).contents).values()
     exposed = [Ref(line.service, line.name) for line in newest if line.fingerprint in fingerprints]
     refs = [ref for ref in exposed if record.find_home(ref.service) == access.profile]
     return (yield from find_older_lines(access, refs, terms))

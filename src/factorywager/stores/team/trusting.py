@@ -48,8 +48,10 @@ class RecordDifferences(NamedTuple):
 
 
 def compare_with_record(main: MainAccess, terms: Terms) -> Flow[RecordDifferences]:
-    """Return the differences, and record nothing."""
+    """Return the differences, including those to the main branches, which `trust_checkout` sets aside too."""
     files = yield from _unlock_files(main, terms)
+    for access in (main, *(yield from main.list_profiles(terms))):
+        yield from access.observe_fetched(terms)
     records = yield from main.open_records(terms)
     record = yield from main.load_record(terms)
     teams: dict[str, str | None] = yield Work(lambda: records.find_teams(main.path), terms.deadline)
@@ -84,7 +86,7 @@ def trust_checkout(main: MainAccess, terms: Terms) -> Flow[None]:
             fetched += yield from access.read_fetched(terms)
 
     def fill(record: SeenRecord) -> None:
-        record.keys = {profile: list(opened.keys) for profile, opened in files.items()}
+        record.reset({profile: list(opened.keys) for profile, opened in files.items()})
         for raw in fetched:  # or the next write would find them newer again
             record.mark_tried(raw)
         for profile, opened in files.items():
@@ -120,6 +122,6 @@ def _list_new_readers(record: SeenRecord, profile: str, opened: UnlockedTeamFile
 
 def _list_older_entries(record: SeenRecord, files: Mapping[str, UnlockedTeamFile], *, outside: set[str]) -> list[Ref]:
     present = {line.identity for file in files.values() for lines in file.contents.lines.values() for line in lines}
-    newest = [versions[-1] for versions in record.list_versions().values()]
+    newest = record.find_newest(*(file.contents for file in files.values())).values()
     readable = [line for line in newest if record.find_home(line.service) not in outside]
     return sorted(Ref(line.service, line.name) for line in readable if line.identity not in present)

@@ -263,6 +263,7 @@ class OverviewBuilder:
             if not is_here:
                 operations.close()
         self._add(replaced=[*self.overview.replaced, *exposed.items()])
+        self._add(warnings=[*self.overview.warnings, *team.key_holders])
         self._exposed = set(exposed)
 
     def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:

@@ -17,8 +17,7 @@ from ....matching.logins import contains_secret, list_contained_secrets
 from ....model import Ref, Secret
 from ....model.ref import describe_own_store
 from ....model.settings import Settings
-from ....project.team.checkout import find_exposed_values
-from ....project.team.copies import read_entries, wipe_entries
+from ....project.team.copies import find_exposed_in_store
 from ....records.journal import Stage
 from ..copies import read_text_values
 from ..exposure import describe_lost_access
@@ -194,6 +193,7 @@ class ExposedChecklist:
         for ref, writers in status.conflicts:
             if ref not in items:
                 yield None, f"{self._label(ref)} has {self._advise_resolving(ref, writers)}"
+        yield from ((None, text) for text in status.key_holders)
         for damage in status.damaged:
             yield None, f"{damage}; run `{hints.format_store_command('team repair')}`"
         for profile in status.profiles:
@@ -221,14 +221,11 @@ class ExposedChecklist:
     def _list_other_hosts(self, copies: Collection[OldCopy]) -> list[tuple[str | None, str]]:
         """Name the hosts that lack a teammate's rotation, also if the user's own copy hides it."""
         own = self._stores.own
-        values: dict[Ref, Secret | None] = {}
+        exposed: set[Ref] = set()
         if own is not None and self._stores.has_copies:
             with suppress(FactoryWagerError):  # a CI job has no store of its own
                 refs = {ref for each in copies if each.variable is None for ref in each.refs}
-                values = self._session.run(read_entries(own.unprompted(), refs))
-        readable = {ref: value for ref, value in values.items() if value is not None}
-        exposed = self._session.run(find_exposed_values(self._stores.team, readable))
-        wipe_entries(values)
+                exposed = self._session.run(find_exposed_in_store(self._stores.team, own.unprompted(), refs))
         open_copies = (each for each in copies if each.variable or each.is_unchecked or exposed & {*each.refs})
         return [(None, each.advice) for each in open_copies]
 

@@ -23,7 +23,7 @@ from ....project.dotenv.lines import get_shadowed_entry_name
 from ....project.team.checkout import find_readers
 from ....project.team.copies import EntryPair, TeamCopies
 from ....stores.team.file import STORE, TEAM_FILE_NAME
-from ..merging import EntryChange
+from ..merging import EntryChange, SyncAction
 from ..one_way import Transfer, Verdict
 from ..remote import SyncRemote, read_remotes
 from ..side import ABSENT
@@ -152,9 +152,12 @@ class TeamPlanner:
         # An override is a value that the user has set to replace the one that the team still has.
         never_synced = [pair for pair, change in changes.items() if change.name not in plan.synced]
         overrides = session.run(self._copies.find_overrides(never_synced))
+        conflicts = [pair for pair, change in changes.items() if change.action is SyncAction.CONFLICT]
+        outdated = session.run(self._copies.find_replaced(conflicts))
         verdicts: dict[EntryPair, Verdict] = {}
         for pair, change in changes.items():
-            verdicts[pair] = self._transfer.judge_change(change, is_override=pair in overrides)
+            is_outdated = pair in outdated and change.there != ABSENT
+            verdicts[pair] = self._transfer.judge_change(change, is_override=pair in overrides, is_outdated=is_outdated)
 
         protected_pairs = [pair for pair in changes if verdicts[pair] == "protected"]
         changed_sides = session.run(self._copies.find_changes(protected_pairs))

@@ -22,7 +22,7 @@ from ....project.team.file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
 from ....stores.team.file import STORE, TEAM_FILE_NAME
-from ....stores.team.profiles import MAIN, find_profile
+from ....stores.team.profiles import MAIN, MAX_NAMED_MEMBERS, find_profile
 from ..one_way import Transfer
 from ..side import ABSENT
 from ..syncer import Syncer
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from ....stores.team.checkout import Readers
     from .documents import TeamTransferred
 
-_MAX_MEMBERS: Final = 8  # that are named
 _STAYS_IN_TEAM_FILE: Final = f"it is too long for your store, so it stays in {TEAM_FILE_NAME}, where `fw run` reads it"
 
 
@@ -205,7 +204,7 @@ def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequen
     profiles = {find_profile(each.pair.team.service) for each in writes} - restricted - {MAIN}
     for file in files:
         who = "All members and CI keys" if file.profile == MAIN else f"Only the members of {file.profile}"
-        yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members, _MAX_MEMBERS)}."
+        yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members, MAX_NAMED_MEMBERS)}."
     for profile in sorted(profiles.intersection(current.project(session).profiles)):
         yield f"To limit who can read {profile}, run `fw team restrict {profile} MEMBER...`."
 

@@ -51,7 +51,14 @@ class PendingDeclaration(NamedTuple):
 
     @classmethod
     def plan(
-        cls, session: Session, name: str, ref: Ref, value: Secret | None = None, offer: TeamOffer | None = None
+        cls,
+        session: Session,
+        name: str,
+        ref: Ref,
+        value: Secret | None = None,
+        offer: TeamOffer | None = None,
+        *,
+        asks: bool = True,
     ) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
@@ -79,7 +86,7 @@ class PendingDeclaration(NamedTuple):
             return cls(variable, ref, None) if typed.isupper() and project.manifest.dotenvs else None
         pending = cls(variable, ref, project, _draft_keys(project, variable, ref), has_line=found is not None)
         is_variable = found is not None or looks_like_variable(name) or (name[0].isupper() and "_" in name)
-        return pending._decide(session, offer, is_variable=is_variable)
+        return pending._decide(session, offer, is_variable=is_variable) if asks else pending
 
     def _decide(self, session: Session, offer: TeamOffer | None, *, is_variable: bool) -> PendingDeclaration:
         """Ask at a terminal; elsewhere, declare what is clearly a variable."""

@@ -111,6 +111,9 @@ class _Edit:
             try:
                 if text and Secret(text) != self._before:
                     self._ask_questions(text)
+                    if self._offer is not None and self._offer.is_team_only:
+                        warn_of_invalid_value(self._session, self._ref, Secret(text))
+                        return "stored"
                 return _store(self._session, self._options, self._ref, self._before, text)
             except CanceledError:
                 raise

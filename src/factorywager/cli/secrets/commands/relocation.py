@@ -4,16 +4,19 @@ the old name.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING, NamedTuple
 
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
 from ....model import Ref, Secret
+from ....model.plurals import join_with_and
 from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable, variable_to_entry_name
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_within_limits
 from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
+from ...project.current import team_manifest
 from ...results import Result
 from ..hints import format_entry_command
 from ..labels import label_secret
@@ -47,6 +50,7 @@ if TYPE_CHECKING:
     from ...session import Session
     from ..protecting import ProtectionPlan
     from .documents import EntryPlace, RelocationResult
+    from .renaming import Renaming
 
 
 class RelocationOptions(ConfirmedOptions):
@@ -56,6 +60,21 @@ class RelocationOptions(ConfirmedOptions):
     target: str | None = optional("TARGET", "new name, or an fw:// reference", read=parse_new_name)
     to_service: str | None = option("--to-service", "SERVICE", "destination service")
     to_store: str | None = option("--to-store", "STORE", "destination store")
+
+
+class _Transfer(NamedTuple):
+    """One entry that is about to be copied.
+
+    Attributes:
+        kept, lost: see `fit_to_store`.
+    """
+
+    old: EntryLocation
+    new: EntryLocation
+    source_entry: SourceEntry
+    kept: SourceEntry
+    lost: list[str]
+    protection_plan: ProtectionPlan | None
 
 
 def relocate_secret(
@@ -77,45 +96,36 @@ def relocate_secret(
             ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
         )
     new = _resolve_target(session, options, old, is_move=is_move)
-    source_entry: SourceEntry | None = None
-    try:
+    with ExitStack() as resources:
+        if new.operations is not old.operations:
+            resources.enter_context(closing(new.operations))
         session.run(new.operations.exists(new.ref))  # which also gives the store its name
         if new.ref == old.ref and new.operations.name == old.operations.name:
             raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
         if is_move:
             _require_persistent_store(session, new)
-        if session.run(old.operations.find_protected(source.service, [source.name])):
-            _require_protection(session, old, new)
-            session.allow_protected([source])
-        source_entry = session.run(read_source_entry(old))
-        session.run(
-            require_within_limits(
-                new.operations, [PlannedEntry(str(new.ref), new.ref, source_entry.value)], _advise_target
+        variable = find_declared_variable(session, source) if is_move else None
+        pending = _plan_declaration(session, options.target, old, new, is_move=True, asks=False) if variable else None
+        renaming = _plan_renaming(session, variable, old, new, pending)
+        moves = renaming.moves if renaming else {old.ref: new.ref}
+        transfers = [
+            _plan_transfer(
+                session, options, old._replace(ref=each), new._replace(ref=target), resources, is_move=is_move
             )
-        )
-        kept, lost = session.run(fit_to_store(source_entry, new.operations))
-        runs = _describe_affected_runs(session, old, new) if is_move else []
-        protection_plan = _plan_target(session, new) if source_entry.is_protected else None
-        _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
-        pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
-        if options.dry_run:
-            _dry_run(session, old, new, source_entry, is_move=is_move)
-        else:
-            if source_entry.is_protected:
-                _prepare_target(session, old, new, protection_plan)
-            session.run(write_entry_copy(kept, new))
-            session.run(copy_leak_records(old, new))
-            if is_move:
-                session.run(remove_source(old, source_entry, new))
-    finally:
-        if source_entry is not None:
-            source_entry.wipe()
-        if new.operations is not old.operations:
-            new.operations.close()
-    session.get_cached(make_reported_entries).update((each.operations.name, each.ref) for each in (old, new))
-    declared = _update_manifest(session, pending, old, new, is_move=is_move)
+            for each, target in moves.items()
+        ]
+        if variable is None:
+            pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
+        _carry_out(session, transfers, is_move=is_move)
+    reported = session.get_cached(make_reported_entries)
+    reported.update((each.operations.name, each.ref) for transfer in transfers for each in (transfer.old, transfer.new))
+    notes = _update_manifest(session, pending, renaming, old, new, is_move=is_move)
     verb = ("renamed", "rename") if is_move else ("copied", "copy")
+    lost = list(dict.fromkeys(text for transfer in transfers for text in transfer.lost))
     without = f", without {' and '.join(lost)}" if lost else ""
+    what = _describe_move(session, old, new)
+    if renaming and len(renaming.profiles) > 1:
+        what = f"{variable} to {options.target} in {join_with_and(sorted(renaming.profiles))}"
     return Result(
         lambda: {
             "source": _describe_location(old),
@@ -123,12 +133,73 @@ def relocate_secret(
             "lost": lost,
             "dry_run": options.dry_run,
         },
-        note=[
-            f"{options.past_or_would(*verb).capitalize()} {_describe_move(session, old, new)}{without}.",
-            *declared,
-            *runs,
-        ],
+        note=[f"{options.past_or_would(*verb).capitalize()} {what}{without}.", *notes],
     )
+
+
+def _plan_renaming(
+    session: Session, variable: str | None, old: EntryLocation, new: EntryLocation, pending: PendingDeclaration | None
+) -> Renaming | None:
+    """Return ``None`` unless a variable's entry moves to that of another variable."""
+    new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
+    if not variable or new_variable in (None, variable) or new.operations.name != old.operations.name:
+        return None
+    from .renaming import Renaming
+
+    return Renaming(session, (variable, old.ref), (str(new_variable), new.ref))
+
+
+def _plan_transfer(
+    session: Session,
+    options: RelocationOptions,
+    old: EntryLocation,
+    new: EntryLocation,
+    resources: ExitStack,
+    *,
+    is_move: bool,
+) -> _Transfer:
+    """Read an entry, check that the target can take it, and ask before anything is lost."""
+    if session.run(old.operations.find_protected(old.ref.service, [old.ref.name])):
+        _require_protection(session, old, new)
+        session.allow_protected([old.ref])
+    source_entry = session.run(read_source_entry(old))
+    resources.callback(source_entry.wipe)
+    planned = PlannedEntry(str(new.ref), new.ref, source_entry.value)
+    session.run(require_within_limits(new.operations, [planned], _advise_target))
+    kept, lost = session.run(fit_to_store(source_entry, new.operations))
+    if is_move:
+        from ..purging import count_undoable_runs
+
+        session.run(count_undoable_runs(session.operations, old.ref))  # raises if one of them is not finished
+    _warn_if_outdated(session, old.ref)
+    protection_plan = _plan_target(session, new) if source_entry.is_protected else None
+    _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
+    return _Transfer(old, new, source_entry, kept, lost, protection_plan)
+
+
+def _warn_if_outdated(session: Session, ref: Ref) -> None:
+    """Under its new name, nothing would show that the value is not the one that `run` has used."""
+    if team_manifest(session) is not None:
+        from ..team_changes import find_outdated_copies
+
+        if ref in find_outdated_copies(session, [ref]):
+            session.output.warning(
+                f"your copy of {label_secret(session, ref)} is outdated; for the team's value, add `--store team`"
+            )
+
+
+def _carry_out(session: Session, transfers: Sequence[_Transfer], *, is_move: bool) -> None:
+    """Write every target before any source is deleted."""
+    for old, new, source_entry, kept, _, protection_plan in transfers:
+        if session.dry_run:
+            _dry_run(session, old, new, source_entry, is_move=is_move)
+            continue
+        if source_entry.is_protected:
+            _prepare_target(session, old, new, protection_plan)
+        session.run(write_entry_copy(kept, new))
+        session.run(copy_leak_records(old, new))
+    for each in transfers if is_move and not session.dry_run else ():
+        session.run(remove_source(each.old, each.source_entry, each.new))
 
 
 def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
@@ -226,22 +297,6 @@ def _prepare_target(
         session.run(protect_entry(new.operations, protection_plan))
 
 
-def _describe_affected_runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
-    """Notes on runs that know the entry by its old name.
-
-    Raises:
-        ConflictError: one of them is not finished.
-    """
-    from ..purging import count_undoable_runs
-
-    found = session.run(count_undoable_runs(session.operations, old.ref))
-    if not found:
-        return []
-    kinds = " or ".join("imports or migrations" if name == "migrations" else name for name in found)
-    target = label_secret(session, new.ref) if new.operations.name == old.operations.name else str(new)
-    return [f"Undoing earlier {kinds} will not affect {target}."]
-
-
 def _confirm_losses(
     session: Session,
     options: RelocationOptions,
@@ -282,7 +337,7 @@ def _dry_run(
 
 
 def _plan_declaration(
-    session: Session, target: str | None, old: EntryLocation, new: EntryLocation, *, is_move: bool
+    session: Session, target: str | None, old: EntryLocation, new: EntryLocation, *, is_move: bool, asks: bool = True
 ) -> PendingDeclaration | None:
     """A target in capitals is a variable, if the source is one or the project has dotenv files.
 
@@ -294,7 +349,9 @@ def _plan_declaration(
     project = find_project(session, new.ref.service)
     if project is None or not (project.manifest.dotenvs or list_declarations(session, old.ref)):
         return None
-    pending = PendingDeclaration.plan(session, target, new.ref)
+    pending = PendingDeclaration.plan(session, target, new.ref, asks=asks)
+    if pending is not None and not asks:  # a renamed variable is required where the old one was
+        pending = pending._replace(keys={key: each for key, each in pending.keys.items() if key != "required"})
     if pending is None or pending.has_line or session.can_prompt_at_terminal:
         return pending
     if is_move and list_declarations(session, old.ref):
@@ -303,7 +360,13 @@ def _plan_declaration(
 
 
 def _update_manifest(
-    session: Session, pending: PendingDeclaration | None, old: EntryLocation, new: EntryLocation, *, is_move: bool
+    session: Session,
+    pending: PendingDeclaration | None,
+    renaming: Renaming | None,
+    old: EntryLocation,
+    new: EntryLocation,
+    *,
+    is_move: bool,
 ) -> list[str]:
     """Declare the target if it is a new variable, and return the notes.  Warn of what still uses a moved entry."""
     if not is_move:
@@ -311,12 +374,8 @@ def _update_manifest(
     is_same_store = new.operations.name == old.operations.name
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
     warn_of_referring_files(session, old.ref, instead=reference, includes_imported=False)
-    old_variable = find_declared_variable(session, old.ref)
-    new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
-    if is_same_store and old_variable and new_variable and old_variable != new_variable:
-        from .renaming import rename_variable
-
-        return rename_variable(session, (old_variable, old.ref), (new_variable, new.ref), pending)
+    if renaming is not None:
+        return renaming.finish(pending)
     _warn_of_stale_declarations(session, old, new, reference)
     return [] if pending is None else pending.apply(session)
 

@@ -5,8 +5,10 @@ TARGET is a name or a reference such as `fw://SERVICE/NAME`. You can omit it wit
 The new secret is written and verified before the old one is deleted. If the command is interrupted, both may exist;
 run it again to finish.
 
-In a project, a TARGET such as NEW_TOKEN renames the variable in factorywager.toml and `.env` too. Otherwise you get a
-warning if the manifest, or a file edited by `fw secret migrate`, still uses the old name.
+In a project, a TARGET such as NEW_TOKEN renames the variable in every profile, in factorywager.toml and in the dotenv
+files. If a profile's value cannot move, such as one that only the team file has, nothing changes. If TARGET has a value
+already, only the selected profile's is replaced. For any other TARGET, you get a warning if the manifest, or a file
+edited by `fw secret migrate`, still uses the old name.
 """
 
 from __future__ import annotations

@@ -13,8 +13,9 @@ to factorywager.toml; at a terminal you are asked first. In `.env`, its empty, s
 the stored value. If `fw run` would still pass another value, a warning says why. Use `--service` to store the secret
 elsewhere, for example in the service shared by all projects (`com.factorywager.cli`).
 
-With a team file, you are asked whether the value is for the team too: `y` also writes it to the team file, and `mine`
-changes only your store. With `--yes`, `--quiet` or `--json`, or without a terminal, only your store changes.
+With a team file, you are asked whether the value is for the team: `y` writes it to the team file, and to your copy if
+you have one, and `mine` changes only your store. With `--yes`, `--quiet` or `--json`, or without a terminal, only your
+store changes.
 
 If `--profile` names a profile that does not exist, you are asked whether to create it. With `--yes`, or without a
 terminal, that is an error.

@@ -51,7 +51,8 @@ def store_value(
     if offer is None or not offer.ask(value, expires):
         session.confirm_replacing({ref: value})
     operations = session.operations.declared() if session.in_project or has_manifest else session.operations
-    session.run(operations.set(ref, value, StoreOptions(expires=expires)))
+    if offer is None or not offer.is_team_only:
+        session.run(operations.set(ref, value, StoreOptions(expires=expires)))
     return Result(
         lambda: {
             "service": ref.service,

@@ -37,7 +37,10 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[TeamShown]:
-    return make_team_result(session, session.run(current.team(session).status()))
+    team = session.run(current.team(session).status())
+    for text in team.key_holders:
+        session.output.warning(text)
+    return make_team_result(session, team)
 
 
 def make_team_result(session: Session, team: TeamStatus, notes: Sequence[str] = ()) -> Result[TeamShown]:

@@ -1,0 +1,49 @@
+"""Read a team file's versions on other branches and in git's history. Outside a repository, there are none."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+from ...system.files.reading import may_be_planted
+from ...system.repositories import find_worktree_root
+from .file import TeamFileContents, decode_team_file, parse_line_names
+
+if TYPE_CHECKING:
+    from ...system.branches import Branch
+
+
+def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Branch]:
+    """Return an unmerged branch for each mark that one has: the ID of a key or line, or the name of a note."""
+    from ...system.branch_files import read_unmerged_versions
+
+    top = _find_repository(paths[0])
+    found: dict[str, Branch] = {}
+    for raw, branch in read_unmerged_versions(top, paths).items() if top else ():
+        found = dict.fromkeys({*marks}.intersection(raw.decode(errors="replace").split('"')), branch) | found
+    return found
+
+
+def read_main_files(path: str, *filters: str) -> list[bytes]:
+    """Return a file's versions on the main branches; see `list_main_branches`."""
+    top = _find_repository(path)
+    if top is None:
+        return []
+    from ...system.branch_files import read_main_versions
+
+    return read_main_versions(top, path, *filters)
+
+
+def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
+    """Return the lines that these files have had in git. Anybody who can commit may have added one."""
+    from ...system.branch_files import read_added_lines
+
+    top = _find_repository(paths[0])
+    rows = [*filter(parse_line_names, read_added_lines(top, paths) if top else ())]
+    return decode_team_file(b"\n".join(rows)) if rows else TeamFileContents((), {})
+
+
+def _find_repository(path: str) -> str | None:
+    top = find_worktree_root(os.path.dirname(path))
+    return None if top is None or may_be_planted(os.path.join(top, ".git"), os.curdir) else top

@@ -1,0 +1,38 @@
+"""Find who was given a file's current key, and is not among its members. Only replacing the key takes it back."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...flow import Flow, Work
+from ...model.shell import quote_argument
+from ..store import Terms
+from .history import read_main_files
+
+if TYPE_CHECKING:
+    from .access import TeamAccess
+
+
+def list_key_holders(access: TeamAccess, terms: Terms) -> Flow[dict[str, list[str]]]:
+    """Return their public keys by name. Their addition was reverted, declined or overwritten, or is not merged yet."""
+    opened = yield from access.read(terms)
+    yield from access.observe_history(terms)
+    record = yield from access.load_record(terms)
+    listed = {key for line in opened.members(strict=False).values() for key in line.public_keys}
+    unlisted = record.list_public_keys(access.profile) - listed
+    if not unlisted or record.is_older(access.profile, opened.keys):
+        return {}
+    ahead: list[bytes] = yield Work(lambda: read_main_files(access.path, "--no-merged=HEAD"), terms.deadline)
+    unlisted = {key for key in unlisted if key.encode() not in b"".join(ahead)}  # or this branch is only behind
+    members = record.members[access.profile]
+    return {name: members[name] for name in sorted(members) if unlisted.intersection(members[name])}
+
+
+def describe_key_holders(access: TeamAccess, terms: Terms) -> Flow[list[str]]:
+    """Return a warning for each of them."""
+    what, option = (access.profile, f" --profile {access.profile}") if access.profile else ("the team's secrets", "")
+    return [
+        f"{name} can read {what}, also new values, through an addition that is not on this branch; unless it will be "
+        f"merged, run `fw team remove {quote_argument(name)}{option}`"
+        for name in (yield from list_key_holders(access, terms))
+    ]
