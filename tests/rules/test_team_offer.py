@@ -16,8 +16,8 @@ from .user import User, parse_environment
 pytestmark = pytest.mark.long
 
 OLD, LIVE, NEW, OTHER = map(make_value, ("old", "live", "new", "other"))
-REPLACE = "Replace it for you and for the team (alice, bob)? [y/N/mine]: "
-ADD = "for you and for the team (alice, bob)? [y/n/Mine]: "
+REPLACE = "Replace it for the team (alice, bob)? [y/N/mine]: "
+ADD = "for the team (alice, bob)? [y/n/Mine]: "
 PLAIN = "Replace? [y/N]: "
 PRODUCTION = "--profile production"
 

@@ -54,7 +54,8 @@ def record_released(store: str, refs: Iterable[Ref]) -> None:
 def forget_released(store: str, ref: Ref) -> None:
     """Call this once the user has deleted an entry by its name."""
     with suppress(StoreError):  # there is no home directory
-        try_remove(_locate_released(store, ref))
+        if os.path.isdir(records_directory(_RELEASED, "")):
+            try_remove(_locate_released(store, ref))
 
 
 def was_released(store: str, ref: Ref) -> bool:

@@ -365,16 +365,12 @@ def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
     assert (list(declarations), declarations["NEW_KEY"].required) == (["NEW_KEY"], True)
 
 
-@pytest.mark.parametrize(
-    ("profile", "after", "required"),
-    [("default", ["# NEW_KEY", "# KEY"], [False, True]), ("production", ["# KEY", "# NEW_KEY"], [True, True])],
-)
-def test_move_onto_a_value_leaves_the_variable_to_another_profile(ada, shop, profile, after, required):
+def test_move_onto_a_value_leaves_the_other_profiles_alone(ada, shop):
     shop.add(PROFILES, declare={"NEW_KEY": ""})
-    shop.store("shop/new-key" if profile == "default" else "shop/production/new-key", "replaced")
-    ada.do(f"secret move KEY NEW_KEY --yes --profile {profile}")
-    assert [read(shop, name).partition("=")[0] for name in PROFILES] == after
-    assert [shop.open(profiles=each).manifest.declarations["KEY"].required for each in ("", "production")] == required
+    shop.store("shop/new-key", "replaced")
+    shop.store("shop/production/new-key", "kept")
+    assert "still reads KEY" in ada.fw("secret move KEY NEW_KEY --yes").err
+    assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == ["dev\n", "kept\n"]
 
 
 def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
@@ -382,7 +378,7 @@ def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
     ada.do("delete KEY --profile production --yes")
     (ada.directory / ".env.production").write_text(f"KEY={NEW}\n")
     done = ada.fw("secret move KEY NEW_KEY")
-    assert (done.status, ".env.production" in done.err, ada.do("get KEY")) == (12, True, OLD)
+    assert (done.status, ".env.production" in done.err, ada.do("get KEY")) == (12, True, "dev\n")
 
 
 def test_move_keeps_the_line_of_the_teams_value(ada, shop):

@@ -9,7 +9,6 @@ from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryW
 from ...project.local_values import are_comparable, list_input_entries
 from ...project.ownership.claims import identify_repository
 from ...project.pushed_copies import format_forget_command, open_target_resolver
-from ...project.team.older_checkout import record_deployment
 from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
 from . import destinations
 from .client import HostClient
@@ -132,8 +131,6 @@ class Push:
         variables = self._values.variables
         entries = {name: list_input_entries(self._values.resolver, name, variables[name].origin) for name in variables}
         self._journal.note_plan(self.steps, variables, entries, self._listing)
-        if changes:
-            self._session.run(record_deployment(self._values.resolver))
         started: list[str] = []
         sent: set[str] = set()
         try:

@@ -202,7 +202,7 @@ class TargetValues:
 
     def _find_older(self, variables: Mapping[str, LocalValue]) -> dict[str, str]:
         expected = self._only or self._record.secrets
-        return self._session.run(find_older_variables(self.resolver, variables, expected))
+        return self._session.run(find_older_variables(self.resolver, variables, expected, "push"))
 
 
 def _require_readable(resolver: Resolver, outcomes: dict[str, ValueOutcome]) -> None:

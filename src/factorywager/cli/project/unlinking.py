@@ -27,11 +27,9 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
     return [f"{verb} the line of {variable} from {format_path(file.path)}." for file in edited]
 
 
-def rename_links(
-    session: Session, layout: DotenvLayout, old: str, new: str, entry: str, *, every_profile: bool
-) -> None:
-    """Rename a variable in the selected profile's files, or in all."""
-    for file in layout.imported if every_profile else layout.list_profile_files():
+def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> None:
+    """Rename a variable in every profile's files."""
+    for file in layout.imported:
         _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
 
 

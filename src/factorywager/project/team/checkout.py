@@ -34,11 +34,6 @@ def find_replaced_values(
     return (yield from _ask_checkout(team, lambda each, terms: each.find_replaced_values(values, purpose, terms)))
 
 
-def accept_lines(team: Operations, services: Collection[str]) -> Flow[None]:
-    """See `TeamCheckout.accept_lines`."""
-    return _ask_checkout(team, lambda checkout, terms: checkout.accept_lines(services, terms))
-
-
 def find_exposed_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[set[Ref]]:
     """See `TeamCheckout.find_exposed_values`. A value that could not be read is left out."""
     readable = {ref: value for ref, value in values.items() if value is not None}

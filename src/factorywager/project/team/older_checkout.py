@@ -18,12 +18,13 @@ from ...stores.team.file import STORE
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
+    from ...stores.team.checkout import Purpose
     from ..local_values import LocalValue
     from ..resolver import Resolver
 
 
 def find_older_variables(
-    resolver: Resolver, values: Mapping[str, LocalValue], expected: Collection[str]
+    resolver: Resolver, values: Mapping[str, LocalValue], expected: Collection[str], purpose: Purpose = "deploy"
 ) -> Flow[dict[str, str]]:
     """Return the advice for each such variable. It replaces all advice to push or prune.
 
@@ -41,7 +42,7 @@ def find_older_variables(
             from .replaced_values import ReplacedValues
 
             try:
-                found = yield from ReplacedValues(resolver, team).find_variables(values, expected)
+                found = yield from ReplacedValues(resolver, team, purpose).find_variables(values, expected)
             except (AccessDeniedError, NotFoundError, UnavailableError):
                 found = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
@@ -77,15 +78,6 @@ def find_exposed_variables(resolver: Resolver, values: Mapping[str, LocalValue])
 
             return (yield from ReplacedValues(resolver, team).find_exposed(values))
     return []
-
-
-def record_deployment(resolver: Resolver) -> Flow[None]:
-    """Call this before a host gets this checkout's values. No checkout that lacks them may then turn it back."""
-    from .checkout import accept_lines
-
-    with ExitStack() as resources, suppress(AccessDeniedError, NotFoundError, UnavailableError):
-        if (team := _open_team(resolver, resources)) is not None:
-            yield from accept_lines(team, resolver.manifest.services)
 
 
 def is_profile_closed(resolver: Resolver) -> Flow[bool]:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ...flow import Flow
     from ...model import Ref, Secret
     from ...operations import Operations
+    from ...stores.team.checkout import Purpose
     from ..inventory import ValueLocation
     from ..local_values import LocalValue
     from ..resolver import Resolver
@@ -26,7 +27,8 @@ if TYPE_CHECKING:
 class ReplacedValues:
     """Compares the secrets of one folder and profile with what the user has seen of a team. It never prompts."""
 
-    def __init__(self, resolver: Resolver, team: Operations) -> None:
+    def __init__(self, resolver: Resolver, team: Operations, purpose: Purpose = "deploy") -> None:
+        self._purpose = purpose
         self._resolver = resolver
         self._manifest = resolver.manifest
         self._copies = TeamCopies(resolver.manifest, resolver.operations, team, resolver.settings.named_store)
@@ -82,7 +84,7 @@ class ReplacedValues:
                 for ref, value in self._match_entries(refs, places.get(name), values.get(name), shared).items():
                     compared[ref] = value
                     owners.setdefault(ref, []).append(name)
-            found = yield from find_replaced_values(self._copies.team, compared, "deploy")
+            found = yield from find_replaced_values(self._copies.team, compared, self._purpose)
         finally:
             for value in values.values():
                 if value is not None:

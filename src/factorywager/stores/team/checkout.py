@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from .file import TeamFileContents
     from .main_access import MainAccess
 
-Purpose: TypeAlias = Literal["compare", "run", "deploy"]  # see `_accepts_newest`
+# See `_accepts_newest`. The values that a host is about to get with "push" are no longer tentative.
+Purpose: TypeAlias = Literal["compare", "run", "deploy", "push"]
 
 
 class Readers(NamedTuple):
@@ -86,6 +87,8 @@ class TeamCheckout:
             yield from self._main.observe_fetched(terms)
             yield from access.observe_fetched(terms)
             (yield from access.open_records(terms)).require_readable()
+            if purpose == "push":
+                yield from access.observe_copy((yield from access.read_bytes(terms)), terms, is_accepted=True)
             if is_member:  # a new laptop has the old copies, but has seen none of the old files
                 yield from access.observe_history(terms, is_once=True)
             record = yield from access.load_record(terms)
@@ -110,12 +113,6 @@ class TeamCheckout:
                 elif matching and not is_here and (newest[ref].fingerprint or versions[ref][-1] not in matching):
                     found[ref] = REPLACED_VALUE
         return found
-
-    def accept_lines(self, services: Iterable[str], terms: Terms) -> Flow[None]:
-        """Record that the values in these services' files are in use, although they may not be merged."""
-        for service in services:
-            access = yield from self._main.select(service, terms)
-            yield from access.observe_copy((yield from access.read_bytes(terms)), terms, is_accepted=True)
 
     def find_exposed_values(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[set[Ref]]:
         """Return the entries whose given value a removed member, or an outsider of their profile, can know."""

@@ -15,6 +15,8 @@ from ....model.ref import describe_store, escape_text, is_reserved, looks_like_v
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_within_limits
+from ....project.manifest.compiled import DEFAULT_PROFILE
+from ....stores.team.profiles import find_profile
 from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
 from ...project.current import team_manifest
 from ...results import Result
@@ -43,6 +45,7 @@ from ..naming import (
 from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import make_reported_entries, make_reported_variables
 from .declaring import PendingDeclaration
+from .renaming import plan_moves, rename_variable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -50,7 +53,6 @@ if TYPE_CHECKING:
     from ...session import Session
     from ..protecting import ProtectionPlan
     from .documents import EntryPlace, RelocationResult
-    from .renaming import Renaming
 
 
 class RelocationOptions(ConfirmedOptions):
@@ -106,26 +108,31 @@ def relocate_secret(
             _require_persistent_store(session, new)
         variable = find_declared_variable(session, source) if is_move else None
         pending = _plan_declaration(session, options.target, old, new, is_move=True, asks=False) if variable else None
-        renaming = _plan_renaming(session, variable, old, new, pending)
-        moves = renaming.moves if renaming else {old.ref: new.ref}
+        new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
+        moves = {}
+        if variable and new_variable and variable != new_variable and new.operations.name == old.operations.name:
+            moves = plan_moves(session, (variable, source), (new_variable, new.ref))
         transfers = [
-            _plan_transfer(
-                session, options, old._replace(ref=each), new._replace(ref=target), resources, is_move=is_move
-            )
-            for each, target in moves.items()
+            _plan_transfer(session, options, old._replace(ref=ref), new._replace(ref=to), resources, is_move=is_move)
+            for ref, to in (moves or {source: new.ref}).items()
         ]
         if variable is None:
             pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
         _carry_out(session, transfers, is_move=is_move)
     reported = session.get_cached(make_reported_entries)
     reported.update((each.operations.name, each.ref) for transfer in transfers for each in (transfer.old, transfer.new))
-    notes = _update_manifest(session, pending, renaming, old, new, is_move=is_move)
+    what = _describe_move(session, old, new)
+    if is_move:
+        _warn_of_references(session, old, new, is_renamed=bool(moves))
+    if moves and variable and new_variable:
+        notes = rename_variable(session, variable, (new_variable, new.ref), pending)
+        profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in moves})
+        what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
+    else:
+        notes = [] if pending is None else pending.apply(session)
     verb = ("renamed", "rename") if is_move else ("copied", "copy")
     lost = list(dict.fromkeys(text for transfer in transfers for text in transfer.lost))
     without = f", without {' and '.join(lost)}" if lost else ""
-    what = _describe_move(session, old, new)
-    if renaming and len(renaming.profiles) > 1:
-        what = f"{variable} to {options.target} in {join_with_and(sorted(renaming.profiles))}"
     return Result(
         lambda: {
             "source": _describe_location(old),
@@ -135,18 +142,6 @@ def relocate_secret(
         },
         note=[f"{options.past_or_would(*verb).capitalize()} {what}{without}.", *notes],
     )
-
-
-def _plan_renaming(
-    session: Session, variable: str | None, old: EntryLocation, new: EntryLocation, pending: PendingDeclaration | None
-) -> Renaming | None:
-    """Return ``None`` unless a variable's entry moves to that of another variable."""
-    new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
-    if not variable or new_variable in (None, variable) or new.operations.name != old.operations.name:
-        return None
-    from .renaming import Renaming
-
-    return Renaming(session, (variable, old.ref), (str(new_variable), new.ref))
 
 
 def _plan_transfer(
@@ -359,31 +354,12 @@ def _plan_declaration(
     return pending._replace(project=None)
 
 
-def _update_manifest(
-    session: Session,
-    pending: PendingDeclaration | None,
-    renaming: Renaming | None,
-    old: EntryLocation,
-    new: EntryLocation,
-    *,
-    is_move: bool,
-) -> list[str]:
-    """Declare the target if it is a new variable, and return the notes.  Warn of what still uses a moved entry."""
-    if not is_move:
-        return [] if pending is None else pending.apply(session)
+def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation, *, is_renamed: bool) -> None:
+    """Name the files that still read a moved entry, and its declarations unless they are renamed too."""
     is_same_store = new.operations.name == old.operations.name
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
     warn_of_referring_files(session, old.ref, instead=reference, includes_imported=False)
-    if renaming is not None:
-        return renaming.finish(pending)
-    _warn_of_stale_declarations(session, old, new, reference)
-    return [] if pending is None else pending.apply(session)
-
-
-def _warn_of_stale_declarations(session: Session, old: EntryLocation, new: EntryLocation, reference: str) -> None:
-    """Name the declarations that still read the old entry."""
-    is_same_store = new.operations.name == old.operations.name
-    if (project := find_project(session, old.ref.service)) is None:
+    if is_renamed or (project := find_project(session, old.ref.service)) is None:
         return
     manifest = project.manifest
     for declaration in list_declarations(session, old.ref):

@@ -1,170 +1,115 @@
-"""`Renaming`: what `fw secret move` does for a variable. Every profile keeps its value, or nothing changes."""
+"""What `fw secret move` does for a variable: every profile keeps its value under the new name, or nothing changes."""
 
 from __future__ import annotations
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING
 
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Ref
-from ....model.plurals import join_with_and
-from ....model.settings import Settings
+from ....model.paths import format_path
 from ....project.dotenv.lines import get_shadowed_entry_name
-from ....project.hints import HintBuilder
 from ....project.inventory import take_inventory
-from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.team.file import list_team_entries
-from ....stores.team.file import STORE
 from ...project import current
-from ...project.declaration_removal import plan_removal, require_only_in
+from ...project.declaration_removal import make_optional, plan_removal
 from ...project.unlinking import rename_links
-from ..hints import get_hint_builder
 from ..labels import label_secret
-from ..remaining_values import advise_removal, is_place_of, make_reported_entries
+from ..remaining_values import is_place_of, make_reported_entries
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection
 
-    from ....project.inventory import ValueLocation
-    from ....project.project import Project
-    from ....project.resolver import Resolver
+    from ....project.manifest.compiled import Manifest
     from ...session import Session
     from .declaring import PendingDeclaration
 
 
-class Renaming:
-    """The plan, made before any entry moves.
+def plan_moves(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> dict[Ref, Ref]:
+    """Return the new entry for each of a variable's, with the selected profile's last.
 
-    If the new variable has a value already, the user is replacing that. Then only the selected profile's entry moves.
+    There are none if the user only replaces one profile's value of the new variable, so that the old one stays.
 
     Args:
         old, new: the variables, with their entries in the selected profile.
 
-    Attributes:
-        moves: the new entry for each old one, with the selected profile's last.
-        profiles: those that have such an entry; none if a value is being replaced.
-
     Raises:
         ConflictError: a profile's value cannot move.
     """
-
-    def __init__(self, session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> None:
-        self._session = session
-        (self._old, source), (self._new, self._target) = old, new
-        self.moves = {source: self._target}
-        self.profiles: set[str] = set()
-        self._shared: dict[Ref, Project] = {}  # the team's entries, which stay for now
-        resolver = current.resolver(session)
-        with closing(session.run(take_inventory(resolver, [self._old, self._new], callers_first=False))) as inventory:
-            resolvers = [each for each in inventory.resolvers if _has_same_variable(each, resolver, self._old)]
-            places = [each for each in inventory.places if each.kind != "env" and each.resolver in resolvers]
-            old_places = [each for each in places if each.variable == self._old]
-            self._remaining = [each for each in old_places if not is_place_of(session, each, source)]
-            is_replacing = any(each.variable == self._new and each.ref for each in places)
-            if not is_replacing and source.service == self._target.service:
-                self._plan_profiles(resolver, old_places)
-                moving = [each for each in old_places if each not in self._remaining]
-                self._check_copies(resolvers, {each.ref.service for each in moving if each.ref})
-                self._check_remaining()
-
-    def finish(self, pending: PendingDeclaration | None) -> list[str]:
-        """Once the entries have moved, give the old variable's lines and rules to the new one, and return the notes.
-
-        Args:
-            pending: the new variable's declaration, if it needs one.
-        """
-        session, old = self._session, self._old
-        notes = []
-        layout = current.resolver(session).dotenv.layout_by_variable.get(old)
-        is_in_use = any(place.is_selected for place in self._remaining)  # `after_change` says so
-        if layout is not None and not is_in_use:
-            rename_links(session, layout, old, self._new, self._target.name, every_profile=not self._remaining)
-        profiles = sorted({place.resolver.manifest.profiles[-1] for place in self._remaining})
-        with suppress(FactoryWagerError):  # `after_change` says that it is still required
-            if not self._remaining:
-                removal = plan_removal(session, old, hint="")
-                if session.can_prompt_at_terminal:
-                    removal.apply(session)
-                else:  # a script for an earlier release goes on to remove the declaration itself
-                    notes.append(require_only_in(session, old, ()))
-                rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
-                pending = pending and pending._replace(keys={**rules, **pending.keys})
-            elif not is_in_use and DEFAULT_PROFILE not in profiles:
-                notes.append(require_only_in(session, old, profiles))
-        declared = [] if pending is None else pending.apply(session)
-        return [*notes, *(() if self.profiles else declared), *self._advise_sharing()]
-
-    def _advise_sharing(self) -> list[str]:
-        session = self._session
-        if session.store == STORE or not self._shared:
-            return []
-        session.get_cached(make_reported_entries).update((STORE, ref) for ref in self._shared)
-        hints = get_hint_builder(session)
-        steps = [hints.format_command("team push", self._new, project=project) for project in self._shared.values()]
-        steps += [hints.format_exact_command("delete", ref, store=STORE) for ref in self._shared]
-        return [f"To rename it for the team too, run {join_with_and([f'`{step}`' for step in steps])}."]
-
-    def _plan_profiles(self, resolver: Resolver, places: Sequence[ValueLocation]) -> None:
-        targets: dict[Ref, Ref] = {}
-        for place in places:
-            ref = place.ref
-            is_inside = ref and f"{ref.service}/".startswith(f"{resolver.manifest.service}/")
-            if ref and is_inside and is_place_of(self._session, place, ref):
-                is_hidden = ref.name.endswith(get_shadowed_entry_name(""))
-                name = get_shadowed_entry_name(self._target.name) if is_hidden else self._target.name
-                targets.setdefault(Ref(ref.service, name), ref)
-                self.profiles.add(place.resolver.manifest.find_profile(ref.service))
-        self.moves = {old: new for new, old in targets.items() if new != self._target} | self.moves
-        self._remaining = [
-            each for each in places if not any(is_place_of(self._session, each, ref) for ref in self.moves)
-        ]
-
-    def _check_remaining(self) -> None:
-        for place in (each for each in self._remaining if each.is_used):
-            where = advise_removal(self._session, place)[0]
-            self._reject(f"it also has a value at {where}", "store that value with `fw set` or `fw import` first")
-        self._remaining = []
-
-    def _check_copies(self, resolvers: Sequence[Resolver], services: Collection[str]) -> None:
-        """Require that the entries in these services have all values of the other store: the team's, or the user's."""
-        session = self._session
-        if session.store != STORE and current.team_manifest(session) is None:
-            return
-        from ..team_changes import get_team_copy_updater
-
-        updater = get_team_copy_updater(session)
-        shared = {*list_team_entries()}
-        for resolver in resolvers:
-            manifest = resolver.manifest
-            declaration = manifest.declarations[self._old]
-            for ref in manifest.list_refs(declaration, "store"):
-                if ref in shared and manifest.select_service(ref.service) == ref.service:
-                    self._shared.setdefault(ref, resolver.project)
-                is_own = updater is not None and session.run(updater.copies.own.exists(ref))
-                if ref.service not in services and (ref in shared or is_own):
-                    self._reject_missing(ref, in_team=ref in shared)
-            copies = updater and updater.find_copies(manifest.services[0])
-            for each in session.run(copies.find_differences([declaration])) if copies else ():
-                if not (each.is_outdated and session.store == STORE):
-                    self._reject(each.detail)
-
-    def _reject_missing(self, ref: Ref, *, in_team: bool) -> NoReturn:
-        session = self._session
-        label = label_secret(session, ref)
-        hints = HintBuilder(session.settings.under(store=Settings.current().store))
-        if not in_team:
-            push = hints.format_entry_command("team push", ref)
-            self._reject(f"only your own store has {label}", f"run `{push}` first, or omit `--store team`")
-        if session.store == STORE:
-            self._reject(f"you cannot read {label}", "ask a member of that profile to rename it")
-        pull = hints.format_entry_command("team pull", ref)
-        self._reject(f"only the team has {label}", f"add `--store team` to rename it there, or run `{pull}` first")
-
-    def _reject(self, problem: str, hint: str | None = None) -> NoReturn:
-        raise ConflictError(f"{self._old} was not renamed: {problem}", hint=hint)
+    (variable, source), (new_variable, target) = old, new
+    resolver = current.resolver(session)
+    with closing(session.run(take_inventory(resolver, [variable, new_variable], callers_first=False))) as inventory:
+        home = resolver.manifest.document["homes"][variable]  # an app may declare its own variable of this name
+        manifests = [each for each in inventory.distinct if each.document["homes"].get(variable) == home]
+        places = [each for each in inventory.places if each.kind != "env" and each.resolver.manifest in manifests]
+    others = [each for each in places if each.variable == variable and not is_place_of(session, each, source)]
+    if others and any(each.variable == new_variable and each.ref for each in places):
+        return {}
+    sources: dict[Ref, Ref] = {}
+    for place in others:
+        ref = place.ref
+        if ref and is_place_of(session, place, ref) and f"{ref.service}/".startswith(f"{resolver.manifest.service}/"):
+            suffix = get_shadowed_entry_name("")
+            sources.setdefault(Ref(ref.service, target.name + (suffix if ref.name.endswith(suffix) else "")), ref)
+    moves = {ref: each for each, ref in (sources | {target: source}).items() if ref != source} | {source: target}
+    stored = {ref.service for ref in moves if session.run(session.operations.exists(ref))}
+    if session.store == "team" or resolver.manifest.reads_team:
+        _check_copies(session, variable, manifests, stored)
+    for place in others:
+        if (place.is_used or place.kind == "dotenv") and not any(is_place_of(session, place, ref) for ref in moves):
+            where = format_path(place.description) if place.kind == "dotenv" else place.description
+            raise ConflictError(
+                f"{variable} was not renamed: {where} has a value too", hint="move it to your store first"
+            )
+    return moves
 
 
-def _has_same_variable(other: Resolver, resolver: Resolver, name: str) -> bool:
-    """An app of a monorepo may declare a variable of its own with the same name."""
-    homes = (each.manifest.document["homes"].get(name) for each in (other, resolver))
-    return len({*homes}) == 1
+def _check_copies(session: Session, variable: str, manifests: Collection[Manifest], stored: Collection[str]) -> None:
+    """Require that the store in use, in these services, has the values of the other one: the team's, or the user's."""
+    from ..team_changes import get_team_copy_updater
+
+    updater = get_team_copy_updater(session)
+    shared = {*list_team_entries()}
+    for manifest in manifests:
+        declaration = manifest.declarations[variable]
+        for ref in manifest.list_refs(declaration, "store"):
+            if ref.service not in stored and (
+                ref in shared or (updater and session.run(updater.copies.own.exists(ref)))
+            ):
+                raise ConflictError(
+                    f"{variable} was not renamed: the store in use has no readable {label_secret(session, ref)}",
+                    hint="add `--store team` if the team has every profile's value and you can read them; otherwise "
+                    f"run `fw team pull {variable}` with each profile, and rename it in your own store",
+                )
+        copies = updater and updater.find_copies(manifest.services[0])
+        for each in session.run(copies.find_differences([declaration])) if copies else ():
+            if not (each.is_outdated and session.store == "team"):
+                raise ConflictError(f"{variable} was not renamed: {each.detail}")
+
+
+def rename_variable(session: Session, old: str, new: tuple[str, Ref], pending: PendingDeclaration | None) -> list[str]:
+    """Once the entries have moved, give the old variable's lines and rules to the new one, and return the notes.
+
+    Args:
+        pending: the new variable's declaration, if it needs one.
+    """
+    notes = []
+    resolver = current.resolver(session)
+    if (layout := resolver.dotenv.layout_by_variable.get(old)) is not None:
+        rename_links(session, layout, old, new[0], new[1].name)
+    with suppress(FactoryWagerError):  # `after_change` says that it is still required
+        removal = plan_removal(session, old, hint="")
+        if session.can_prompt_at_terminal:
+            removal.apply(session)
+        else:  # a script for an earlier release goes on to remove the declaration itself
+            notes.append(make_optional(session, old))
+        rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
+        pending = pending and pending._replace(keys={**rules, **pending.keys})
+    if pending is not None:
+        pending.apply(session)
+    reported = session.get_cached(make_reported_entries)
+    if session.store != "team" and (shared := [ref for ref in list_team_entries() if (session.store, ref) in reported]):
+        reported.update(("team", ref) for ref in shared)
+        labels = ", ".join(label_secret(session, ref) for ref in shared)
+        notes.append(f"The team still has {labels}. Run `fw team push {new[0]}` with each of those profiles.")
+    return notes

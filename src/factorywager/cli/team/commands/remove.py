@@ -1,5 +1,7 @@
 """Remove a member and re-encrypt the team files for everyone else.
 
+NAME may also be somebody whose addition was reverted or never merged, since they still have the key.
+
 With `--profile`, the member stays in the team and loses only that restricted profile. FACTORYWAGER_PROFILE has no
 effect.
 

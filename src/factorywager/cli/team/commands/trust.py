@@ -2,7 +2,7 @@
 
 `fw` remembers the newest keys and values of a team that you have seen. It rejects another team's file, and does not
 push, pull or deploy from an older one. Usually the fix is `git pull` or a merge. Run this command only if the newer
-state was on a branch that you have abandoned, or if your team has replaced the file on purpose.
+state was reverted or is on a branch that is not merged, or if your team has replaced the file on purpose.
 
 It shows the differences, including who could read what you store from now on, and asks. Without a terminal, it needs
 `--yes`. No team file is changed.
