@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.long, pytest.mark.release]  # it needs the repository'
 @pytest.fixture(scope="module")
 def release(tmp_path_factory):
     """The variables with which `fw` is 1.5.0."""
-    return {"PYTHONPATH": str(extract_release(tmp_path_factory.mktemp("release")))}
+    return {"PYTHONPATH": str(extract_release(tmp_path_factory.mktemp("release"), "1.5"))}
 
 
 @pytest.fixture

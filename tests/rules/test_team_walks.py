@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import functools
 import random
 
 import pytest
@@ -35,11 +36,12 @@ DANGERS = (
 )
 
 
-def check_walk(folder, variant, seed, plan=walk.draw_steps):
-    release = walk.extract_release(folder) if variant == "release" else None
+def check_walk(folder, variant, seed, tour=None):
+    plan = functools.partial(walk.list_tour, name=tour) if tour else walk.draw_steps
+    release = walk.extract_release(folder, variant)
     week = walk.take_walk(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
     if week.findings:
-        option = " --tour" if plan is walk.list_tour else ""
+        option = f" --tour {tour}" if tour else ""
         repeat = f"To repeat it: PYTHONPATH=tests python -m rules.walk {variant} {seed}{option}"
         pytest.fail(f"{walk.format_transcript(week)}\n\n{walk.format_findings(week)}\n{repeat}", pytrace=False)
     return week
@@ -47,13 +49,21 @@ def check_walk(folder, variant, seed, plan=walk.draw_steps):
 
 @pytest.mark.smoke
 def test_a_week_with_the_dangerous_steps(tmp_path):
-    week = check_walk(tmp_path, "vault", SEED, walk.list_tour)
+    week = check_walk(tmp_path, "vault", SEED, "members")
     assert [each for each in DANGERS if not week.reached[each]] == []
+
+
+@pytest.mark.smoke
+def test_a_week_in_which_git_takes_things_back(tmp_path):
+    week = check_walk(tmp_path, "vault", SEED, "git")
+    reached = ("dropped pull request", "squash merge", "revert", "old tag", "restore", "reverted addition")
+    assert [each for each in reached if not week.reached[each]] == []
+    assert week.reached["rename"] + week.reached["rename in the team file"]
 
 
 @pytest.mark.release
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("release", 7)])
+@pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("1.5", 7), ("1.6", 5)])
 def test_a_longer_week(variant, seed, tmp_path):
     check_walk(tmp_path, variant, seed)
 

@@ -29,7 +29,7 @@ def test_init_and_push_name_the_branch_that_has_the_team(pair):
     _, bob = pair
     bob.git("fetch -q")
     before = bob.read_files()
-    assert "`git merge origin/adopt`" in bob.fw("team push").err
+    assert "until origin/adopt is merged" in bob.fw("team push").err
     done = bob.fw("team init bob --dry-run")
     assert (done.status, bob.read_files()) == (0, before)
     bob.git(re.search(r"`git (.*?)`", done.err)[1])
@@ -41,7 +41,7 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     alice.git("switch -q main", "remote remove origin")
     alice.directory /= "web"
     alice.directory.mkdir()
-    assert "`git merge adopt`" in alice.fw("team init alice").err
+    assert "until adopt is merged" in alice.fw("team init alice").err
 
 
 def test_a_team_can_start_over(pair):

@@ -18,8 +18,8 @@ from . import walk
 def take_walks(options, folder):
     plan = functools.partial(walk.draw_steps, count=options.steps, without=options.without)
     if options.tour:
-        plan = walk.list_tour
-    release = walk.extract_release(folder) if options.variant == "release" else None
+        plan = functools.partial(walk.list_tour, name=options.tour)
+    release = walk.extract_release(folder, options.variant)
     for seed in range(options.first, (options.last or options.first) + 1):
         root = folder / str(seed)
         root.mkdir()
@@ -37,7 +37,7 @@ def main():
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("last", type=int, nargs="?", help="the last seed")
     parser.add_argument("--steps", type=int, default=walk.STEPS)
-    parser.add_argument("--tour", action="store_true", help="take the short form's steps, instead of drawing them")
+    parser.add_argument("--tour", choices=walk.TOURS, help="take a short form's steps, instead of drawing them")
     parser.add_argument("--without", nargs="+", default=(), metavar="STEP", help="never take these steps")
     parser.add_argument("--transcripts", type=Path, metavar="FOLDER", help="write each walk's commands there")
     with tempfile.TemporaryDirectory() as folder:

@@ -15,6 +15,7 @@ _IGNORED = re.compile(
     r"fw (run|help|status|audit|store (rekey|backup)|team (list|key)|list)\b|fw .*--(help|check)|git (push|log)"
 )
 _FOR_OTHERS = re.compile(r"\bask\b|must (run|finish)", re.IGNORECASE)
+_UNMERGED = re.compile(r"the branch (\S+); wait until that is merged")
 _MAX_DEPTH = 4
 _MAX_ROUNDS = 25
 
@@ -22,6 +23,8 @@ _MAX_ROUNDS = 25
 def list_advice(week, person, outcome):
     """The commands of the first line that has any; several are alternatives, or the same for several secrets."""
     for row in outcome.text.splitlines():
+        if unmerged := _UNMERGED.search(row):  # the wait is short
+            return [["git", "merge", unmerged[1]]]
         commands = [shlex.split(each) for each in _COMMAND.findall(row) if not _IGNORED.match(each)]
         commands = [words for words in commands if _is_possible(week, person, words)]
         if commands and not _FOR_OTHERS.search(row):

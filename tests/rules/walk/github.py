@@ -95,6 +95,12 @@ class GitHub:
         del person.env["FAULT"]
         (self._folder / "offline").unlink(missing_ok=True)
 
+    def forget_pushes(self, person):
+        """On a new laptop, the member starts again with new repositories."""
+        person.env.pop("GH_REPO", None)
+        self.previews.pop(person.name, None)
+        self._written = {each for each in self._written if not each.startswith(f"{person.name}/")}
+
     def read_secrets(self):
         paths = self._folder.glob("*/*/[A-Z]*")
         return {Secret(str(path.parent.relative_to(self._folder)), path.name): path.read_text() for path in paths}

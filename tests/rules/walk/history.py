@@ -75,6 +75,10 @@ class History:
         """The entry's newest values; there are several if branches changed it without knowing of each other."""
         return {self.changes[number].values[entry] for number in self._list_heads(entry, view)}
 
+    def was_shared(self, entry, value):
+        """Whether the entry had this value on any branch, also on one that is gone."""
+        return any(change.values.get(entry) == value for change in self.changes)
+
     def is_replaced(self, entry, value, view):
         was_written = any(self.changes[number].values[entry] == value for number in self._list_writes(entry, view))
         return was_written and value not in self.list_values(entry, view)

@@ -50,10 +50,12 @@ class Person(User):
         with (home / ".gitconfig").open("a") as settings:
             settings.write(_GIT_SETTINGS)
         self.is_on_release = release is not None
+        self.has_profiles = release is None or release.parent.name != "1.5"  # restricted ones, and `team trust`
         self._machine, _ = start_machine() if release is None else start_machine(release)
 
     def upgrade(self):
         self.is_on_release = False
+        self.has_profiles = True
         self._machine, _ = start_machine()
 
     @property
@@ -64,6 +66,9 @@ class Person(User):
     def is_current(self):
         """Whether this checkout has everything that they have seen or fetched."""
         return self.seen | self.fetched <= self.view
+
+    def read_branch(self):
+        return self.run_git(["branch", "--show-current"]).out.decode().strip()
 
     def list_variables(self):
         return sorted(tomllib.loads((self.directory / "factorywager.toml").read_text())["secrets"])

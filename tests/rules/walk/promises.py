@@ -1,14 +1,15 @@
 """`Promises`: the manual's promises, checked after each command.
 
 `fw` cannot know of a change that its user has not seen. So each promise holds for the checkouts in which that person
-has used `fw`, and for the main branch as they last fetched it. Whoever has not fetched a removal still writes under the
-old key; for that value, the weaker promise holds that it is listed to rotate once it is merged. The same goes for what
-somebody writes on an old branch with an earlier release.
+has used `fw`, apart from a colleague's branch that they only tried, and for the main branch as they last fetched it.
+Whoever has not fetched a removal still writes under the old key; for that value, the weaker promise holds that it is
+listed to rotate once it is merged. The same goes for what somebody writes on an old branch with an earlier release.
 """
 
 from __future__ import annotations
 
 import json
+import re
 from typing import NamedTuple
 
 from harness.command_line import Done
@@ -28,6 +29,12 @@ NO_LOSS = "no value is lost, and no replaced value comes back"
 CONFLICT = "every member is told of a conflict"
 ADVICE = "advice that is followed works, and ends"
 MESSAGES = "there is no traceback, and no secret in a message"
+TEAM_VALUE = "on an up-to-date main branch, no copy stands in for the team's value"
+HONEST_STEP = "nothing on an up-to-date main branch is refused as older"
+KEY_HOLDER = "whoever was given the key is known until it is replaced"
+ROLLBACK = "an export of a replaced value says so"
+
+_UPDATE_FIRST = re.compile(r"`git (merge|pull)|wait until that is merged")
 
 
 class Outcome(NamedTuple):
@@ -122,6 +129,8 @@ class Promises:
         self._check_messages(person, outcome)
         self._check_changes(person, outcome)
         self._check_deployment(person, outcome)
+        if _UPDATE_FIRST.search(outcome.text) and self._is_on_current_main(person, outcome):
+            self._report(HONEST_STEP, f"`fw {' '.join(outcome.words[:2])}` tells {person.name} to wait or merge")
         match outcome.words:
             case ["run", *_]:
                 self._check_app(person, outcome)
@@ -135,20 +144,31 @@ class Promises:
                 for entry in self.list_exposed(person):
                     self._report(TO_ROTATE, f"{entry} is still exposed")
 
+    def _is_on_current_main(self, person, outcome):
+        is_current = outcome.seen | person.fetched <= person.view and self._history.has_latest_roster(person.view)
+        return is_current and person.read_branch() == "main"
+
+    def _is_stale_copy(self, person, entry, value):
+        """Whether the team has had this value, and has another one here that the person can read."""
+        history = self._history
+        current = history.list_values(entry, person.view) - {None}
+        is_readable = entry in self._list_readable(person) and history.is_settled(entry, person.view)
+        return is_readable and current and value not in current and history.was_shared(entry, value)
+
     def _check_messages(self, person, outcome):
         is_killed = person.env.get("FAULT", "").startswith("killed")
         if (outcome.done.status not in range(23) and not is_killed) or "Traceback" in outcome.text:
             self._report(MESSAGES, f"the command crashed, with status {outcome.done.status}")
-        messages = outcome.done.err if outcome.words[0] == "run" else outcome.text
+        messages = outcome.done.err if outcome.words[0] in ("run", "export") else outcome.text
         for value in filter(None, (*self._profiles, *outcome.entered)):
             if value in messages:
                 self._report(MESSAGES, f"{value} is in the output")
 
     def _check_changes(self, person, outcome):
         history = self._history
-        is_meant = outcome.has_any("--force", "--undo", "resolve", "copy")
+        is_meant = outcome.has_any("--force", "--undo", "resolve", "copy", "move")
         for entry, value in (*outcome.stored.items(), *outcome.shared.items()):
-            if value is None and not outcome.has_any("delete", "--prune", "resolve", "--undo"):
+            if value is None and not outcome.has_any("delete", "--prune", "resolve", "--undo", "move"):
                 self._report(NO_LOSS, f"{entry} was deleted")
             if value is not None and not is_meant and history.is_replaced(entry, value, outcome.seen):
                 is_moved = outcome.has_any("restrict") and value in history.list_values(entry, person.view)
@@ -180,6 +200,9 @@ class Promises:
             entry = Entry(PRODUCTION, name)
             if self._history.is_replaced(entry, value, outcome.seen | person.fetched):
                 self._report(HOST, f"it got {value} for {name}, which {person.name} has seen replaced")
+            is_merged = value in self._history.list_values(entry, person.fetched)
+            if not is_merged and self._is_stale_copy(person, entry, value) and person.read_branch() == "main":
+                self._report(TEAM_VALUE, f"the host got {value} for {name} from {person.name}'s main branch")
             if PRODUCTION not in self._profiles[value]:
                 self._report(DEVELOPMENT_VALUE, f"the host got {value} for {name}")
         if outcome.words == ["push", "--check"] and outcome.done.status == 0 and person.has_deployed:
@@ -229,6 +252,10 @@ class Promises:
                 self._report(DEVELOPMENT_VALUE, f"{person.name}'s app got {value} for {name}")
             elif value != person.stored.get(entry):
                 self._report(NO_LOSS, f"{person.name}'s app got {value} for {name}, and the team has {min(shared)}")
+            elif self._is_stale_copy(person, entry, value) and self._is_on_current_main(person, outcome):
+                self._report(TEAM_VALUE, f"{person.name}'s app got {value} for {name}, and the team has {min(shared)}")
+            elif name not in outcome.done.err and entry not in self._list_readable(person):
+                self._report(TEAM_VALUE, f"{person.name} cannot read the team's {entry}, and gets no warning")
             elif person.is_current and entry in self._list_readable(person) and name not in outcome.done.err:
                 self._report(UP_TO_DATE, f"{person.name}'s {entry} differs from the team's, without a warning")
 

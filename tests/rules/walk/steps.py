@@ -49,13 +49,9 @@ def may_write(week, person, entry):
 # --- git ---
 
 
-def read_branch(person):
-    return person.run_git(["branch", "--show-current"]).out.decode().strip()
-
-
 def publish(week, person):
     week.commit(person)
-    if read_branch(person) == "main":
+    if person.read_branch() == "main":
         week.merge(person, "pull", "-q", "origin", "main")
     week.git(person, "push", "-q", "origin", "HEAD")
 
@@ -63,7 +59,7 @@ def publish(week, person):
 def return_to_main(week, person):
     week.commit(person)
     person.directory = person.clone
-    if read_branch(person) != "main":
+    if person.read_branch() != "main":
         week.git(person, "checkout", "-q", "main")
 
 
@@ -133,7 +129,7 @@ def abandon_branch(week, person):
     person.has_abandoned = True
     week.reached["abandoned branch"] += 1
     merge_branches(week, person)
-    if not person.is_on_release:
+    if person.has_profiles:
         week.require(person, "team", "trust", answer="y")
 
 
@@ -169,7 +165,8 @@ def set_team_value(week, person, entry=None):
 def add_variable(week, person):
     if not person.is_current:
         catch_up(week, person)
-    name = f"TOKEN_{week.draw_number()}"
+    week.last_token = week.draw_number()
+    name = f"TOKEN_{week.last_token}"
     for profile in (DEVELOPMENT, PRODUCTION):
         entry = Entry(profile, name)
         if may_write(week, person, entry):
@@ -188,10 +185,8 @@ def delete_variable(week, person):
         return
     week.reached["delete"] += 1
     for entry in (Entry(PRODUCTION, names[0]), Entry(DEVELOPMENT, names[0])):
-        if entry not in person.stored:
-            week.fw(person, "team", "pull", *entry.words)
         week.fw(person, "delete", *entry.words, *(["--undeclare"] if entry.profile == DEVELOPMENT else []))
-        outcome = week.fw(person, "team", "push", *entry.words, "--prune")
+        outcome = week.fw(person, "delete", *entry.words, "--store", "team", "--missing-ok")
         if outcome.done.status:
             follow_advice(week, person, outcome)
     publish(week, person)
@@ -268,7 +263,7 @@ def start_app(week, person, profile=None):
     profile = profile or draw_entry(week, person).profile
     if profile == PRODUCTION:
         count_situation(week, person, "run production", profile)
-    if person.is_on_release and week.history.find_roster(person.view).production is not None:
+    if not person.has_profiles and week.history.find_roster(person.view).production is not None:
         upgrade(week, person)
     return week.fw(person, "run", *select_profile(profile), "--", "env", "-0")
 
@@ -418,7 +413,7 @@ def add_member(week, person):
     roster = week.history.rosters[-1]
     is_production = person.name in (roster.production or ()) and week.toss(0.5)
     members = roster.production if is_production else roster.team
-    candidates = [each for name, each in week.people.items() if name not in members and name != "stranger"]
+    candidates = [each for each in week.list_candidates() if each.name not in members]
     if not candidates or week.unfinished or not prepare_roster_change(week, person):
         return
     new = week.random.choice(candidates)

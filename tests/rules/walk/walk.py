@@ -10,14 +10,14 @@ from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from ..user import parse_environment
-from . import hosting, steps
+from . import git_steps, hosting, steps
 from .advice import clear_status
 from .files import DEVELOPMENT, PRODUCTION, Entry, select_profile
 from .promises import ADVICE, EVERYTHING_WORKS, NO_LOSS, TO_ROTATE, UP_TO_DATE
 from .week import CI, FOUNDER, StuckError, Week
 
-RELEASE = "0e615b9"  # 1.5.0, the last release without restricted profiles
-VARIANTS = ("vault", "keyring", "release")
+RELEASES = {"1.5": "0e615b9", "1.6": "a41e1251"}  # 1.5.0 is the last one without restricted profiles
+VARIANTS = ("vault", "keyring", *RELEASES)
 STEPS = 25
 
 # How often people do each, relative to the others.
@@ -56,6 +56,12 @@ WEIGHTS = {
     steps.restrict: 4,
     steps.rotate_exposed: 2,
     steps.meet_foreign_file: 1,
+    git_steps.review_pull_request: 4,
+    git_steps.revert_change: 2,
+    git_steps.take_back_addition: 2,
+    git_steps.check_out_old_tag: 2,
+    git_steps.rename_variable: 2,
+    git_steps.restore_on_new_laptop: 2,
 }
 # A short walk through the steps in which most can go wrong.
 TOUR = (
@@ -75,11 +81,26 @@ TOUR = (
     hosting.relink,
     hosting.push_second_profile,
 )
+GIT_TOUR = (
+    git_steps.drop_pull_request,
+    git_steps.squash_pull_request,
+    git_steps.revert_change,
+    git_steps.check_out_old_tag,
+    git_steps.restore_on_new_laptop,
+    git_steps.rename_variable,
+    git_steps.take_back_addition,
+)
+TOURS = {"members": TOUR, "git": GIT_TOUR}
 
 
-def extract_release(folder):
-    """Return the source folder of the earlier release."""
-    archive = subprocess.run(["git", "archive", RELEASE, "src"], cwd=ROOT, capture_output=True, check=True, timeout=60)
+def extract_release(folder, variant):
+    """Return the source folder of the variant's earlier release, if it has one."""
+    if variant not in RELEASES:
+        return None
+    folder /= variant
+    folder.mkdir()
+    command = ["git", "archive", RELEASES[variant], "src"]
+    archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=True, timeout=60)
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True, timeout=60)
     return folder / "src"
 
@@ -91,15 +112,15 @@ def draw_steps(week, count=STEPS, without=()):
         yield week.random.choices(list(weights), list(weights.values()))[0]
 
 
-def list_tour(_week):
-    return TOUR
+def list_tour(_week, name):
+    return TOURS[name]
 
 
 def take_walk(root, seed, plan=draw_steps, *, has_keyrings=False, release=None):
     """Return the week after the walk. A broken promise does not end it, but a command that must work and fails does.
 
     Args:
-        release: the source folder of an earlier release, which one member uses until production is restricted.
+        release: the source folder of an earlier release, which one member uses; 1.5.0 until production is restricted.
     """
     week = Week(root, seed)
     with contextlib.ExitStack() as stack:

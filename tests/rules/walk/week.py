@@ -39,6 +39,7 @@ class Week:
     Attributes:
         reached: how often each of the situations occurred in which a promise is at risk.
         unfinished: somebody whom an outsider has removed, and who is still in production's file.
+        last_token: the number in the name of the latest new variable.
     """
 
     def __init__(self, root, seed):
@@ -57,6 +58,7 @@ class Week:
         self.reached = collections.Counter()
         self.unfinished = None
         self.step_count = 0
+        self.last_token = 0
         self._count = 0
         self._place = None
 
@@ -86,6 +88,10 @@ class Week:
         """The people who are members now, whether or not everybody knows."""
         names = self.history.rosters[-1].list_readers(profile)
         return [person for name, person in self.people.items() if name in names and name != CI]
+
+    def list_candidates(self):
+        """The people who have a clone, whether or not they are members."""
+        return [person for name, person in self.people.items() if name not in (CI, "stranger")]
 
     # --- git ---
 
@@ -234,7 +240,9 @@ class Week:
         elif entered:
             line += f"  # types {', '.join(entered)}"
         output = done.out.decode()
-        if words[0] == "run":
+        if words[0] == "export":
+            output = " ".join(output.split())
+        elif words[0] == "run":
             output = " ".join(each for each in output.split("\0") if each.partition("=")[0] in person.list_variables())
         elif "--json" in words:
             output = re.sub(r'\s+|"key": "\w+",', "", output)

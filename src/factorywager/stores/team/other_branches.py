@@ -7,21 +7,25 @@ import os
 from ...errors import BestPracticeWarning, ConflictError, warn
 from ...model.paths import identify_path
 from ...model.shell import quote_argument
-from ...system.branches import find_unmerged_branch
+from ...system.branches import Branch, find_unmerged_branch
 from ...system.repositories import find_worktree_root, list_search_path
 from . import storage
 from .file import STORE, TEAM_FILE_NAME
 
 
-def find_team_branch(path: str) -> str | None:
-    """The name of a branch that has a missing team file, quoted for the shell; ``None`` if there is none."""
+def find_team_branch(path: str) -> Branch | None:
+    """A branch that has a missing team file; ``None`` if there is none."""
     directory, name = os.path.split(identify_path(path))
     top = find_worktree_root(directory)
     if top is None:
         return None
     folders = list_search_path(directory) if path == storage.find("") else [directory]
-    branch = find_unmerged_branch(top, [os.path.join(folder, name) for folder in folders])
-    return None if branch is None else quote_argument(branch.name)
+    return find_unmerged_branch(top, [os.path.join(folder, name) for folder in folders])
+
+
+def advise_joining(branch: Branch) -> str:
+    """Say how to get that branch's team file. Nobody may have reviewed a branch that is not a main one."""
+    return f"run `git merge {quote_argument(branch.name)}`" if branch.is_main else f"wait until {branch.name} is merged"
 
 
 def check_second_team(path: str, *, may_go_on: bool) -> None:
@@ -33,8 +37,8 @@ def check_second_team(path: str, *, may_go_on: bool) -> None:
     branch = find_team_branch(path)
     if branch is None:
         return
-    problem = f"a team already exists: the branch {branch} has {TEAM_FILE_NAME}"
+    problem = f"a team already exists: the branch {branch.name} has {TEAM_FILE_NAME}"
     if not may_go_on:
-        hint = f"run `git merge {branch}` to get it; if that branch will never be merged, add --force"
+        hint = f"{advise_joining(branch)} to get it; if that branch will never be merged, add --force"
         raise ConflictError(problem, hint=hint, store=STORE)
-    warn(f"{problem}; to join that team instead, discard this one and run `git merge {branch}`", BestPracticeWarning)
+    warn(f"{problem}; to join that team instead, discard this one and {advise_joining(branch)}", BestPracticeWarning)

@@ -110,10 +110,10 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         )
     project = current.project(session)
     if not os.path.lexists(storage.find("")):
-        from ....stores.team.other_branches import find_team_branch
+        from ....stores.team.other_branches import advise_joining, find_team_branch
 
         branch = find_team_branch(storage.find(""))
-        hint = f"run `git merge {branch}` to get it" if branch else "run `fw team init YOUR_NAME` to create it"
+        hint = f"{advise_joining(branch)} to get it" if branch else "run `fw team init YOUR_NAME` to create it"
         raise NotFoundError(f"this project has no {TEAM_FILE_NAME}", hint=hint)
     if not project.manifest.reads_team:
         raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
