@@ -29,6 +29,7 @@ from .importing.value_syntax import parse_written_value
 from .merging_edits import DotenvStatement, has_placeholders, join_statements, split_statements
 
 if TYPE_CHECKING:
+    from ..project.manifest.compiled import Manifest
     from ..project.project import Project
     from ..system.files.exchange import FileDraft, Permissions
 
@@ -163,6 +164,22 @@ def read_dotenvs(
             )
             files.append(file._replace(placeholders=_find_placeholders(file, folder)))
     return files
+
+
+def find_line_entry(manifest: Manifest, variable: str) -> Ref:
+    """Return the entry that an import gives a variable. An undo may have removed its declaration."""
+    if variable in manifest.declarations:
+        return Ref(manifest.find_home_service(variable), manifest.declarations[variable].entry)
+    return Ref(manifest.services[0], variable_to_entry_name(variable))
+
+
+def read_line_entries(file: FileWithPlaceholders) -> dict[str, tuple[Ref, Secret]]:
+    """Return the entry and the value of each variable that a project's dotenv file sets."""
+    if file.project is None or not file.is_dotenv:
+        return {}
+    manifest = file.project.manifest
+    texts = dotenv.read_values(file.raw, file.path, {})
+    return {name: (find_line_entry(manifest, name), Secret(os.fsencode(text))) for name, text in texts.items() if text}
 
 
 def find_outdated_lines(

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ..model.paths import identify_path, make_relative_path
-from .branches import Branch, find_blobs, list_main_branches, list_unmerged_branches, run_git
+from .branches import Branch, find_blobs, list_unmerged_branches, run_git
 from .git import parse_blobs
 
 _MAX_COMMITS: Final = 10_000  # that are searched, so that a large repository takes under a second
@@ -19,16 +19,15 @@ def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch
 
     Each comes with one branch that has it: a main branch, or else the latest one. They are in that order too.
     """
+    return read_versions(top, list_unmerged_branches(top), paths)
+
+
+def read_versions(top: str, branches: Sequence[Branch], paths: Sequence[str]) -> dict[bytes, Branch]:
+    """Return the contents of these files on these branches, each with the first branch that has it."""
     owners: dict[str, Branch] = {}
-    for branch, _, blob in find_blobs(top, list_unmerged_branches(top), paths):
+    for branch, _, blob in find_blobs(top, branches, paths):
         owners.setdefault(blob, branch)
     return {contents: owners[blob] for blob, contents in _read_blobs(top, owners).items()}
-
-
-def read_main_versions(top: str, path: str, *filters: str) -> list[bytes]:
-    """Return the contents of a file on the branches of `list_main_branches`."""
-    blobs = find_blobs(top, list_main_branches(top, *filters), [path])
-    return list(_read_blobs(top, dict.fromkeys(blob for _, _, blob in blobs)).values())
 
 
 def read_added_lines(top: str, paths: Sequence[str]) -> list[bytes]:

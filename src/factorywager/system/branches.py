@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache
@@ -18,6 +19,7 @@ from .processes import RunProcess
 from .repositories import resolve_git_file
 
 _TRUNKS: Final = ("main", "master", "develop", "HEAD")
+_MAIN_REF: Final = re.compile(r"refs/(heads|remotes/origin|remotes/upstream)/(main|master|trunk|HEAD)")
 _REMOTE: Final = "refs/remotes/origin"
 _MAX_OUTPUT: Final = 64 << 20  # bytes that git may print
 _TIMEOUT: Final = 30  # seconds
@@ -27,7 +29,7 @@ class Branch(NamedTuple):
     """A branch of the repository whose worktree is ``top``; ``ref`` is its full name.
 
     Attributes:
-        is_main: whether `list_main_branches` has found it.
+        is_main: whether it holds what the team has accepted; see `list_long_branches`.
     """
 
     worktree: str
@@ -104,17 +106,17 @@ def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
     return next((branch for branch, _, _ in find_blobs(top, list_unmerged_branches(top), paths)), None)
 
 
-def list_main_branches(top: str, *filters: str) -> list[Branch]:
-    """Return the main branches of every remote, as of the last fetch, and then the local ones.
+def list_long_branches(top: str) -> list[Branch]:
+    """Return the long-lived branches of every remote, as of the last fetch, and then the local ones.
 
-    Args:
-        filters: options of ``git for-each-ref``.
+    A fork's are not main branches, unless a local one tracks them. Nor is ``develop``, unless it is the default one.
     """
     # Without a wildcard, a pattern would match ``develop/topic`` too.
-    patterns = [f"refs/{place}*/{name}" for place in ("remotes/", "heads") for name in _TRUNKS]
-    target = "--format=%(if)%(symref)%(then)%(symref)%(else)%(refname)%(end)"  # of a remote's HEAD
-    output = run_git(top, "for-each-ref", "--sort=-refname", target, *filters, *patterns) or b""
-    return [Branch(top, ref, is_main=True) for ref in dict.fromkeys(os.fsdecode(output).split("\n")[:-1])]
+    patterns = [f"refs/{place}*/{name}" for place in ("remotes/", "heads") for name in (*_TRUNKS, "trunk")]
+    output = run_git(top, "for-each-ref", "--sort=-refname", "--format=%(refname) %(symref) %(upstream)", *patterns)
+    rows = [row.split(" ") for row in os.fsdecode(output or b"").split("\n")[:-1]]
+    main = {each for row in rows if _MAIN_REF.fullmatch(row[0]) for each in row}
+    return [Branch(top, ref, ref in main) for ref in dict.fromkeys(target or ref for ref, target, _ in rows)]
 
 
 def list_unmerged_branches(top: str) -> list[Branch]:
@@ -127,7 +129,7 @@ def list_unmerged_branches(top: str) -> list[Branch]:
     if output is None:  # this branch has no commit yet
         output = run_git(top, *listing) or b""
     refs = os.fsdecode(output).split("\n")[:-1]
-    branches = {branch.ref: branch for branch in list_main_branches(top) if branch.ref in refs}
+    branches = {branch.ref: branch for branch in list_long_branches(top) if branch.is_main and branch.ref in refs}
     for ref in sorted(refs, key=lambda ref: ref.startswith("refs/remotes/")):
         branches.setdefault(ref, Branch(top, ref))
     return [branch for ref, branch in branches.items() if not ref.endswith("/HEAD")]

@@ -6,9 +6,8 @@ import pytest
 
 from factorywager.errors import NotFoundError
 from factorywager.migration.checkout import load_project
-from factorywager.migration.commands.old_values import find_line_entry
 from factorywager.migration.undo_files import LoaderFinder
-from factorywager.migration.write_back import FileWithPlaceholders
+from factorywager.migration.write_back import FileWithPlaceholders, find_line_entry
 from factorywager.project.dotenv.header import HEADER
 from factorywager.project.ownership.owners import read_record
 

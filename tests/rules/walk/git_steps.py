@@ -185,11 +185,9 @@ def rename_variable(week, _person):
     if outcome.done.status:
         if outcome.stored or outcome.shared:
             week.report(NO_LOSS, f"a rename of {old} failed, and changed something")
-        week.require(person, "secret", "move", old, new, "--store", "team", answer="y")
-    else:
         for profile in profiles:
-            week.fw(person, "team", "push", *Entry(profile, new).words)
-            week.fw(person, "delete", *Entry(profile, old).words, "--store", "team", "--yes")
+            week.require(person, "delete", *Entry(profile, old).words, "--yes", "--missing-ok")
+        week.require(person, "secret", "move", old, new, "--store", "team", answer="y")
     week.reached["rename in the team file" if outcome.done.status else "rename"] += 1
     publish(week, person)
     catch_up(week, other)

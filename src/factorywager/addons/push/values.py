@@ -202,7 +202,10 @@ class TargetValues:
 
     def _find_older(self, variables: Mapping[str, LocalValue]) -> dict[str, str]:
         expected = self._only or self._record.secrets
-        return self._session.run(find_older_variables(self.resolver, variables, expected, "push"))
+        is_read_only = self._session.dry_run or getattr(self._session.options, "check", False)
+        return self._session.run(
+            find_older_variables(self.resolver, variables, expected, "deploy" if is_read_only else "push")
+        )
 
 
 def _require_readable(resolver: Resolver, outcomes: dict[str, ValueOutcome]) -> None:

@@ -12,7 +12,7 @@ from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
-from ...model import Ref, Secret
+from ...model import Ref
 from ...model.paths import format_path
 from ...model.ref import describe_own_store
 from ...operations.leaks import LeakRecords, read_leak_records
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from ...flow import Flow
+    from ...model import Secret
     from ...operations import Operations
     from ...project.hints import HintBuilder
     from ...project.resolver import Resolver
@@ -91,11 +92,7 @@ class StrayValues:
             if ref not in revoked
         )
         for resolver in self._resolvers:
-            listed = {*status.exposed, *report.stored}
-            report.stored.update((yield from self._find_lines(resolver, listed)))
-            for member in resolver.open_members():
-                with closing(member):
-                    report.stored.update((yield from self._find_lines(member, listed)))
+            report.stored.update((yield from self._find_lines(resolver, {*status.exposed, *report.stored})))
             records: list[PushRecord] = []
             with suppress(CorruptError, UnavailableError):  # the checklist and `fw status` report that themselves
                 records = (yield from locate_records(resolver)).read()
@@ -105,18 +102,15 @@ class StrayValues:
 
     def _find_lines(self, resolver: Resolver, listed: Collection[Ref]) -> Flow[dict[Ref, str]]:
         """Find the exposed values that are in plaintext, as after `import --undo`. No rotation changes a line."""
-        manifest = resolver.manifest
+        from ...migration.checkout import find_checkout
+        from ...migration.write_back import read_dotenvs, read_line_entries
+
         found = {}
-        for file in resolver.dotenv.layouts[-1].imported if manifest.dotenvs else ():
-            service = f"{manifest.service}/{file.mode}" if file.mode in resolver.project.profiles else manifest.service
-            values = {
-                Ref(service, manifest.declarations[name].entry): Secret(line.text.strip("'\""))
-                for name, line in file.lines.items()
-                if line.form == "value" and name in manifest.declarations
-            }
-            for ref in (yield from find_exposed_values(self._team, values)).difference(listed):
-                found[ref] = f"{format_path(file.path)} has an exposed value; replace or remove that line"
-            wipe_entries(values)
+        for file in read_dotenvs(find_checkout(resolver.project.directory), (), {}):
+            with suppress(CorruptError):  # `fw check` reports it
+                values = dict(read_line_entries(file).values())
+                for ref in (yield from find_exposed_values(self._team, values)).difference(listed):
+                    found[ref] = f"{format_path(file.path)} has an exposed value; replace or remove that line"
         return found
 
     # --- the user's store -------------------------------------------------------------------------

@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...cli.project import current
 from ...errors import FactoryWagerError
-from ...formats import dotenv
 from ...model import Ref, Secret
 from ...model.paths import format_path
-from ...model.ref import variable_to_entry_name
 from ..importing.cautions import join_names
+from ..write_back import read_line_entries
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...cli.session import Session
-    from ...project.manifest.compiled import Manifest
     from ..plan import MigrationStep
     from ..write_back import FileWithPlaceholders
 
@@ -61,23 +58,11 @@ def warn_of_old_lines(session: Session, files: Iterable[FileWithPlaceholders]) -
             )
 
 
-def find_line_entry(manifest: Manifest, variable: str) -> Ref:
-    """Return the entry that an import gives a variable. An undo may have removed its declaration."""
-    if variable in manifest.declarations:
-        return Ref(manifest.find_home_service(variable), manifest.declarations[variable].entry)
-    return Ref(manifest.services[0], variable_to_entry_name(variable))
-
-
 def _compare_lines(session: Session, file: FileWithPlaceholders, replaced: list[str], exposed: list[str]) -> None:
     """Add a dotenv file's variables to ``replaced`` and ``exposed``."""
-    if file.project is None or not file.is_dotenv:
-        return
-    manifest = file.project.manifest
     by_service: dict[str, dict[str, tuple[str, Secret]]] = {}
-    for name, text in dotenv.read_values(file.raw, file.path, {}).items():
-        if text:
-            ref = find_line_entry(manifest, name)
-            by_service.setdefault(ref.service, {})[name] = (ref.name, Secret(os.fsencode(text)))
+    for name, (ref, value) in read_line_entries(file).items():
+        by_service.setdefault(ref.service, {})[name] = (ref.name, value)
     for service, values in by_service.items():
         _compare_with_team(session, service, values, replaced, exposed)
 

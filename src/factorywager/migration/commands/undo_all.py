@@ -23,7 +23,8 @@ from ..leaving.planning import LeavingPlanner
 from ..merging_edits import split_statements
 from ..undo_entries import DryRunState, UndoneItem
 from ..undo_files import find_remote_only_entries, read_files
-from .old_values import find_line_entry, warn_of_old_lines
+from ..write_back import find_line_entry
+from .old_values import warn_of_old_lines
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
 

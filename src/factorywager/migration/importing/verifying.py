@@ -109,7 +109,7 @@ def check_stored(
     for name, outcome in outcomes.items():
         if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
             warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
-        elif outcome.is_protected:
+        elif outcome.is_protected or name in resolver.differing_from_team:
             continue  # the write itself was verified
         elif outcome.status is ValueStatus.FAILED:
             warn(f"`fw run` cannot provide {name} yet; run `fw check` to see why")
@@ -140,7 +140,8 @@ def _simulate_delivery(
         delivery = DotenvDelivery(resolver, request._replace(includes_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
-        names = [name for name in names if name not in protected]  # their writes were verified
+        # Their writes were verified. The team's value wins over one that it has replaced.
+        names = [name for name in names if name not in protected and name not in resolver.differing_from_team]
         required = delivery.relax_requirements(outcomes)
         missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
         try:

@@ -431,7 +431,7 @@ class TeamCopies:
     def _advise(
         self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool
     ) -> str:
-        """Return the end of a sentence about a difference. The command that copies the newer value comes first."""
+        """Return the end of a sentence about a difference. It never advises sharing the older value."""
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
         (own, team), newer = dates, ""
         is_ahead = changed == "own" or (team is not None and overrides.is_override(self.own.name, pair.own, team))
@@ -439,7 +439,7 @@ class TeamCopies:
         suggestions = [f"to use the team's value, run {pull}", f"to share yours, run {push}"]
         if own is not None and team is not None:
             newer, suggestions = (
-                (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)
+                (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions[:1])
             )
         return f"{newer}; {'; '.join(suggestions)}"
 

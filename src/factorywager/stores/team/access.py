@@ -38,7 +38,7 @@ from .file import (
     make_damage_error,
     parse_line_names,
 )
-from .history import read_main_files, read_past_lines
+from .history import read_long_branches, read_past_lines
 from .identity import TeamIdentity, needs_plugin
 from .profiles import MAIN, is_entry
 from .seen import SeenRecord
@@ -207,15 +207,15 @@ class TeamAccess(ABC):
         return record
 
     def observe_fetched(self, terms: Terms) -> Flow[None]:
-        """Record the file on the main branches: a user may fetch a change and never run `fw` beside it."""
+        """Record the file on the long-lived branches: a user may fetch a change and never run `fw` beside it."""
         if not self._has_observed_fetched:
-            for raw in (yield from self.read_fetched(terms)):
-                yield from self.observe_copy(raw, terms, is_accepted=True)
+            for raw, is_main in (yield from self.read_fetched(terms)).items():
+                yield from self.observe_copy(raw, terms, is_accepted=is_main)
             self._has_observed_fetched = True
 
-    def read_fetched(self, terms: Terms) -> Flow[list[bytes]]:
-        """Return the file's versions on the local main branches, and on every remote's as of the last fetch."""
-        versions: list[bytes] = yield Work(lambda: read_main_files(self.path), terms.deadline)
+    def read_fetched(self, terms: Terms) -> Flow[dict[bytes, bool]]:
+        """See `read_long_branches`."""
+        versions: dict[bytes, bool] = yield Work(lambda: read_long_branches(self.path), terms.deadline)
         return versions
 
     def observe_history(self, terms: Terms, *, is_once: bool = False) -> Flow[None]:
@@ -390,7 +390,8 @@ class TeamAccess(ABC):
         me = opened.find_own_name()
         lines = (line for names, each in opened.contents.lines.items() if is_entry(names) for line in each)
         new = {line.identity for line in lines if line.by != me and record.is_tentative(line)}
-        merged = b"".join((yield from self.read_fetched(terms))) if new else b""
+        versions = (yield from self.read_fetched(terms)) if new else {}
+        merged = b"".join(raw for raw, is_main in versions.items() if is_main)
         return new.difference(merged.decode(errors="replace").split('"')) if merged else set()
 
     def _unlock_copy(self, raw: bytes, terms: Terms) -> Flow[UnlockedTeamFile | None]:

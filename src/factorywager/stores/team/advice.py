@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 OLDER_CHECKOUT: Final = "this checkout is older than one that you have used"
 REPLACED_VALUE: Final = "the team has replaced this value"  # in a checkout that is not older: the value is a copy
+UNMERGED_VALUE: Final = "the team has it only on a branch that is not merged; to use it here, share it on this branch"
 
 
 def advise_merge(branch: Branch | None, way_out: str = "run the command on that branch") -> str:

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from ...flow import Flow
+from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
-from .advice import REPLACED_VALUE, advise_team_update, advise_update
+from .advice import REPLACED_VALUE, UNMERGED_VALUE, advise_team_update, advise_update
+from .history import read_past_lines
 from .older import find_older_key, find_older_lines, has_line, locate_newer_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile
-from .seen import SeenRecord
+from .seen import SeenLine, SeenRecord
 from .status import list_exposed_values
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from .file import TeamFileContents
     from .main_access import MainAccess
 
-# See `_accepts_newest`. The values that a host is about to get with "push" are no longer tentative.
+# See `_accept_newest`. The values that a host is about to get with "push" are no longer tentative.
 Purpose: TypeAlias = Literal["compare", "run", "deploy", "push"]
 
 
@@ -97,17 +98,20 @@ class TeamCheckout:
             newer = (yield from locate_newer_lines(access, group, terms)) if is_member and not moved else {}
             versions = record.list_versions()
             newest = record.find_newest(contents)
-            for ref in filter(newest.__contains__, group):
+            accepted = yield from _accept_newest(access, {newest[ref]: newer[ref] for ref in newer}, purpose, terms)
+            for ref in group:
                 value = values[ref]
                 fingerprint = None if value is None else _fingerprint_secret(record, value)
                 matching = [line for line in versions.get(ref, ()) if line.fingerprint == fingerprint]
                 is_here = any(has_line(contents, line) for line in matching)
-                if fingerprint is not None and not matching:
+                if not matching and (fingerprint is not None or ref not in newest):
                     continue
-                if moved:  # an outsider cannot know what has happened to the values since
+                if ref not in newest:
+                    found |= {ref: UNMERGED_VALUE} if purpose in ("deploy", "push") else {}
+                elif moved:  # an outsider cannot know what has happened to the values since
                     found[ref] = moved
                 elif ref in newer:
-                    if fingerprint != newest[ref].fingerprint or not (is_here or _accepts_newest(newer[ref], purpose)):
+                    if fingerprint != newest[ref].fingerprint or not (is_here or newest[ref] in accepted):
                         found[ref] = advise_team_update(newer[ref])
                 # Once the team has stopped sharing a secret, its last value stays in use.
                 elif matching and not is_here and (newest[ref].fingerprint or versions[ref][-1] not in matching):
@@ -173,9 +177,15 @@ def _fingerprint_secret(record: SeenRecord, value: Secret) -> str:
         return record.compute_fingerprint(view)
 
 
-def _accepts_newest(branch: Branch | None, purpose: Purpose) -> bool:
-    """Whether a copy of the newest value may be used in a checkout that lacks it, given the branch that has it.
+def _accept_newest(
+    access: TeamAccess, branches: Mapping[SeenLine, Branch | None], purpose: Purpose, terms: Terms
+) -> Flow[set[SeenLine]]:
+    """Of the newest lines that a checkout lacks, each with its branch, return those of which a copy may be used there.
 
-    If none has, the change was reverted or discarded, and the copy may be all that is left of a rotation.
+    If a change was never committed, the copy may be all that is left of a rotation, so the app still gets it.
     """
-    return purpose == "compare" or (purpose == "run" if branch is None else branch.is_main)
+    accepted = {line for line, branch in branches.items() if purpose == "compare" or (branch and branch.is_main)}
+    if purpose == "run" and None in branches.values():
+        past: TeamFileContents = yield Work(lambda: read_past_lines(access.entry_paths), terms.deadline)
+        accepted.update(line for line, branch in branches.items() if not (branch or has_line(past, line)))
+    return accepted

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...system.files.reading import may_be_planted
 from ...system.repositories import find_worktree_root
@@ -13,26 +14,30 @@ from .file import TeamFileContents, decode_team_file, parse_line_names
 if TYPE_CHECKING:
     from ...system.branches import Branch
 
+_SEPARATOR: Final = re.compile(r'"|\\n')  # around a JSON string, and between a member's keys
+
 
 def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Branch]:
-    """Return an unmerged branch for each mark that one has: the ID of a key or line, or the name of a note."""
+    """Return an unmerged branch for each mark that one has: the ID of a key or line, a note, or a public key."""
     from ...system.branch_files import read_unmerged_versions
 
     top = _find_repository(paths[0])
     found: dict[str, Branch] = {}
     for raw, branch in read_unmerged_versions(top, paths).items() if top else ():
-        found = dict.fromkeys({*marks}.intersection(raw.decode(errors="replace").split('"')), branch) | found
+        found = dict.fromkeys({*marks}.intersection(_SEPARATOR.split(raw.decode(errors="replace"))), branch) | found
     return found
 
 
-def read_main_files(path: str, *filters: str) -> list[bytes]:
-    """Return a file's versions on the main branches; see `list_main_branches`."""
+def read_long_branches(path: str) -> dict[bytes, bool]:
+    """Return a file's versions on the branches of `list_long_branches`, each with whether a main branch has it."""
     top = _find_repository(path)
     if top is None:
-        return []
-    from ...system.branch_files import read_main_versions
+        return {}
+    from ...system.branch_files import read_versions
+    from ...system.branches import list_long_branches
 
-    return read_main_versions(top, path, *filters)
+    branches = sorted(list_long_branches(top), key=lambda branch: not branch.is_main)
+    return {raw: branch.is_main for raw, branch in read_versions(top, branches, [path]).items()}
 
 
 def read_past_lines(paths: Sequence[str]) -> TeamFileContents:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...flow import Flow, Work
+from ...flow import Flow
 from ...model.shell import quote_argument
 from ..store import Terms
-from .history import read_main_files
+from .advice import locate_marks
 
 if TYPE_CHECKING:
     from .access import TeamAccess
@@ -22,8 +22,8 @@ def list_key_holders(access: TeamAccess, terms: Terms) -> Flow[dict[str, list[st
     unlisted = record.list_public_keys(access.profile) - listed
     if not unlisted or record.is_older(access.profile, opened.keys):
         return {}
-    ahead: list[bytes] = yield Work(lambda: read_main_files(access.path, "--no-merged=HEAD"), terms.deadline)
-    unlisted = {key for key in unlisted if key.encode() not in b"".join(ahead)}  # or this branch is only behind
+    branches = yield from locate_marks([access.path], unlisted, terms)
+    unlisted -= {key for key, branch in branches.items() if branch.is_main}  # this checkout is only behind
     members = record.members[access.profile]
     return {name: members[name] for name in sorted(members) if unlisted.intersection(members[name])}
 

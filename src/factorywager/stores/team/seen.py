@@ -93,7 +93,9 @@ class SeenRecord:
             self.removals = {profile: [*keys] for profile, keys in document.get("removals", {}).items()}
             self.members = {profile: {**members} for profile, members in document["members"].items()}
             self.lines = {fields[0]: SeenLine(*fields) for fields in document["lines"]}
-            self.tentative = {*document.get("tentative", ())}
+            tentative = {fields[0]: SeenLine(*fields) for fields in document.get("tentative", ())}
+            self.lines |= tentative
+            self.tentative = {*tentative}
             self.replaced = {*document["replaced"]}
             self.values = {key: {*fingerprints} for key, fingerprints in document["values"].items()}
             self.noted = {profile: {*fingerprints} for profile, fingerprints in document["noted"].items()}
@@ -108,8 +110,8 @@ class SeenRecord:
             "keys": self.keys,
             "removals": self.removals,
             "members": self.members,
-            "lines": list(self.lines.values()),
-            "tentative": self.tentative,
+            "lines": [line for line in self.lines.values() if line.identity not in self.tentative],
+            "tentative": [self.lines[each] for each in sorted(self.tentative)],  # apart, so that 1.6.0 ignores them
             "replaced": self.replaced,
             "values": self.values,
             "noted": self.noted,

@@ -83,7 +83,7 @@ def trust_checkout(main: MainAccess, terms: Terms) -> Flow[None]:
     fetched = yield from main.read_fetched(terms)
     for access in (yield from main.list_profiles(terms)):
         if access.profile in files:  # an outsider's own removal must be found again
-            fetched += yield from access.read_fetched(terms)
+            fetched |= yield from access.read_fetched(terms)
 
     def fill(record: SeenRecord) -> None:
         record.reset({profile: list(opened.keys) for profile, opened in files.items()})

@@ -45,7 +45,7 @@ from ..naming import (
 from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import make_reported_entries, make_reported_variables
 from .declaring import PendingDeclaration
-from .renaming import plan_moves, rename_variable
+from .renaming import describe_copies, list_locations, plan_moves, rename_variable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -112,10 +112,8 @@ def relocate_secret(
         moves = {}
         if variable and new_variable and variable != new_variable and new.operations.name == old.operations.name:
             moves = plan_moves(session, (variable, source), (new_variable, new.ref))
-        transfers = [
-            _plan_transfer(session, options, old._replace(ref=ref), new._replace(ref=to), resources, is_move=is_move)
-            for ref, to in (moves or {source: new.ref}).items()
-        ]
+        pairs = list_locations(session, old.operations, moves) if moves else [(old, new)]
+        transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
         if variable is None:
             pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
         _carry_out(session, transfers, is_move=is_move)
@@ -126,6 +124,7 @@ def relocate_secret(
         _warn_of_references(session, old, new, is_renamed=bool(moves))
     if moves and variable and new_variable:
         notes = rename_variable(session, variable, (new_variable, new.ref), pending)
+        notes += describe_copies(session, new_variable, moves)
         profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in moves})
         what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
     else:

@@ -15,11 +15,13 @@ from ...project import current
 from ...project.declaration_removal import make_optional, plan_removal
 from ...project.unlinking import rename_links
 from ..labels import label_secret
+from ..moving import EntryLocation
 from ..remaining_values import is_place_of, make_reported_entries
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
+    from ....operations import Operations
     from ....project.manifest.compiled import Manifest
     from ...session import Session
     from .declaring import PendingDeclaration
@@ -42,6 +44,9 @@ def plan_moves(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> 
         home = resolver.manifest.document["homes"][variable]  # an app may declare its own variable of this name
         manifests = [each for each in inventory.distinct if each.document["homes"].get(variable) == home]
         places = [each for each in inventory.places if each.kind != "env" and each.resolver.manifest in manifests]
+    apps = [each.resolver.project for each in inventory.list_places(variable) if each.ref and each not in places]
+    for folder in sorted({format_path(project.directory) for project in apps}):
+        session.output.warning(f"{folder} has its own {variable}, which keeps its name; rename it there too")
     others = [each for each in places if each.variable == variable and not is_place_of(session, each, source)]
     if others and any(each.variable == new_variable and each.ref for each in places):
         return {}
@@ -78,13 +83,25 @@ def _check_copies(session: Session, variable: str, manifests: Collection[Manifes
             ):
                 raise ConflictError(
                     f"{variable} was not renamed: the store in use has no readable {label_secret(session, ref)}",
-                    hint="add `--store team` if the team has every profile's value and you can read them; otherwise "
-                    f"run `fw team pull {variable}` with each profile, and rename it in your own store",
+                    hint=f"if only the team has it, add `--store team`, or run `fw team pull {variable}` with each "
+                    "profile first; a restricted profile's secrets can be renamed only by its members",
                 )
         copies = updater and updater.find_copies(manifest.services[0])
         for each in session.run(copies.find_differences([declaration])) if copies else ():
-            if not (each.is_outdated and session.store == "team"):
-                raise ConflictError(f"{variable} was not renamed: {each.detail}")
+            raise ConflictError(f"{variable} was not renamed: {each.detail}")
+
+
+def list_locations(
+    session: Session, operations: Operations, moves: Mapping[Ref, Ref]
+) -> list[tuple[EntryLocation, EntryLocation]]:
+    """Return the entries to move. At a terminal the team's move too, or its profiles could inherit the new name."""
+    from ..team_changes import get_team_copy_updater
+
+    places = [(operations, ref) for ref in moves]
+    updater = get_team_copy_updater(session) if session.can_prompt_at_terminal else None
+    if updater is not None and not updater.in_team:
+        places = [*((updater.writer.declared(), ref) for ref in list_team_entries() if ref in moves), *places]
+    return [(EntryLocation(store, ref), EntryLocation(store, moves[ref])) for store, ref in places]
 
 
 def rename_variable(session: Session, old: str, new: tuple[str, Ref], pending: PendingDeclaration | None) -> list[str]:
@@ -105,11 +122,20 @@ def rename_variable(session: Session, old: str, new: tuple[str, Ref], pending: P
             notes.append(make_optional(session, old))
         rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
         pending = pending and pending._replace(keys={**rules, **pending.keys})
-    if pending is not None:
-        pending.apply(session)
-    reported = session.get_cached(make_reported_entries)
-    if session.store != "team" and (shared := [ref for ref in list_team_entries() if (session.store, ref) in reported]):
-        reported.update(("team", ref) for ref in shared)
-        labels = ", ".join(label_secret(session, ref) for ref in shared)
-        notes.append(f"The team still has {labels}. Run `fw team push {new[0]}` with each of those profiles.")
-    return notes
+    declared = [] if pending is None else pending.apply(session)
+    return notes if session.can_prompt_at_terminal else [*notes, *declared[:1]]
+
+
+def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> list[str]:
+    """In a team, say what is left to do for a renamed variable. The other store may still have its old entries."""
+    from ..team_changes import get_team_copy_updater
+
+    updater = get_team_copy_updater(session)
+    if updater is None:
+        return []
+    session.get_cached(make_reported_entries).update((updater.operations.name, ref) for ref in refs)
+    left = [ref for ref in list_team_entries() if ref in refs]
+    if left and not (updater.in_team or session.can_prompt_at_terminal):
+        labels = ", ".join(label_secret(session, ref) for ref in left)
+        return [f"The team still has {labels}. Run `fw team push {variable}` with each of those profiles."]
+    return ["Commit the team files and the manifest."]

@@ -1,0 +1,221 @@
+"""A member's own copy never silently stands in for the team's value, and none is made or deleted by the way."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE
+
+from .local_team import CONFLICT, IN_TEAM, NEEDS_ATTENTION, NEW, OTHER, PRODUCTION, load_team, remove_bob
+
+pytestmark = pytest.mark.external
+
+GET = f"get API_KEY {PRODUCTION}"
+RENAME = "secret move API_KEY SHOP_KEY"
+
+
+def change_in_team(team):
+    team.carol.do(f"set API_KEY {IN_TEAM}", OTHER)
+
+
+def import_token(team):
+    """Alice shares a secret from her dotenv file."""
+    (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
+    for line in ("import --yes .env", "team push PAY_TOKEN"):
+        team.alice.do(line)
+
+
+def add_remote(team):
+    team.declare('[sync.team]\nstore = "team"')
+    team.alice.do("allow")
+
+
+@pytest.fixture
+def load(tmp_path_factory):
+    return lambda *steps: load_team(tmp_path_factory, *steps)
+
+
+# --- which value is used ---
+
+
+@pytest.mark.parametrize("line", ["team restrict production", "team remove alice"])
+def test_a_copy_that_cannot_be_compared_gets_a_warning(load, line):
+    team = load()
+    team.carol.do(line)
+    done = team.alice.fw(GET)
+    assert (done.out.decode().strip(), "API_KEY" in done.err) == (LIVE, True)
+    status = team.alice.fw("status")
+    assert "not a member" in " ".join((status.out.decode() + status.err).split())
+
+
+@pytest.mark.parametrize("had_copy", [True, False])
+def test_somebody_without_a_key_is_warned_only_of_a_copy(load, had_copy):
+    alice = load().alice
+    alice.do("delete identity --service com.factorywager.team --internal --yes")
+    if not had_copy:
+        alice.forget_copies()
+    assert ("API_KEY" in alice.fw(GET).err) == had_copy
+
+
+def test_a_replaced_value_is_outdated_without_a_record(load):
+    alice = load(change_in_team).alice
+    alice.forget_copies()
+    assert alice.do(GET) == OTHER
+    done = alice.fw(f"team push API_KEY {PRODUCTION}")
+    assert (done.status, "team push" in done.err, alice.read()) == (NEEDS_ATTENTION, False, OTHER)
+
+
+def test_an_earlier_value_that_is_chosen_again_is_used(load):
+    alice = load(change_in_team).alice
+    alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    assert alice.do(GET) == LIVE
+    alice.do(f"team push API_KEY {PRODUCTION} --force")
+    assert alice.read() == LIVE
+
+
+def test_an_import_of_a_replaced_value_is_an_outdated_copy(load):
+    team = load(import_token)
+    team.alice.share(OTHER, "", "PAY_TOKEN")
+    (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
+    assert "team push" not in team.alice.fw("import --yes --force .env").err
+    assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.do("get PAY_TOKEN")) == (NEW, OTHER)
+
+
+def test_a_member_without_a_copy_can_import_an_old_file(load):
+    team = load(import_token)
+    assert team.carol.do("get PAY_TOKEN") == NEW
+    team.alice.share(OTHER, "", "PAY_TOKEN")
+    (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
+    team.carol.do("import --yes .env")
+    assert team.carol.do("get PAY_TOKEN") == OTHER
+
+
+def test_a_restore_is_not_taken_for_a_change_to_share(load, tmp_path):
+    team = load()
+    key = tmp_path / "key"
+    key.touch(0o600)
+    key.write_text(team.alice.do("get identity --service com.factorywager.team"))
+    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    team.alice.do(f"store backup {tmp_path}/backup --to {team.alice.do('team key')}")
+    team.alice.do(f"delete API_KEY {PRODUCTION}")
+    done = team.alice.fw(f"store restore {tmp_path}/backup --key {key} {PRODUCTION}")
+    assert (done.status, "to replace it" in done.err, team.alice.read_own()) == (0, False, NEW)
+
+
+def test_an_export_names_a_replaced_value(load):
+    team = load()
+    export = f"export --secrets --format dotenv {PRODUCTION}"
+    assert team.carol.fw(export).err == ""
+    with team.on_branch():
+        change_in_team(team)
+    done = team.carol.fw(export)
+    assert (done.status, LIVE in done.out.decode(), "API_KEY was replaced" in done.err) == (0, True, True)
+
+
+# --- no new copies ---
+
+
+@pytest.mark.parametrize("line", ["set API_KEY", "set NEW_KEY", "secret edit NEW_KEY"])
+def test_an_answer_for_the_team_makes_no_copy(load, line):
+    carol = load().carol
+    name = line.split()[-1]
+    carol.env["VISUAL"] = f"""sh -c 'printf {NEW} > "$0"'"""
+    assert carol.answer(line, *([NEW] if line.startswith("set") else []), "y").status == 0
+    assert (carol.do(f"get {name}"), carol.fw(f"delete {name}").status) == (NEW, 3)
+
+
+def test_a_value_for_the_team_gets_its_line(load):
+    team = load(import_token)
+    assert team.alice.answer("set NEW_KEY", OTHER, "y").status == 0
+    assert "NEW_KEY" in (team.directory / ".env").read_text()
+
+
+def test_a_value_that_the_team_file_rejects_is_kept(load):
+    team = load()
+    done = team.carol.answer("set API_KEY", NEW, lambda: team.alice.share(OTHER, ""), "y")
+    assert (done.status, team.carol.read_own(""), team.carol.read("--store team")) == (CONFLICT, NEW, OTHER)
+
+
+# --- renaming ---
+
+
+@pytest.mark.parametrize(
+    ("who", "steps", "options"),
+    [
+        ("alice", [change_in_team], ""),
+        ("alice", [change_in_team], "--store team"),
+        ("carol", [], ""),
+        ("alice", [lambda team: team.alice.do(f"delete API_KEY {PRODUCTION}")], ""),
+        ("alice", [lambda team: team.alice.do(f"delete API_KEY {IN_TEAM}")], "--store team"),
+        ("alice", [lambda team: team.alice.do("set API_KEY", NEW)], "--store team"),
+        ("carol", [lambda team: team.alice.do("team restrict production")], "--store team"),
+    ],
+    ids=["outdated", "outdated, in the team", "no copies", "one copy", "not shared", "personal", "outsider"],
+)
+def test_a_rename_that_would_change_a_value_changes_nothing(load, who, steps, options):
+    team = load()
+    for step in steps:
+        step(team)
+    manifest = team.manifest.read_text()
+    assert getattr(team, who).fw(f"{RENAME} {options}").status == CONFLICT
+    assert team.manifest.read_text() == manifest
+
+
+def test_a_member_without_copies_renames_in_the_team_file(load):
+    team = load(change_in_team)
+    team.carol.do(f"{RENAME} --store team")
+    for member in (team.alice, team.carol):
+        assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, OTHER]
+
+
+def test_a_rename_of_the_copies_says_what_the_team_lacks(load):
+    alice = load().alice
+    assert "`fw team push SHOP_KEY`" in alice.fw(RENAME).err
+    assert [alice.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
+
+
+def test_a_rename_at_a_terminal_reaches_the_team_file_too(load):
+    team = load()
+    assert team.alice.answer(RENAME).status == 0
+    for member in (team.alice, team.carol):
+        assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
+    assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
+
+
+def test_a_copy_of_an_outdated_copy_gets_a_warning(load):
+    assert "outdated" in load(change_in_team).alice.fw(f"secret copy API_KEY spare {PRODUCTION}").err
+
+
+# --- leaving ---
+
+
+@pytest.mark.parametrize(
+    "lines", [["import --undo"], ["import --undo --all", "delete --all --service local.shop --yes"]]
+)
+def test_a_sync_after_leaving_deletes_nothing(load, lines):
+    alice = load(add_remote, import_token).alice
+    for line in lines:
+        alice.do(line)
+    alice.do("set spare", OTHER)  # or an empty side would stop the sync
+    alice.do("allow")
+    alice.fw("store sync --prune")
+    assert [alice.read("--store team", name) for name in ("api-key", "pay-token")] == [DEVELOPMENT, NEW]
+    alice.do("delete pay-token")
+    alice.do("store sync --prune")
+    assert alice.fw("get pay-token --store team").status == 3
+
+
+def test_an_exposed_value_in_a_dotenv_file_is_left_to_rotate(load):
+    team = load(import_token, remove_bob)
+    team.alice.do("import --undo --all")
+    team.carol.do("set PAY_TOKEN --store team", OTHER)
+    steps, problems = team.alice.read_checklist()
+    assert (steps["pay-token"], ".env" in problems) == ("replace", True)
+
+
+def test_somebody_who_has_the_key_is_named_by_every_report(load):
+    team = load()
+    with team.on_branch():
+        team.alice.do(f"team add dave {type(team.alice)(team, 'dave').do('team key')}")
+    for line in ("status", "team list", "rotate --exposed"):
+        assert "dave" in team.alice.fw(line).err

@@ -1,0 +1,233 @@
+"""What a member knows of additions and values that are on other branches, or only in git's history."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import warnings
+from types import SimpleNamespace
+
+import pytest
+
+from factorywager.errors import BestPracticeWarning, ConflictError, NotFoundError
+from factorywager.flow import blocking
+from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
+from factorywager.stores.team.advice import REPLACED_VALUE
+
+from .conftest import MAIN_FILE
+
+pytestmark = [pytest.mark.external, pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")]
+
+TOKEN = Ref("com.example.shop", "token")
+LIVE = Ref("com.example.shop/production", "token")
+_IDENTITY = {f"GIT_{who}_{what}": "a@example.com" for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")}
+
+
+def git(member, script):
+    """Run git commands in a member's clone. The next use of the team is that of a new process."""
+    subprocess.run(["sh", "-ec", script], cwd=member.place, env=os.environ | _IDENTITY, check=True, capture_output=True)
+    member.store.close()
+
+
+def commit(member):
+    git(member, "git add -A; git commit -qm change")
+
+
+def find_replaced(member, value, purpose):
+    found = member.store.checkout.find_replaced_values({TOKEN: Secret(value)}, purpose, member.terms())
+    return blocking.run(found).get(TOKEN)
+
+
+def list_holders(member):
+    return [text.split()[0] for text in member.team().key_holders]
+
+
+@pytest.fixture
+def team(clone):
+    """Bob has cloned Alice's repository. Carol has a key, and is no member."""
+    alice, bob, carol = map(clone, ("alice", "bob", "carol"))
+    alice.init("alice")
+    alice.set(TOKEN, "made-up-1")
+    alice.add("bob", bob.key)
+    git(alice, "git init -qb main; git add -A; git commit -qm first")
+    git(bob, "git clone -q ../alice .")
+    assert bob.get(TOKEN) == "made-up-1"
+    return SimpleNamespace(alice=alice, bob=bob, carol=carol)
+
+
+@pytest.fixture
+def topic(team):
+    """Alice has changed the value on a branch, and both are on main."""
+    git(team.alice, "git switch -qc topic")
+    team.alice.set(TOKEN, "made-up-2")
+    git(team.alice, "git commit -qam change; git switch -q main")
+    git(team.bob, "git fetch -q")
+    return team
+
+
+# --- who has the key ---
+
+
+@pytest.mark.parametrize(
+    "script",
+    ["git commit -qam add; git revert --no-edit HEAD", "git switch -qc add; git commit -qam add; git switch -q main"],
+    ids=["reverted", "declined"],
+)
+def test_somebody_who_was_added_is_known_until_the_key_is_replaced(team, script):
+    team.alice.add("carol", team.carol.key)
+    given = team.alice.commit()
+    git(team.alice, script)
+    git(team.bob, "git pull -q")
+    with pytest.warns(BestPracticeWarning, match="carol"):
+        team.bob.set(TOKEN, "made-up-2")
+    assert (list_holders(team.alice), list_holders(team.bob)) == (["carol"], ["carol"])
+    team.bob.remove("carol")
+    assert (list_holders(team.bob), team.bob.team().exposed) == ([], [TOKEN])
+    assert team.bob.commit()[MAIN_FILE].split(b'"key":')[-1] != given[MAIN_FILE].split(b'"key":')[-1]
+
+
+def test_an_addition_that_git_has_lost_stays_known_after_trust(team):
+    team.alice.add("carol", team.carol.key)
+    git(team.alice, "git restore .")
+    team.alice.trust()
+    assert list_holders(team.alice) == ["carol"]
+
+
+def test_a_wrong_key_under_a_member_s_name_is_known(team, clone):
+    team.alice.add("carol", clone("stranger").key)
+    git(team.alice, "git restore .")
+    team.alice.add("carol", team.carol.key)
+    assert list_holders(team.alice) == ["carol"]
+    team.alice.remove("carol")
+    team.alice.add("carol", team.carol.key)
+    assert (list_holders(team.alice), team.alice.team().exposed) == ([], [TOKEN])
+
+
+@pytest.mark.parametrize("profile", [None, "production"])
+def test_a_reverted_addition_to_a_profile_is_removed_there(team, profile):
+    team.alice.restrict("production")
+    team.alice.set(LIVE, "made-up-live")
+    commit(team.alice)
+    team.alice.add("bob", None, "production")
+    git(team.alice, "git restore .")
+    assert list_holders(team.alice) == ["bob"]
+    assert "production" in team.alice.remove("bob", profile).files
+    assert LIVE in team.alice.team().exposed
+
+
+def test_a_branch_that_is_only_behind_main_names_nobody(team):
+    git(team.alice, "git branch behind")
+    team.alice.add("carol", team.carol.key)
+    git(team.alice, "git commit -qam add; git switch -q behind")
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        team.alice.set(TOKEN, "made-up-2")
+    with pytest.raises(NotFoundError):
+        team.alice.remove("carol")
+
+
+def test_a_removed_member_and_a_forged_line_are_no_key_holders(team):
+    text = (team.alice.place / MAIN_FILE).read_text()
+    (team.alice.place / MAIN_FILE).write_text(text.replace('"bob"', '"mallory"').replace(team.bob.key, team.carol.key))
+    git(team.alice, "git commit -qam forge; git revert --no-edit HEAD")
+    assert list_holders(team.alice) == []
+    team.alice.remove("bob")
+    commit(team.alice)
+    assert list_holders(team.alice) == []
+
+
+# --- removals ---
+
+
+@pytest.mark.parametrize("script", ["git remote rename origin other", "git remote set-head origin live"])
+def test_a_removal_counts_on_the_main_branch_of_any_remote(team, script):
+    team.alice.add("carol", team.carol.key)
+    git(team.alice, "git commit -qam add; git branch live")
+    git(team.bob, f"git pull -q; {script}")
+    git(team.alice, "git switch -q live" if "live" in script else "true")
+    team.alice.remove("carol")
+    commit(team.alice)
+    git(team.bob, "git fetch -q --all")
+    with pytest.raises(ConflictError):
+        team.bob.set(TOKEN, "made-up-2")
+
+
+def test_trust_shows_a_removal_that_was_only_fetched(team):
+    team.alice.add("carol", team.carol.key)
+    commit(team.alice)
+    git(team.bob, "git pull -q")
+    team.alice.remove("carol")
+    commit(team.alice)
+    git(team.bob, "git fetch -q")
+    assert blocking.run(team.bob.store.admin.compare_with_record(team.bob.terms())).new_readers == {"": ["carol"]}
+
+
+# --- values ---
+
+
+def test_looking_at_a_teammate_s_branch_does_not_block_main(topic):
+    git(topic.bob, "git switch -q topic")
+    assert (topic.bob.get(TOKEN), find_replaced(topic.bob, "made-up-2", "deploy")) == ("made-up-2", None)
+    git(topic.bob, "git switch -q main")
+    assert (topic.bob.find_older(TOKEN), find_replaced(topic.bob, "made-up-1", "push")) == ({}, None)
+    assert find_replaced(topic.bob, "made-up-2", "push") == REPLACED_VALUE
+
+
+@pytest.mark.parametrize("use", ["push", "write", "merge"])
+def test_a_teammate_s_value_counts_once_it_is_used_or_merged(topic, use):
+    git(topic.bob, "git switch -q topic")
+    topic.bob.get(TOKEN)
+    if use == "push":
+        find_replaced(topic.bob, "made-up-2", "push")
+    elif use == "write":
+        topic.bob.set(LIVE, "made-up-live")
+    else:
+        git(topic.alice, "git merge -q topic")
+    git(topic.bob, "git checkout -qf main; git fetch -q")
+    assert find_replaced(topic.bob, "made-up-1", "deploy")
+
+
+@pytest.mark.parametrize(
+    ("script", "is_run", "is_deployed"),
+    [
+        ("true", False, False),
+        ("git branch -qD topic", False, False),
+        ("git branch -qD topic; git reflog expire --expire=all --all", True, False),
+        ("git merge topic; git switch -d HEAD~", True, True),
+    ],
+    ids=["unmerged", "dropped", "never committed", "on main"],
+)
+def test_a_copy_of_the_newest_value_is_deployed_only_if_main_has_it(topic, script, is_run, is_deployed):
+    git(topic.alice, script)
+    found = [find_replaced(topic.alice, "made-up-2", purpose) is None for purpose in ("compare", "run", "deploy")]
+    assert found == [True, is_run, is_deployed]
+
+
+@pytest.mark.parametrize("ref", ["refs/remotes/fork/main", "refs/remotes/origin/develop"])
+def test_a_fork_and_develop_are_not_main_branches(topic, ref):
+    git(topic.alice, "git switch -q topic")
+    topic.alice.add("carol", topic.carol.key)
+    commit(topic.alice)
+    git(topic.bob, f"git fetch -q; git update-ref {ref} origin/topic")
+    assert (find_replaced(topic.bob, "made-up-1", "push"), list_holders(topic.bob)) == (None, ["carol"])
+
+
+def test_a_secret_that_only_a_branch_has_is_not_deployed(team):
+    git(team.alice, "git switch -qc topic")
+    team.alice.set(LIVE, "made-up-live")
+    git(team.alice, "git commit -qam change; git switch -q main")
+    team.alice.trust()
+    check = team.alice.store.checkout.find_replaced_values
+    found = [blocking.run(check({LIVE: Secret("made-up-live")}, each, team.alice.terms())) for each in ("run", "push")]
+    assert [list(each) for each in found] == [[], [LIVE]]
+
+
+def test_a_new_machine_finds_replaced_and_dropped_values_in_git(topic):
+    topic.alice.trust()
+    topic.alice.set(TOKEN, "made-up-3")
+    git(topic.alice, "git commit -qam change; git branch -qD topic")
+    shutil.rmtree(records_directory("team-seen", ""))
+    found = [find_replaced(topic.alice, f"made-up-{number}", "push") for number in (1, 2, 3, 4)]
+    assert found == [REPLACED_VALUE, REPLACED_VALUE, None, None]
