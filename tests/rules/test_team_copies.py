@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE
@@ -28,6 +30,15 @@ def import_token(team):
 def add_remote(team):
     team.declare('[sync.team]\nstore = "team"')
     team.alice.do("allow")
+
+
+def git(team, script):
+    identity = "git config user.name A; git config user.email a@example.com"
+    subprocess.run(["sh", "-ec", f"git init -qb main; {identity}; {script}"], cwd=team.directory, check=True)
+
+
+def start_branch(team):
+    git(team, "git add -A; git commit -qm first; git switch -qc topic")
 
 
 @pytest.fixture
@@ -110,6 +121,25 @@ def test_an_export_names_a_replaced_value(load):
         change_in_team(team)
     done = team.carol.fw(export)
     assert (done.status, LIVE in done.out.decode(), "API_KEY was replaced" in done.err) == (0, True, True)
+
+
+def test_a_copy_from_a_branch_is_outdated_on_main(load):
+    team = load(start_branch)
+    team.alice.share(NEW)
+    git(team, "git commit -qam change; git switch -q main")
+    assert (team.alice.do(GET), team.alice.push().status, team.deployed) == (LIVE, NEEDS_ATTENTION, LIVE)
+    for line in ("team trust --yes", f"team pull API_KEY {PRODUCTION}"):
+        team.alice.do(line)
+    assert team.alice.read_own() == LIVE
+
+
+@pytest.mark.parametrize(("option", "status", "deployed"), [("", NEEDS_ATTENTION, OTHER), ("--dry-run", 0, LIVE)])
+def test_a_teammate_s_branch_counts_on_main_once_it_is_deployed(load, option, status, deployed):
+    team = load(start_branch, change_in_team)
+    git(team, "git commit -qam change")
+    team.alice.push(f"{PRODUCTION} {option}")
+    git(team, "git switch -q main")
+    assert (team.alice.push().status, team.deployed) == (status, deployed)
 
 
 # --- no new copies ---

@@ -66,7 +66,7 @@ def test_a_value_on_another_branch_is_listed_until_it_is_rotated(team: Offboardi
     alice = team.alice
     offboard_beside_branch(team)
     for _ in range(2):
-        assert "`git merge pay`" in read_advice(alice)
+        assert "the branch pay;" in read_advice(alice)
     assert b"another branch has an exposed value" in alice.fw("status").out
     alice.share()
     alice.git("merge -q --no-edit pay")
@@ -101,7 +101,7 @@ def test_a_branch_whose_value_is_revoked_and_unused_is_done(team: Offboarding) -
     offboard_beside_branch(team)
     alice.do(f"set pay-token {PRODUCTION} --yes", NEW)
     alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
-    assert "`git merge pay`" in read_advice(alice)
+    assert "the branch pay;" in read_advice(alice)
     alice.do(f"secret revoke pay-token {PRODUCTION} --done")
     check_finished(alice)
 
