@@ -397,7 +397,7 @@ def test_a_script_may_still_declare_and_remove_after_moving(ann, loader):
 @pytest.mark.long
 def test_moving_at_a_terminal_removes_the_old_declaration(ann):
     import_shop(ann)
-    answer_at_terminal(ann, "secret move API_TOKEN NEW_TOKEN", "Add NEW_TOKEN to the manifest", "")
+    answer_at_terminal(ann, "secret move API_TOKEN NEW_TOKEN", "Renamed API_TOKEN to NEW_TOKEN", "")
     assert "API_TOKEN" not in (ann.directory / "factorywager.toml").read_text()
     assert start_app(ann)[0]["NEW_TOKEN"] == OLD
 
@@ -412,13 +412,13 @@ def test_moving_keeps_a_line_switched_off(ann, loader):
 
 
 @pytest.mark.long
-def test_moving_leaves_another_profiles_value_and_can_be_reversed(ann):
+def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     for old, new in (("API_TOKEN", "NEW_TOKEN"), ("NEW_TOKEN", "API_TOKEN")):
         assert change(ann, f"secret move {old} {new}") == []
         values, warnings = start_app(ann)
         assert (values[new], old in values, warnings) == (OLD, False, "")
-        assert start_app(ann, "--profile", "production")[0]["API_TOKEN"] == OTHER
+        assert start_app(ann, "--profile", "production")[0][new] == OTHER
 
 
 def test_deleting_a_profiles_value_removes_its_line(ann):

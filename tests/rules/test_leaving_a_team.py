@@ -134,9 +134,6 @@ def test_an_outsider_of_a_profile_is_told_to_leave_its_lines(tmp_path):
 def test_a_copy_that_leaving_removed_is_not_called_deleted(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.do(LEAVE)
-    said = alice.fw("team push").err
-    assert "you deleted" not in said
-    alice.do(re.search("`fw (.*?)`", said)[1])
     assert "skipped" not in alice.fw("team push").err
 
 

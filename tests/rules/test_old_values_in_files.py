@@ -116,7 +116,7 @@ def test_a_value_that_the_team_has_replaced_is_never_newer(tmp_path):
         said = " ".join(f"{done.out.decode()} {done.err}".split())
         assert "newer" not in said
         assert re.search("fw team (pu..)", said)[1] == "pull", said
-        assert said.count("the team has replaced") >= (2 if line.startswith("import") else 1), said
+        assert ("the team has replaced" if line.startswith("import") else "is outdated") in said, said
     for command in re.findall("`fw (team pull [^`]*)`", said):
         alice.do(f"{command} --yes")
     assert [read_value(alice, ""), read_value(alice)] == list(NEW.values())

@@ -128,11 +128,11 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     bob.deploy()
     assert "ignores API_KEY in your shell" in bob.report("push --yes --only API_KEY", 0, API_KEY=OLD)
 
-    bob.do(f"set API_KEY {PRODUCTION} --yes", OLD)
+    advice = bob.report(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
     report = bob.report("push --yes", SKIPPED)
-    assert OLDER not in report
+    assert (OLDER in report, "team push" in report) == (False, False)
     assert bob.read_host() == NEW
-    bob.follow(report, "fw team push")  # going back writes a new line
+    bob.follow(advice, "fw team push")  # going back writes a new line
     bob.do("push --yes")
     assert bob.read_host() == OLD
 
@@ -192,8 +192,9 @@ def test_a_push_says_who_can_read_it_and_an_outsider_keeps_out(tmp_path):
         bob.do(f"allow {options}")
     for line in ("team push --yes", "team pull", "team pull API_KEY --prune", "store sync --yes --prune"):
         assert "not a member of the profile production" in bob.report(f"{line} {PRODUCTION}", DENIED)
-    for line in ("team push --yes", "team pull", "store sync --yes --prune", "status"):
+    for line in ("team push --yes", "team pull", "store sync --yes --prune"):
         assert "--profile" not in bob.report(line)
+    assert "may differ from the team's value" in bob.report("status")
     assert bob.do(RUN) == f"{OLD}\n"  # his own copy
     assert bob.shell("git status --porcelain") == ""
 

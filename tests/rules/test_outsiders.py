@@ -232,7 +232,8 @@ def test_a_host_that_an_outsider_once_pushed_to_is_omitted(team, tmp_path, has_c
     team.restrict()
     bob.shell("git pull -q")
     done = bob.fw("status")
-    assert "no problems found" in done.out.decode() + done.err
+    said = done.out.decode() + done.err
+    assert ("no problems found" in said, "tee" in said) == (not has_copies, False)
     assert bob.fw("push --yes").status != 0
     for name in LIVE:
         assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err

@@ -59,6 +59,13 @@ def test_a_copy_that_cannot_be_compared_gets_a_warning(load, line):
     assert "not a member" in " ".join((status.out.decode() + status.err).split())
 
 
+def test_an_outsider_s_own_value_gets_no_warning(load):
+    team = load()
+    team.carol.do("team restrict production")
+    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    assert team.alice.fw(GET).err == ""
+
+
 @pytest.mark.parametrize("had_copy", [True, False])
 def test_somebody_without_a_key_is_warned_only_of_a_copy(load, had_copy):
     alice = load().alice

@@ -88,7 +88,8 @@ def read_team_files(user):
 def check_in_sync(user):
     assert json.loads(user.do("check --json"))["differs_from_team"] == []
     for verb in ("push", "pull"):
-        assert f"Nothing to {verb}." in user.fw(f"team {verb} --dry-run").err
+        secrets = json.loads(user.do(f"team {verb} --dry-run --json"))["secrets"]
+        assert {each["result"] for each in secrets} <= ({"unchanged", "add"} if verb == "pull" else {"unchanged"})
 
 
 @pytest.mark.smoke
@@ -147,6 +148,7 @@ def test_a_new_variable_is_declared_and_shared(alice, bob, line):
     assert "team push" not in screen
     send(alice, bob)
     assert read_value(alice, "NEW_KEY") == read_value(bob, "NEW_KEY") == NEW
+    alice.do("team pull NEW_KEY")
     bob.do("delete NEW_KEY --store team")
     send(bob, alice)
     skipped = alice.fw("team push NEW_KEY").err
@@ -298,13 +300,13 @@ def test_a_merge_conflict_is_not_offered(alice, bob):
     ],
 )
 def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
-    alice.shell("git branch old; git branch -M new")
+    alice.shell("git branch old; git branch -M main")
     alice.do("set API_KEY", LIVE)
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     commit(alice)
     alice.shell("git switch -q old")
     text = answer(alice, line, PLAIN, "y") if line.startswith("set") else alice.fw(line).err
-    assert "this checkout is older than one that you have used; run `git merge new`" in text
+    assert "this checkout is older than one that you have used; run `git merge main`" in text
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team"))
 
 

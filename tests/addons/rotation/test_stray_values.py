@@ -91,7 +91,7 @@ def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, comman
     follow(alice, advice.replace("fw delete", "fw delete --yes"), command, NEW)
     advice = read_advice(alice)
     assert re.search("exposed.* still has PAY_TOKEN", advice)
-    assert (b"an exposed value is deployed" in alice.fw("status").out) == (command == "rotate")  # else none is kept
+    assert b"an exposed value is deployed" in alice.fw("status").out
     alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
     check_finished(alice)
 

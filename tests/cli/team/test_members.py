@@ -199,7 +199,7 @@ def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):
     alice.git("switch -qc abandoned")
     alice.do("team remove bob")
     alice.git("commit -qam remove", "switch -q main")
-    assert "this checkout is older than one that you have used" in alice.do("team list")
+    assert "lacks a change on the branch abandoned" in alice.do("team list")
     alice.do("set API_KEY --yes", NEW)
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
         done = alice.fw(line)

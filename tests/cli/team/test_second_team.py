@@ -32,7 +32,8 @@ def test_init_and_push_name_the_branch_that_has_the_team(pair):
     assert "until origin/adopt is merged" in bob.fw("team push").err
     done = bob.fw("team init bob --dry-run")
     assert (done.status, bob.read_files()) == (0, before)
-    bob.git(re.search(r"`git (.*?)`", done.err)[1])
+    assert "until origin/adopt is merged" in " ".join(done.err.split())
+    bob.git("merge -q origin/adopt")
     assert bob.read_team()["me"] == "bob"
 
 

@@ -284,7 +284,7 @@ def test_restoring_a_backup_names_the_team_s_copy(synced: CommandLine) -> None:
     _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
     _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
     _succeed(synced, "purge", "API_TOKEN", "--yes")
-    assert "still has a different value" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+    assert "the team has replaced" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
 
 
 def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
@@ -388,7 +388,7 @@ def test_a_protected_copy_without_a_record_warns_until_compared(protected: Comma
     assert "no problems found" in _succeed(protected, "check").err
     shutil.rmtree(records)
     _pull(protected, NEW)
-    assert "differs from factorywager.team" in _unlock(protected, "run", "--", "true")
+    assert "is outdated" in _unlock(protected, "run", "--", "true")
 
 
 def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) -> None:

@@ -228,7 +228,7 @@ class TeamCopyUpdater:
         for pair in replaced:  # it is no change of the user's, but an outdated copy
             forget_copy(copies.own.name, pair.own)
         if session.command == _RESTORING_COMMAND and not in_team:
-            return  # a backup is no choice of a value, so it must not be pushed; `run` names what differs
+            unreported = [*replaced]  # a backup is no choice of a value, so none is to be pushed
         for pair, changed in session.run(copies.find_changes(unreported)).items():
             if pair in obstacles:
                 advice = f"{self._describe(store_override, pair)} keeps its value of {pair.name}: {obstacles[pair]}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from .file import TeamFileIndex
 
 _REASON: Final = "compared with the team file"
+_UNKNOWN_DATE: Final = datetime.fromtimestamp(0, UTC)  # of an entry in a profile of which the user is no member
 
 
 class EntryPair(NamedTuple):
@@ -117,15 +118,14 @@ class TeamCopies:
             own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
             both = [pair for pair in reversed(used.values()) if pair.team in team_values]
+            closed = {pair: _UNKNOWN_DATE for pair in both if isinstance(errors.get(pair.team), AccessDeniedError)}
+            chosen = self._select_chosen(closed)  # an outsider's own value for a profile is no copy
+            both = [pair for pair in both if pair not in chosen]
             same = {pair: team_values[pair.team] == own[pair.own] for pair in both if _is_plain(own[pair.own])}
         finally:
             wipe_entries(own)
             wipe_entries(team_values)
-        equal = [pair for pair in same if same[pair]]
-        if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
-            unrecorded = known_copies.list_unrecorded(self.own.name, (pair.own for pair in equal))
-            equal = [pair for pair in equal if pair.own in unrecorded]
-        yield from self.record_copies(equal)
+        yield from self._refresh_records([pair for pair in same if same[pair]])
         dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
         changes = yield from self._compare_copies(dates)
         protected = yield from self.find_protected(dates)
@@ -136,7 +136,6 @@ class TeamCopies:
         ]
         older = yield from self.find_older(differing)
         outdated = yield from self._select_outdated(dates, changes, older)
-        closed = {pair for pair in differing if isinstance(errors.get(pair.team), AccessDeniedError)}
         unreadable = yield from self.describe_unreadable(
             {pair: errors[pair.team] for pair in differing if pair.team in errors and pair not in closed}
         )
@@ -165,6 +164,12 @@ class TeamCopies:
                 detail = f"{self._describe_own(pair)} {differs} from {self.name_file(pair)}{advice}"
             found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
         return found
+
+    def _refresh_records(self, equal: Sequence[EntryPair]) -> Flow[None]:
+        if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
+            unrecorded = known_copies.list_unrecorded(self.own.name, (pair.own for pair in equal))
+            equal = [pair for pair in equal if pair.own in unrecorded]
+        yield from self.record_copies(equal)
 
     def find_older(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, str]]:
         """Return the advice for each pair of whose team entry the user has seen a newer version in another checkout.
@@ -265,16 +270,19 @@ class TeamCopies:
         paths = known_copies.locate_records(self.own.name, (pair.own for pair in dates))
         changes = {pair: known_copies.find_changed_side(paths[pair.own], dates[pair]) for pair in dates}
         unknown = {pair: team for pair, (own, team) in dates.items() if changes[pair] == "unknown" and own and team}
-        unshared = known_copies.list_unrecorded(self.own.name, (pair.own for pair in unknown))
-        chosen = {pair for pair, team in unknown.items() if overrides.is_override(self.own.name, pair.own, team)}
-        copied = [pair for pair in unknown if not (pair in chosen and pair.own in unshared)]
+        copied = unknown.keys() - self._select_chosen(unknown)
         return changes | dict.fromkeys((yield from self.find_replaced(copied)), "team")
+
+    def _select_chosen(self, team_dates: Mapping[EntryPair, datetime]) -> set[EntryPair]:
+        """Return the pairs in which the user has overridden the team's value of this date, and not shared theirs."""
+        unshared = known_copies.list_unrecorded(self.own.name, (pair.own for pair in team_dates))
+        pairs = (pair for pair in team_dates if pair.own in unshared)
+        return {pair for pair in pairs if overrides.is_override(self.own.name, pair.own, team_dates[pair])}
 
     def record_overrides(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that the user has set these entries in place of the team's current values."""
         for pair, (_, team) in (yield from self._read_dates(pairs)).items():
-            if team is not None:
-                overrides.record_override(self.own.name, pair.own, team)
+            overrides.record_override(self.own.name, pair.own, team or _UNKNOWN_DATE)
 
     def find_overrides(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
         """The pairs whose team value has not changed since `record_overrides`."""

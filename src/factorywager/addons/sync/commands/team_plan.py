@@ -153,10 +153,10 @@ class TeamPlanner:
         never_synced = [pair for pair, change in changes.items() if change.name not in plan.synced]
         overrides = session.run(self._copies.find_overrides(never_synced))
         conflicts = [pair for pair, change in changes.items() if change.action is SyncAction.CONFLICT]
-        outdated = session.run(self._copies.find_replaced(conflicts))
+        changed = session.run(self._copies.find_changes(conflicts))
         verdicts: dict[EntryPair, Verdict] = {}
         for pair, change in changes.items():
-            is_outdated = pair in outdated and change.there != ABSENT
+            is_outdated = changed.get(pair) == "team" and change.there != ABSENT
             verdicts[pair] = self._transfer.judge_change(change, is_override=pair in overrides, is_outdated=is_outdated)
 
         protected_pairs = [pair for pair in changes if verdicts[pair] == "protected"]

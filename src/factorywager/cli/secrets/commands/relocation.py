@@ -110,7 +110,8 @@ def relocate_secret(
         pending = _plan_declaration(session, options.target, old, new, is_move=True, asks=False) if variable else None
         new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
         moves = {}
-        if variable and new_variable and variable != new_variable and new.operations.name == old.operations.name:
+        is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
+        if variable and new_variable and variable != new_variable and is_in_place:
             moves = plan_moves(session, (variable, source), (new_variable, new.ref))
         pairs = list_locations(session, old.operations, moves) if moves else [(old, new)]
         transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
