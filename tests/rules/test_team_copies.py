@@ -220,7 +220,7 @@ def test_a_rename_at_a_terminal_reaches_the_team_file_too(load):
 
 
 def test_a_copy_of_an_outdated_copy_gets_a_warning(load):
-    assert "outdated" in load(change_in_team).alice.fw(f"secret copy API_KEY spare {PRODUCTION}").err
+    assert "your copy of" in load(change_in_team).alice.fw(f"secret copy API_KEY spare {PRODUCTION}").err
 
 
 # --- leaving ---
