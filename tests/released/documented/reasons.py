@@ -53,6 +53,11 @@ REASONS: Final = {
     ],
     "is required only in that profile": [r"^0e615b9 docs/guides/deploy\.md \(text\) .* .  ~/shop/factorywager\.toml"],
     "also set `FACTORYWAGER_DELIVERED`": [r"^0e615b9 README\.md \(text\) .* .fw export => 0"],
+    "makes no copy in your store": [r"^a41e125 docs/guides/deploy\.md \(text\) .* -  local\.shop/production/session"],
+    "renames a variable in every profile": [
+        r"^a41e125 docs/reference/import\.md \(text\) .* "
+        r".  (local\.shop/production/(api-token|new)|~/shop/(\.env\.production|factorywager\.toml)):"
+    ],
     "`import` moves only secrets": [
         rf"^5e5f8d5 .* -  local\.shop/{_DATABASE}",
         r"^5e5f8d5 (README|docs/(start|reference/cli|guides/migrate)).* "
