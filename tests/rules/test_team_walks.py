@@ -54,7 +54,7 @@ def test_a_week_with_the_dangerous_steps(tmp_path):
 
 
 @pytest.mark.smoke
-def test_a_week_in_which_git_takes_things_back(tmp_path):
+def test_a_week_in_which_git_undoes_changes(tmp_path):
     week = check_walk(tmp_path, "vault", SEED, "git")
     reached = ("dropped pull request", "squash merge", "revert", "old tag", "restore", "reverted addition")
     assert [each for each in reached if not week.reached[each]] == []

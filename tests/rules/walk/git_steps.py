@@ -1,4 +1,4 @@
-"""Steps in which git takes something back, or secrets move: pull requests, reverts, tags, renames and new laptops."""
+"""Steps in which git undoes something, or secrets move: pull requests, reverts, tags, renames and new laptops."""
 
 from __future__ import annotations
 
@@ -120,7 +120,7 @@ def revert_change(week, _person):
         _work_on_main(week, person, entry)
 
 
-def take_back_addition(week, person):
+def revert_addition(week, person):
     """Somebody is added, and git restores the file. A colleague who never used that commit must be told."""
     guests = [each for each in week.list_candidates() if each.name not in week.history.rosters[-1].team]
     other = draw_other(week, person)

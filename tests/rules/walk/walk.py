@@ -58,7 +58,7 @@ WEIGHTS = {
     steps.meet_foreign_file: 1,
     git_steps.review_pull_request: 4,
     git_steps.revert_change: 2,
-    git_steps.take_back_addition: 2,
+    git_steps.revert_addition: 2,
     git_steps.check_out_old_tag: 2,
     git_steps.rename_variable: 2,
     git_steps.restore_on_new_laptop: 2,
@@ -88,7 +88,7 @@ GIT_TOUR = (
     git_steps.check_out_old_tag,
     git_steps.restore_on_new_laptop,
     git_steps.rename_variable,
-    git_steps.take_back_addition,
+    git_steps.revert_addition,
 )
 TOURS = {"members": TOUR, "git": GIT_TOUR}
 

@@ -136,7 +136,7 @@ class TeamAdmin:
     def remove(self, name: str, terms: Terms, profile: str | None = None) -> Flow[Removal]:
         """Remove a member from every file that this user can change, and give each a new key.
 
-        Whoever was given a file's key counts as its member here, even if git has taken the addition back.
+        Whoever was given a file's key counts as its member here, even if the addition was reverted.
 
         Args:
             profile: the one restricted profile that the member leaves. It is ignored if the team has none.

@@ -1,4 +1,4 @@
-"""Find who was given a file's current key, and is not among its members. Only replacing the key takes it back."""
+"""Find who was given a file's current key, and is not among its members. Only a new key ends their access."""
 
 from __future__ import annotations
 
