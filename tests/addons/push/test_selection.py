@@ -194,14 +194,14 @@ def test_the_values_are_wiped_after_the_push(shop, monkeypatch):
     variables = {}
     shop.declare("KEY = {}")
     shop.store(key="k")
-    monkeypatch.setattr(values, "find_older_variables", lambda _, read, __: answer(variables.update(read) or {}))
+    monkeypatch.setattr(values, "find_older_variables", lambda _, read, *__: answer(variables.update(read) or {}))
     shop.push()
     with pytest.raises(SecretReleasedError):
         variables["KEY"].outcome.value.reveal()
 
 
 def test_an_older_value_is_held_back_even_if_it_is_protected(shop, monkeypatch):
-    def find_older_variables(resolver, variables, expected):
+    def find_older_variables(resolver, variables, expected, purpose):
         replaced = [name for name, local in variables.items() if local.outcome.value == Secret("replaced")]
         return answer(dict.fromkeys([*replaced, *{"BRANCH", "NAMED"}.intersection(expected)], "merge main"))
 

@@ -226,6 +226,7 @@ def test_a_forwarded_value_is_checked_but_not_decoded_again(repo: Repository) ->
     assert reveal(repo.open().resolve_all()) == {"KEY": "6869", "PORT": "<invalid>", "OTHER": "local"}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("is_nested", [False, True])
 def test_the_team_wins_only_over_an_inherited_value(repo: Repository, is_nested: bool) -> None:
     identity = repo.root / "identity"
