@@ -419,6 +419,8 @@ def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
         values, warnings = start_app(ann)
         assert (values[new], old in values, warnings) == (OLD, False, "")
         assert start_app(ann, "--profile", "production")[0][new] == OTHER
+        assert change(ann, f"secret move {old} {new} --profile production") == []
+        assert old not in start_app(ann, "--profile", "production")[0]
 
 
 def test_deleting_a_profiles_value_removes_its_line(ann):

@@ -305,8 +305,7 @@ def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
 @pytest.mark.long
 def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
-    said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
-    assert "Undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
+    _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
     said = _fw(folder, "import", "--undo")
     assert "Still only in the store: OTHER_TOKEN, DB_PASSWORD." in said
     _fw(folder, "import", "--undo")

@@ -54,9 +54,9 @@ REASONS: Final = {
     "is required only in that profile": [r"^0e615b9 docs/guides/deploy\.md \(text\) .* .  ~/shop/factorywager\.toml"],
     "also set `FACTORYWAGER_DELIVERED`": [r"^0e615b9 README\.md \(text\) .* .fw export => 0"],
     "makes no copy in your store": [r"^a41e125 docs/guides/deploy\.md \(text\) .* -  local\.shop/production/session"],
-    "renames a variable in every profile": [
+    "gives every profile's value the new name": [
         r"^a41e125 docs/reference/import\.md \(text\) .* "
-        r".  (local\.shop/production/(api-token|new)|~/shop/(\.env\.production|factorywager\.toml)):"
+        r"\+  (local\.shop/production/new|~/shop/\.env\.production):"
     ],
     "`import` moves only secrets": [
         rf"^5e5f8d5 .* -  local\.shop/{_DATABASE}",

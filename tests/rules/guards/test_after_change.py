@@ -365,11 +365,40 @@ def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
     assert (list(declarations), declarations["NEW_KEY"].required) == (["NEW_KEY"], True)
 
 
-def test_move_onto_a_value_leaves_the_other_profiles_alone(ada, shop):
+@pytest.mark.parametrize("order", ["default production staging", "staging default production"])
+def test_a_script_can_move_each_profile_in_turn(ada, shop, order):
+    shop.add(PROFILES | {".env.staging": "KEY=stage # comment"})
+    values = {each: ada.do(f"get KEY --profile {each}") for each in order.split()}
+    for profile in values:
+        ada.do(f"secret move KEY NEW_KEY --profile {profile}")
+        assert {each: ada.do(f"get NEW_KEY --profile {each}") for each in values} == values
+    assert [ada.fw(f"get KEY --profile {each}").status for each in values] == [3, 3, 3]
+    assert not shop.open(profiles="production").manifest.declarations["KEY"].required
+    assert "# KEY=" not in "".join(read(shop, name) for name in (*PROFILES, ".env.staging"))
+
+
+@pytest.mark.parametrize(("profile", "other"), [("default", "production"), ("production", "default")])
+def test_a_script_s_spare_leaves_the_other_profile_its_value(ada, shop, profile, other):
+    shop.add(PROFILES)
+    before = ada.do(f"get KEY --profile {other}")
+    warnings = change(ada, f"secret move KEY KEY_OLD --profile {profile}")
+    assert_warns(warnings, *["inherits"] * (other == "default"))
+    ada.do(f"set KEY --profile {profile}", NEW)
+    assert ada.do(f"get KEY --profile {other}") == before
+    assert all("# KEY=" in read(shop, name) for name in PROFILES)
+    manifest = shop.open(profiles=other).manifest
+    assert manifest.requires(manifest.declarations["KEY"])
+
+
+@pytest.mark.parametrize("is_script", [False, True])
+def test_move_onto_a_value_leaves_the_other_profiles_alone(ada, shop, is_script):
     shop.add(PROFILES, declare={"NEW_KEY": ""})
     shop.store("shop/new-key", "replaced")
     shop.store("shop/production/new-key", "kept")
-    assert "still reads KEY" in ada.fw("secret move KEY NEW_KEY --yes").err
+    if not is_script:
+        ada.sit_at_terminal()
+    assert ("stays declared" if is_script else "still reads KEY") in ada.fw("secret move KEY NEW_KEY --yes").err
+    assert ada.do("get KEY --profile production") == "live\n"
     assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == ["dev\n", "kept\n"]
 
 

@@ -47,8 +47,8 @@ class DeclarationRemoval(NamedTuple):
         return [f"{removed} {name} from {format_path(change.path)}.", *notes]
 
 
-def make_optional(session: Session, variable: str) -> str:
-    """Let all profiles do without a variable, and return a note.
+def require_only_in(session: Session, variable: str, profiles: Sequence[str]) -> str:
+    """Let all other profiles do without a variable, and return a note.
 
     Raises:
         ConflictError: the manifest cannot be edited.
@@ -57,8 +57,10 @@ def make_optional(session: Session, variable: str) -> str:
 
     file = _find_declaring_file(_read_manifests(session), variable, hint="")
     with keep_permission(variable, session.settings.profiles):
-        file.plan_keys(variable, {"required": False}).write(dry_run=session.dry_run)
+        file.plan_keys(variable, {"required": list(profiles) or False}).write(dry_run=session.dry_run)
     stays = f"{variable} {'would stay' if session.dry_run else 'stays'} declared"
+    if profiles:
+        return f"{stays} for {', '.join(profiles)}. To finish, repeat the command with `--profile {profiles[0]}`."
     return f"{stays} as optional. To remove it, run `fw project remove {variable}`."
 
 

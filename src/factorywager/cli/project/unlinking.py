@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
@@ -27,10 +27,11 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
     return [f"{verb} the line of {variable} from {format_path(file.path)}." for file in edited]
 
 
-def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> None:
-    """Rename a variable in every profile's files."""
+def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str]) -> None:
+    """Rename a variable in the files of every profile but the kept ones."""
     for file in layout.imported:
-        _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
+        if file.mode not in kept:
+            _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
 
 
 def _edit_file(

@@ -187,7 +187,8 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
         if before is None:
             text = add_key(text, table, name, new_value)
         elif before != new_value:
-            text = _verify_any(_replace_value(text.replace("\r\n", "\n"), (*table, name), new_value), expected, text)
+            edits = _replace_value(text.replace("\r\n", "\n"), (*table, name), before, new_value)
+            text = _verify_any(edits, expected, text)
     return text
 
 
@@ -196,14 +197,14 @@ def add_profile(text: str, name: str, parent_tables: Sequence[str] = ()) -> str:
     return set_keys(text, (*parent_tables, "profiles", name), {"inherits": ["default"]})
 
 
-def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator[str]:
+def _replace_value(text: str, path: tuple[str, ...], old_value: Any, new_value: Any) -> Iterator[str]:
     """Yield the text with a key's value replaced, once for each position at which the old value may end."""
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
     begin = walk.key_offsets[path]
     endings: dict[type, str] = {list: r"\]", str: "[\"']"}
-    for end in re.compile(endings.get(type(new_value), "true|false")).finditer(text, begin):
+    for end in re.compile(endings.get(type(old_value), "true|false")).finditer(text, begin):
         yield f"{text[:begin]}{format_toml_key(path[-1])} = {format_toml_value(new_value)}{text[end.end() :]}"
 
 

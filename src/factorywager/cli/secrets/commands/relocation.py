@@ -45,7 +45,7 @@ from ..naming import (
 from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import make_reported_entries, make_reported_variables
 from .declaring import PendingDeclaration
-from .renaming import describe_copies, list_locations, plan_moves, rename_variable
+from .renaming import RenamePlan, describe_copies, list_locations, plan_rename, rename_variable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -109,22 +109,23 @@ def relocate_secret(
         variable = find_declared_variable(session, source) if is_move else None
         pending = _plan_declaration(session, options.target, old, new, is_move=True, asks=False) if variable else None
         new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
-        moves = {}
+        moves, kept = RenamePlan()
         is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
         if variable and new_variable and variable != new_variable and is_in_place:
-            moves = plan_moves(session, (variable, source), (new_variable, new.ref))
+            moves, kept = plan_rename(session, (variable, source), (new_variable, new.ref))
         pairs = list_locations(session, old.operations, moves) if moves else [(old, new)]
         transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
         if variable is None:
             pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
-        _carry_out(session, transfers, is_move=is_move)
+        moved = [each for each in transfers if not kept or each.old.ref.service == source.service]
+        _carry_out(session, transfers, moved if is_move else [])
     reported = session.get_cached(make_reported_entries)
-    reported.update((each.operations.name, each.ref) for transfer in transfers for each in (transfer.old, transfer.new))
+    reported.update((each.operations.name, each.ref) for transfer in moved for each in (transfer.old, transfer.new))
     what = _describe_move(session, old, new)
     if is_move:
         _warn_of_references(session, old, new, is_renamed=bool(moves))
     if moves and variable and new_variable:
-        notes = rename_variable(session, variable, (new_variable, new.ref), pending)
+        notes = rename_variable(session, variable, (new_variable, new.ref), kept, pending)
         notes += describe_copies(session, new_variable, moves)
         profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in moves})
         what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
@@ -183,18 +184,18 @@ def _warn_if_outdated(session: Session, ref: Ref) -> None:
             )
 
 
-def _carry_out(session: Session, transfers: Sequence[_Transfer], *, is_move: bool) -> None:
-    """Write every target before any source is deleted."""
+def _carry_out(session: Session, transfers: Sequence[_Transfer], moved: Sequence[_Transfer]) -> None:
+    """Write every target, and only then delete the sources of those that move."""
     for old, new, source_entry, kept, _, protection_plan in transfers:
         if session.dry_run:
-            _dry_run(session, old, new, source_entry, is_move=is_move)
+            session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
             continue
         if source_entry.is_protected:
             _prepare_target(session, old, new, protection_plan)
         session.run(write_entry_copy(kept, new))
         session.run(copy_leak_records(old, new))
-    for each in transfers if is_move and not session.dry_run else ():
-        session.run(remove_source(each.old, each.source_entry, each.new))
+    for old, new, source_entry, *_ in moved:
+        session.run(old.operations.delete(old.ref) if session.dry_run else remove_source(old, source_entry, new))
 
 
 def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
@@ -321,14 +322,6 @@ def _confirm_losses(
         )
     if not options.dry_run and not session.prompts.confirm(f"{'; '.join(reasons)}. Continue?"):
         raise new.operations.error(CanceledError, "nothing was changed", new.ref)
-
-
-def _dry_run(
-    session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, is_move: bool
-) -> None:
-    session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
-    if is_move:
-        session.run(old.operations.delete(old.ref))
 
 
 def _plan_declaration(

@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Ref
 from ....model.paths import format_path
 from ....project.dotenv.lines import get_shadowed_entry_name
 from ....project.inventory import take_inventory
+from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.team.file import list_team_entries
 from ...project import current
-from ...project.declaration_removal import make_optional, plan_removal
+from ...project.declaration_removal import plan_removal, require_only_in
 from ...project.unlinking import rename_links
 from ..labels import label_secret
 from ..moving import EntryLocation
 from ..remaining_values import is_place_of, make_reported_entries
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Mapping, Sequence
 
     from ....operations import Operations
     from ....project.manifest.compiled import Manifest
@@ -27,10 +28,21 @@ if TYPE_CHECKING:
     from .declaring import PendingDeclaration
 
 
-def plan_moves(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> dict[Ref, Ref]:
-    """Return the new entry for each of a variable's, with the selected profile's last.
+class RenamePlan(NamedTuple):
+    """What becomes of a variable's entries.
 
-    There are none if the user only replaces one profile's value of the new variable, so that the old one stays.
+    Attributes:
+        moves: the new entry for each old one, with the selected profile's last.
+        kept: the profiles that keep the old variable too. A script for an earlier release relies on that: it goes on to
+            the next profile, or has only set a spare aside.
+    """
+
+    moves: Mapping[Ref, Ref] = {}
+    kept: Sequence[str] = ()
+
+
+def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> RenamePlan:
+    """Give every profile's value to the new variable, or only the selected one's if the new variable has a value.
 
     Args:
         old, new: the variables, with their entries in the selected profile.
@@ -48,8 +60,12 @@ def plan_moves(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> 
     for folder in sorted({format_path(project.directory) for project in apps}):
         session.output.warning(f"{folder} has its own {variable}, which keeps its name; rename it there too")
     others = [each for each in places if each.variable == variable and not is_place_of(session, each, source)]
+    shadowed = Ref(source.service, get_shadowed_entry_name(source.name))
+    left = [each for each in others if not is_place_of(session, each, shadowed)]
+    profiles = {DEFAULT_PROFILE if each.is_selected else each.resolver.manifest.profiles[-1] for each in left}
+    kept = () if session.can_prompt_at_terminal else sorted(profiles)
     if others and any(each.variable == new_variable and each.ref for each in places):
-        return {}
+        return RenamePlan({source: target}, kept) if kept else RenamePlan()
     sources: dict[Ref, Ref] = {}
     for place in others:
         ref = place.ref
@@ -66,7 +82,7 @@ def plan_moves(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> 
             raise ConflictError(
                 f"{variable} was not renamed: {where} has a value too", hint="move it to your store first"
             )
-    return moves
+    return RenamePlan(moves, kept)
 
 
 def _check_copies(session: Session, variable: str, manifests: Collection[Manifest], stored: Collection[str]) -> None:
@@ -104,22 +120,27 @@ def list_locations(
     return [(EntryLocation(store, ref), EntryLocation(store, moves[ref])) for store, ref in places]
 
 
-def rename_variable(session: Session, old: str, new: tuple[str, Ref], pending: PendingDeclaration | None) -> list[str]:
+def rename_variable(
+    session: Session, old: str, new: tuple[str, Ref], kept: Sequence[str], pending: PendingDeclaration | None
+) -> list[str]:
     """Once the entries have moved, give the old variable's lines and rules to the new one, and return the notes.
 
     Args:
+        kept: see `RenamePlan`.
         pending: the new variable's declaration, if it needs one.
     """
+    if DEFAULT_PROFILE in kept:  # `after_change` updates the lines, and says which value remains
+        return [] if pending is None else pending.apply(session)
     notes = []
     resolver = current.resolver(session)
     if (layout := resolver.dotenv.layout_by_variable.get(old)) is not None:
-        rename_links(session, layout, old, new[0], new[1].name)
+        rename_links(session, layout, old, new[0], new[1].name, kept)
     with suppress(FactoryWagerError):  # `after_change` says that it is still required
         removal = plan_removal(session, old, hint="")
         if session.can_prompt_at_terminal:
             removal.apply(session)
         else:  # a script for an earlier release goes on to remove the declaration itself
-            notes.append(make_optional(session, old))
+            notes.append(require_only_in(session, old, kept))
         rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
         pending = pending and pending._replace(keys={**rules, **pending.keys})
     declared = [] if pending is None else pending.apply(session)
