@@ -346,6 +346,13 @@ def test_move_to_a_declared_variable_keeps_a_line_switched_off(ada, shop):
     assert read(shop) == "# # NEW_KEY=fw://shop/new-key\nURL=db/${HOST}"
 
 
+def test_move_takes_the_shadowed_value_along(ada, shop):
+    shop.add({".env": "KEY=base # shadowed reference", ".env.local": "KEY=mine # reference"}, NEXT)
+    assert change(ada, "secret move KEY NEW_KEY") == []
+    assert [read(shop, name).partition("=")[0] for name in (".env", ".env.local")] == ["NEW_KEY", "NEW_KEY"]
+    assert (ada.do("get new-key.base"), ada.do("get NEW_KEY")) == ("base\n", "mine\n")
+
+
 def test_move_at_a_terminal_removes_the_old_declaration(ada, shop):
     shop.add(COMMENT)
     ada.sit_at_terminal("yes")
