@@ -205,6 +205,14 @@ def test_a_member_without_copies_renames_in_the_team_file(load):
         assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, OTHER]
 
 
+def test_a_script_with_copies_renames_each_profile_in_the_team_file(load):
+    team = load()
+    for options in ("", PRODUCTION):
+        team.alice.do(f"{RENAME} --store team {options}")
+    assert [team.carol.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
+    assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
+
+
 def test_a_rename_of_the_copies_says_what_the_team_lacks(load):
     alice = load().alice
     assert "`fw team push SHOP_KEY`" in alice.fw(RENAME).err

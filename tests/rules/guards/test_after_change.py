@@ -425,6 +425,14 @@ def test_move_keeps_the_line_of_the_teams_value(ada, shop):
     assert LINK in read(shop).splitlines()
 
 
+@pytest.mark.parametrize(
+    ("line", "keys", "words"), [("", "", ["KEY"]), ("", "required = false", []), (f"# {LINK}", "", [])]
+)
+def test_an_exported_file_names_a_required_secret_that_it_lacks(ada, shop, line, keys, words):
+    shop.add({".env": f"{OTHER}\n{line}"}, declare={"KEY": keys})
+    assert_warns(change(ada, "export --secrets --format dotenv"), *words)
+
+
 def test_a_pasted_line_is_named_without_its_value():
     def count_warnings(text):
         warnings = []

@@ -304,6 +304,11 @@ def _resolve_declared(
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
     resolver.require(found if delivery is None else delivery.relax_requirements(found))
+    absent = [
+        name for name, each in found.items() if each.value is None and resolver.manifest.requires(each.declaration)
+    ]
+    if layouts and (names := [name for name in absent if resolver.dotenv.find_disabling_file(name) is None]):
+        session.output.warning(f"skipped {', '.join(names)}: no value; run `fw setup` if your app needs it")
     return {name: each for name, each in found.items() if each.value is not None} | locked
 
 

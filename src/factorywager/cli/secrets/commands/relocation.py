@@ -129,6 +129,7 @@ def relocate_secret(
         notes += describe_copies(session, new_variable, moves)
         profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in moves})
         what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
+        what += ", keeping the old name outside the selected profile" if len(moved) < len(transfers) else ""
     else:
         notes = [] if pending is None else pending.apply(session)
     verb = ("renamed", "rename") if is_move else ("copied", "copy")

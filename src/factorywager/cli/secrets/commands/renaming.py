@@ -15,6 +15,7 @@ from ....project.team.file import list_team_entries
 from ...project import current
 from ...project.declaration_removal import plan_removal, require_only_in
 from ...project.unlinking import rename_links
+from ..hints import get_hint_builder
 from ..labels import label_secret
 from ..moving import EntryLocation
 from ..remaining_values import is_place_of, make_reported_entries
@@ -64,7 +65,8 @@ def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) ->
     left = [each for each in others if not is_place_of(session, each, shadowed)]
     profiles = {DEFAULT_PROFILE if each.is_selected else each.resolver.manifest.profiles[-1] for each in left}
     kept = () if session.can_prompt_at_terminal else sorted(profiles)
-    if others and any(each.variable == new_variable and each.ref for each in places):
+    renamed = {each.ref.service for each in places if each.variable == new_variable and each.ref}
+    if others and renamed:
         return RenamePlan({source: target}, kept) if kept else RenamePlan()
     sources: dict[Ref, Ref] = {}
     for place in others:
@@ -75,7 +77,7 @@ def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) ->
     moves = {ref: each for each, ref in (sources | {target: source}).items() if ref != source} | {source: target}
     stored = {ref.service for ref in moves if session.run(session.operations.exists(ref))}
     if session.store == "team" or resolver.manifest.reads_team:
-        _check_copies(session, variable, manifests, stored)
+        _check_copies(session, variable, manifests, stored | renamed)
     for place in others:
         if (place.is_used or place.kind == "dotenv") and not any(is_place_of(session, place, ref) for ref in moves):
             where = format_path(place.description) if place.kind == "dotenv" else place.description
@@ -97,10 +99,12 @@ def _check_copies(session: Session, variable: str, manifests: Collection[Manifes
             if ref.service not in stored and (
                 ref in shared or (updater and session.run(updater.copies.own.exists(ref)))
             ):
+                pull = get_hint_builder(session).format_command("team pull", variable)
+                hint = f"if only the team has it, add `--store team`, or run `{pull}` with each profile first"
                 raise ConflictError(
                     f"{variable} was not renamed: the store in use has no readable {label_secret(session, ref)}",
-                    hint=f"if only the team has it, add `--store team`, or run `fw team pull {variable}` with each "
-                    "profile first; a restricted profile's secrets can be renamed only by its members",
+                    hint=f"{'share it first' if session.store == 'team' else hint}; a restricted profile's secrets "
+                    "can be renamed only by its members",
                 )
         copies = updater and updater.find_copies(manifest.services[0])
         for each in session.run(copies.find_differences([declaration])) if copies else ():
@@ -158,5 +162,6 @@ def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> l
     left = [ref for ref in list_team_entries() if ref in refs]
     if left and not (updater.in_team or session.can_prompt_at_terminal):
         labels = ", ".join(label_secret(session, ref) for ref in left)
-        return [f"The team still has {labels}. Run `fw team push {variable}` with each of those profiles."]
+        push = get_hint_builder(session).format_command("team push", variable)
+        return [f"The team still has {labels}. Run `{push}` with each of those profiles."]
     return ["Commit the team files and the manifest."]
