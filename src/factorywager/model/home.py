@@ -126,13 +126,13 @@ def config_directory(environment: Mapping[str, str] = os.environ) -> str | None:
 def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: Mapping[str, str]) -> str | None:
     home = user_home()
     if os.name == "nt":
+        from .windows_home import choose_folder_in_profile, ensure_unredirected_folder
+
         local_app_data = environment.get("LOCALAPPDATA", "")
         if os.path.isabs(local_app_data):
-            from .windows_home import ensure_unredirected_folder
-
             return ensure_unredirected_folder(local_app_data)
-        base = home
-    elif sys.platform == "darwin":
+        return home and choose_folder_in_profile(home)
+    if sys.platform == "darwin":
         base = home and f"{home}/Library/{macos_subdir}"
     else:
         base = environment.get(variable, "")

@@ -47,6 +47,16 @@ def ensure_unredirected_folder(local_app_data: str) -> str:
     return used
 
 
+def choose_folder_in_profile(profile: str) -> str:
+    """Return this program's folder for a process without ``LOCALAPPDATA``, such as a task of Turborepo.
+
+    Releases up to 1.6 used one directly in the profile. That stays in use if only it has a vault.
+    """
+    usual = ensure_unredirected_folder(os.path.join(profile, "AppData", "Local"))
+    former = os.path.join(profile, _NAME)
+    return next((each for each in (usual, former) if os.path.exists(os.path.join(each, "vault.header"))), usual)
+
+
 def _list_private_copies(local_app_data: str) -> list[str]:
     """The redirected folders, most recently changed first."""
     packages, changed = os.path.join(local_app_data, "Packages"), {}

@@ -101,6 +101,16 @@ def test_a_copy_that_the_home_setting_names_stays(project: WindowsProject) -> No
     assert project.drive(code, "get", "-n", "token", FACTORYWAGER_HOME=project.wine.path(copy)) == "made-up-old"
 
 
+@pytest.mark.parametrize("folder", ["AppData/Local/factorywager", "factorywager"], ids=["usual", "release-1.6"])
+def test_the_vault_opens_without_localappdata(project: WindowsProject, folder: str) -> None:
+    profile = project.root / "ada"
+    (profile / "AppData/Local").mkdir(parents=True)
+    _store(project, "made-up-old").rename(profile / folder)
+    with project.root.with_name("sitecustomize.py").open("a") as file:
+        file.write(f"del os.environ['LOCALAPPDATA']; os.environ['USERPROFILE'] = {project.wine.path(profile)!r}\n")
+    assert project.fw("get", "-n", "token") == (0, b"made-up-old", "")
+
+
 def test_what_an_administrators_terminal_stored_stays_readable(project: WindowsProject) -> None:
     real = _store(project, "made-up-elevated", MOCK_ELEVATED="1")
     assert project.fw("get", "-n", "token") == (0, b"made-up-elevated", "")
