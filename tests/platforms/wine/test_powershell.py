@@ -29,3 +29,9 @@ def test_completion_needs_neither_bash_nor_extra_descriptors(wine: Wine) -> None
 def test_doctor_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
     assert HOOK_LINE.encode() in wine.factorywager("doctor").out
     assert b"PowerShell" not in wine.factorywager("doctor", env={"FACTORYWAGER_POWERSHELL": "1"}).out
+
+
+def test_integrate_node_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
+    for env in ({}, {"FACTORYWAGER_POWERSHELL": "1"}):
+        done = wine.factorywager("integrate", "node", "--dry-run", env=env)
+        assert (done.status, HOOK_LINE in done.err) == (0, not env), done

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ...model.home import state_directory
+from ...model.settings import POWERSHELL_PID
 from .switches import format_node_option, is_node_hook_on, locate_node_hook
 
 if TYPE_CHECKING:
@@ -46,6 +47,7 @@ def has_node_package(project: Project) -> bool:
 
 
 def has_shell_hook(shell_pid: int) -> bool:
-    """PowerShell's hook deletes its stamp, so there only the option shows it."""
+    """PowerShell's hook deletes its stamp. On Windows, Git Bash's is named after a launcher that has ended."""
     stamp = os.path.join(state_directory() or "", "hook", f"stamp-{shell_pid}")
-    return os.path.exists(stamp) or format_node_option() in os.environ.get("NODE_OPTIONS", "")
+    has_option = format_node_option() in os.environ.get("NODE_OPTIONS", "")
+    return POWERSHELL_PID in os.environ or os.path.exists(stamp) or has_option
