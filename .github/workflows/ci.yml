@@ -60,11 +60,11 @@ jobs:
         run: |
           python -m pip install --no-deps --require-hashes -r requirements/quick.txt
           python -m pip install --no-index --no-build-isolation -e ".[test-quick]"
-      # The README's commands install only from these wheels, whose hashes are checked.  pipx also needs one of pip.
+      # The README's commands install only from these wheels, whose hashes are checked.
       - name: Download the wheels
         run: |
           python -m pip download --no-deps --require-hashes -r requirements/users.txt -d wheels
-          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -r requirements/pip.txt -d wheels
+          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -d wheels
       - name: Try the demo
         env:
           PIP_NO_INDEX: "1"
@@ -73,13 +73,13 @@ jobs:
           python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo
       - name: Install the command
         env:
-          PIP_NO_INDEX: "1"
-          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
-          PIPX_DEFAULT_BACKEND: pip
-          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+          UV_OFFLINE: "1"
+          UV_FIND_LINKS: ${{ github.workspace }}/wheels
+          UV_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
-          pipx install ".[cli]"
-          pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
+          python -m pip install --no-deps --require-hashes -r requirements/uv.txt
+          uv tool install ".[cli]"
+          uv tool dir --bin >>"$GITHUB_PATH"
       # A default keychain that is unlocked and stays so, and not the runner's own.
       - name: Create a keychain
         run: |
@@ -90,18 +90,11 @@ jobs:
           security default-keychain -d user -s factorywager.keychain
       - name: Check the store
         run: python -m factorywager doctor --store keychain
-      # The line with --store fails if the import fell back to the vault.
       - name: Follow the README
-        timeout-minutes: 5
+        timeout-minutes: 10
         run: |
-          cp -R .github/project ~/project
-          cd ~/project
-          cp example.env .env
-          fw import
-          fw run -- npm start
-          fw run --store keychain -- npm start
-          fw import --undo
-          cmp example.env .env
+          python .github/journey.py zsh keychain
+          python .github/journey.py bash keychain
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k keychain
       - name: Run the other tests
@@ -147,7 +140,7 @@ jobs:
       - name: Download the wheels
         run: |
           python -m pip download --no-deps --require-hashes -r requirements/users.txt -d wheels
-          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -r requirements/pip.txt -d wheels
+          python -m pip download --no-deps --require-hashes -r requirements/quick.txt -d wheels
       - name: Try the demo
         shell: pwsh
         env:
@@ -160,31 +153,25 @@ jobs:
           .venv\Scripts\factorywager --store vault demo
       - name: Install the command
         env:
-          PIP_NO_INDEX: "1"
-          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
-          PIPX_DEFAULT_BACKEND: pip
-          PIPX_DEFAULT_PYTHON: ${{ steps.python.outputs.python-path }}
+          UV_OFFLINE: "1"
+          UV_FIND_LINKS: ${{ github.workspace }}/wheels
+          UV_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
-          pipx install ".[cli]"
-          pipx environment --value PIPX_BIN_DIR >>"$GITHUB_PATH"
+          python -m pip install --no-deps --require-hashes -r requirements/uv.txt
+          uv tool install ".[cli]"
+          uv tool dir --bin >>"$GITHUB_PATH"
       - name: Install python-keyring, which the tests compare with
         run: python -m pip install --no-deps --require-hashes -r requirements/keyring.txt
       - name: Check the store
         run: python -m factorywager doctor --store credential-manager
       - name: Follow the README
         shell: pwsh
-        timeout-minutes: 5
-        run: |
-          $PSNativeCommandUseErrorActionPreference = $true
-          factorywager hook powershell | Out-String | Invoke-Expression
-          Copy-Item -Recurse .github/project ~/project
-          cd ~/project
-          Copy-Item example.env .env
-          fw import
-          fw run -- npm start
-          fw run --store credential-manager -- npm start
-          fw import --undo
-          if ((Get-FileHash example.env).Hash -ne (Get-FileHash .env).Hash) { throw '.env was not restored' }
+        timeout-minutes: 10
+        run: python .github/journey.py pwsh credential-manager
+      - name: Follow the README in Windows PowerShell 5.1
+        shell: powershell
+        timeout-minutes: 10
+        run: python .github/journey.py powershell credential-manager
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k credential
       - name: Run the other tests

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import os
 import re
 import shlex
@@ -70,11 +71,14 @@ def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
     wanted = [line for line in lines if "pytest" not in line and not (other and line.startswith(other))]
     choices = [{re.sub(r" +# .*", "", each) for each in re.split(r" +# or: ", line)} for line in wanted]
     commands = {line for _, line in _list_lines({job: JOBS[job]})}
+    assert any(line.startswith("python .github/journey.py ") for line in commands)
+    journey = ast.parse((ROOT / ".github/journey.py").read_text())
+    commands |= {node.value for node in ast.walk(journey) if isinstance(node, ast.Constant)}
     assert {"fw import"} in choices
     assert [each for each in choices if each.isdisjoint(commands)] == []
     for step in JOBS[job]["steps"]:
-        if re.search(r"pipx install|pip install -q", step.get("run", "")):
-            assert step["env"]["PIP_NO_INDEX"] == "1"
+        for command, variable in {"pip install -q": "PIP_NO_INDEX", "uv tool install": "UV_OFFLINE"}.items():
+            assert command not in step.get("run", "") or step["env"][variable] == "1"
 
 
 @pytest.mark.parametrize(("job", "line"), _list_lines(RELEASE["jobs"]))

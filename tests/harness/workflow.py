@@ -16,7 +16,7 @@ import yaml
 
 from .parts import node_home, require
 from .platforms.darwin_like import DarwinLike
-from .platforms.newest_windows_python import write_launchers
+from .platforms.newest_windows_python import write_launcher, write_launchers
 from .platforms.powershell import run_powershell
 from .platforms.windows_node import install_windows_node
 from .platforms.wine import Wine
@@ -40,6 +40,19 @@ sys.exit(done.returncode)
 def list_steps(job: str) -> dict[str, dict[str, Any]]:
     """The steps of a job that run commands, by name."""
     return {step.get("name", step["run"]): step for step in JOBS[job]["steps"] if "run" in step}
+
+
+def run_journey(shell: str, env: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    """Run the script that follows the README on Linux, without a keyring. Its errors are in ``stdout``."""
+    return subprocess.run(
+        [sys.executable, ROOT / ".github/journey.py", shell, "vault"],
+        env={**env, "FACTORYWAGER_READY": "0", "npm_config_update_notifier": "false"},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=PATIENCE,
+        check=False,
+    )
 
 
 @dataclass
@@ -103,12 +116,17 @@ def create_macos_runner(darwin: DarwinLike, home: Path) -> Runner:
     return Runner("macos", darwin.build_environment(env), prefix=prefix)
 
 
-def create_windows_runner(wine: Wine, home: Path) -> Runner:
-    """The shells are Linux's, because those for Windows do not run under Wine. They start the Windows programs."""
-    python, launchers = wine.python_home / "python.exe", home / "Scripts"
+def create_windows_runner(wine: Wine, home: Path, python: Path) -> Runner:
+    """The steps' shells are Linux's, because those for Windows do not run under Wine.
+
+    They start the Windows programs, for which ``pwsh.exe`` is a mock.
+    """
+    launchers = home / "Scripts"
     for folder in (launchers, home / "AppData/Roaming", home / "AppData/Local"):
         folder.mkdir(parents=True)
     write_launchers(launchers, wine.path(python))
+    mock = (ROOT / "tests/harness/mocks/windows_pwsh.py").read_text()
+    write_launcher(launchers / "pwsh.exe", wine.path(python), mock)
     relay = [*require("wine64"), python, "-c", _RELAY, wine.path(home)]
     for program in (python, launchers / "fw.exe", launchers / "factorywager.exe"):
         _write_program(home / "bin" / program.stem, [*relay, wine.path(program)])
@@ -117,7 +135,7 @@ def create_windows_runner(wine: Wine, home: Path) -> Runner:
         "HOME": str(home),
         "PATH": f"{home}/bin:{os.defpath}",
         "PYTHONPATH": wine.path(ROOT / "src"),
-        "WINEPATH": wine.path(install_windows_node()),
+        "WINEPATH": f"{wine.path(launchers)};{wine.path(install_windows_node())}",
         "NODE_SKIP_PLATFORM_CHECK": "1",
         "npm_config_update_notifier": "false",
     }

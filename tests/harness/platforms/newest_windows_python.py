@@ -50,11 +50,16 @@ def _install(directory: Path, recipe: list[str]) -> None:
 
 
 def write_launchers(folder: Path, python: str) -> None:
-    """Write ``fw.exe`` and the package's other programs as pip does: its launcher, a ``#!`` line and a zip file."""
-    launcher = importlib.metadata.distribution("pip").locate_file("pip/_vendor/distlib/t64.exe").read_bytes()
+    """Write ``fw.exe`` and the package's other programs."""
     for script in importlib.metadata.distribution("factorywager").entry_points.select(group="console_scripts"):
-        archive = io.BytesIO()
-        with zipfile.ZipFile(archive, "w") as file:
-            imports = f"import sys\nfrom {script.module} import {script.attr}"
-            file.writestr("__main__.py", f"{imports}\nsys.exit({script.attr}())\n")
-        (folder / f"{script.name}.exe").write_bytes(launcher + f"#!{python}\n".encode() + archive.getvalue())
+        code = f"import sys\nfrom {script.module} import {script.attr}\nsys.exit({script.attr}())\n"
+        write_launcher(folder / f"{script.name}.exe", python, code)
+
+
+def write_launcher(path: Path, python: str, code: str) -> None:
+    """Write a program as pip does: its launcher, a ``#!`` line and a zip file."""
+    launcher = importlib.metadata.distribution("pip").locate_file("pip/_vendor/distlib/t64.exe").read_bytes()
+    archive = io.BytesIO()
+    with zipfile.ZipFile(archive, "w") as file:
+        file.writestr("__main__.py", code)
+    path.write_bytes(launcher + f"#!{python}\n".encode() + archive.getvalue())

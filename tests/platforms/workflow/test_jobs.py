@@ -16,18 +16,28 @@ import pytest
 from packaging.utils import canonicalize_name
 
 from harness.parts import require_from_conda
+from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.wine import Wine
 from harness.plugin.crashes import shared
-from harness.workflow import JOBS, PATIENCE, ROOT, Runner, create_macos_runner, create_windows_runner, list_steps
+from harness.workflow import (
+    JOBS,
+    PATIENCE,
+    ROOT,
+    Runner,
+    create_macos_runner,
+    create_windows_runner,
+    list_steps,
+    run_journey,
+)
 
 pytestmark = [pytest.mark.external, pytest.mark.timeout(PATIENCE + 60)]
 
-CONFORMANCE, OTHER_TESTS = "Run the conformance suite", "Run the other tests"
+JOURNEY, CONFORMANCE, OTHER_TESTS = "Follow the README", "Run the conformance suite", "Run the other tests"
 
 # In the Darwin-like Python or under Wine.
 EMULATED = {
-    "macos": ("Check the store", "Follow the README", "Read with the second Python", CONFORMANCE, OTHER_TESTS),
-    "windows": ("Check the store", "Follow the README", CONFORMANCE, OTHER_TESTS),
+    "macos": ("Check the store", JOURNEY, "Read with the second Python", CONFORMANCE, OTHER_TESTS),
+    "windows": ("Check the store", JOURNEY, CONFORMANCE, OTHER_TESTS),
 }
 # With Linux's Python, because a virtual environment that they create would not be Darwin-like.
 ON_LINUX = {"macos": ("Install the test packages", "Download the wheels", "Try the demo", "Install the command")}
@@ -47,6 +57,7 @@ NOT_RUN = {
         "Install the command": _AS_ON_MACOS,
         "Install python-keyring, which the tests compare with": "Wine's Python has it already, and no pip",
         "Try the demo": "needs PowerShell for Windows; tests/docs/start/test_readme.py types its commands into cmd.exe",
+        "Follow the README in Windows PowerShell 5.1": "needs Windows; the script types the same into pwsh",
     },
 }
 _TEST_PATH = r"tests/\S+"
@@ -55,10 +66,6 @@ SYSTEM_STORES = {"macos": "keychain", "windows": "credential manager"}
 
 def _join_commands(job: str) -> str:
     return "\n".join(step["run"] for step in list_steps(job).values())
-
-
-def _is_slow(job: str, step: str) -> bool:
-    return step in (CONFORMANCE, OTHER_TESTS) or (job, step) == ("windows", "Follow the README")
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +81,11 @@ def wine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Wine]:
 def runner(job: str, tmp_path: Path, request: pytest.FixtureRequest) -> Runner:
     if job == "macos":
         return create_macos_runner(request.getfixturevalue("darwin_like"), tmp_path)
-    return create_windows_runner(request.getfixturevalue("wine"), tmp_path)
+    wine = request.getfixturevalue("wine")
+    # Only one of them can create a virtual environment, and only the other has pytest.
+    is_journey = request.node.callspec.params.get("step") == JOURNEY
+    python = install_newest_python() if is_journey else wine.python_home / "python.exe"
+    return create_windows_runner(wine, tmp_path, python)
 
 
 @pytest.mark.parametrize("job", JOBS)
@@ -111,13 +122,21 @@ def test_actionlint_accepts_the_workflows() -> None:
 @pytest.mark.parametrize(
     ("job", "step"),
     [
-        pytest.param(job, step, marks=[pytest.mark.release] if _is_slow(job, step) else [])
+        pytest.param(job, step, marks=[pytest.mark.release] if step in (JOURNEY, CONFORMANCE, OTHER_TESTS) else [])
         for job, steps in EMULATED.items()
         for step in steps
     ],
 )
 def test_a_step_passes(runner: Runner, step: str) -> None:
     runner.run_step(step)
+
+
+@pytest.mark.long
+@pytest.mark.release
+@pytest.mark.parametrize("job", ["macos"])
+def test_the_second_python_is_not_disturbed_by_what_the_journey_leaves(runner: Runner) -> None:
+    runner.run_step(JOURNEY)
+    runner.run_step("Read with the second Python")
 
 
 @pytest.mark.long
@@ -149,13 +168,16 @@ def test_the_installation_steps_pass_on_linux(tmp_path: Path) -> None:
     for file in ("pyproject.toml", "hatch_build.py", "README.md", "LICENSE"):
         shutil.copy(ROOT / file, clone)
     venv.create(programs.parent, symlinks=True, with_pip=True)
-    (programs / "pipx").symlink_to(Path(sys.executable).with_name("pipx"))  # the runners have it
     env = {**os.environ, "PATH": f"{programs}:{os.defpath}", "GITHUB_PATH": str(tmp_path / "path")}
     values = {"github.workspace": str(clone), "steps.python.outputs.python-path": str(programs / "python")}
     runner = Runner("macos", env, clone, expressions=values)
     for step in ON_LINUX["macos"]:
         runner.run_step(step)
-    assert Path((tmp_path / "path").read_text().strip(), "fw").exists()
+    installed = Path((tmp_path / "path").read_text().strip())
+    assert (installed / "fw").exists()
+    path = f"{installed}:{Path(sys.executable).parent}:{os.defpath}"  # the second has npm
+    done = run_journey("bash", {"HOME": str(tmp_path), "PATH": path})
+    assert done.returncode == 0, done.stdout
 
 
 @pytest.mark.long
