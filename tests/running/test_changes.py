@@ -11,12 +11,10 @@ import sys
 import pytest
 
 from factorywager.model.settings import BROKER, BROKER_ENV
-from factorywager.project.delivery_record import read_key
-from factorywager.project.start_hooks.sealing import compute_tag
+from factorywager.project.dotenv.preload import PRELOAD
+from factorywager.project.start_hooks.switches import LOADED, PLACE, PRELOAD_VARIABLE
 from factorywager.running.changes import _is_below_run
 from harness.mocks.prompter import Prompter
-from migration.importing.workshop import DJANGO
-from project.start_hooks.hook_files import seal
 from rules.user import User, parse_environment
 
 pytestmark = pytest.mark.external
@@ -76,7 +74,7 @@ def ask(user, line=ASK, **variables):
 
 
 def list_marked(given):
-    return {entry.partition(":")[0] for entry in given[MARK].split(",")}
+    return {*given[LOADED].split(",")}
 
 
 def read_reference(user, name, file=".env"):
@@ -100,9 +98,9 @@ def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
     turn_on_hooks(user)
     assert parse_environment(user.do("run -- env -0")) == before | {MARK: "off"}
     given = ask(user)
-    assert list(given)[-1] == MARK
-    del given[MARK]
-    assert user.env | given == {name: value for name, value in before.items() if name != "LC_CTYPE"}
+    assert given.popitem() == (MARK, "on")
+    different = {name for name, _ in (user.env | given).items() ^ before.items()}
+    assert different - {"LC_CTYPE"} == {LOADED, "FACTORYWAGER_DELIVERED"}
 
 
 def test_a_variable_made_of_a_reference_gets_its_value(shop):
@@ -130,7 +128,7 @@ def test_a_reference_inside_a_longer_value_is_completed_or_reported(shop):
     given = ask(shop, OTHER=longer)
     assert given["OTHER"] == f"{KEY}_2"
     assert "UNKNOWN" not in ask(shop, UNKNOWN="${FW_OTHER_KEY_0123ABCD}")
-    assert "OTHER" in given[MARK].split(",")  # without a tag, so that the next launcher gets it sealed
+    assert "OTHER" in list_marked(given)
     shop.do("set API_KEY", "back\\slash")
     assert "OTHER has a reference instead of a secret" in shop.fw(ASK, OTHER=longer).err
 
@@ -153,10 +151,11 @@ def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
     given = ask(shop)
     listed = list_marked(given)
     assert "API_KEY" not in given
-    assert {"API_KEY", "REPLICA_URL", MARK} <= listed
+    assert {"API_KEY", "REPLICA_URL", LOADED} <= listed
     assert {name for name, value in given.items() if PASSWORD in value or KEY in value} <= listed
     assert "PORT" not in listed
     assert "API_KEY" not in list_marked(ask(shop, API_KEY="mine"))
+    assert "OUTER" in list_marked(ask(shop, **{LOADED: "OUTER"}))
 
 
 @pytest.mark.long
@@ -258,7 +257,7 @@ def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
     shop.do("set DB_PASSWORD", OTHER_KEY)
     for options in ("", "--except DB_PASSWORD", "--only API_KEY"):
         below_run, below_hook = (
-            parse_environment(shop.do(f"run {options} -- env -0 -u FACTORYWAGER_DELIVERED", **variables))
+            parse_environment(shop.do(f"run {options} -- env -0 -u FACTORYWAGER_DELIVERED -u {LOADED}", **variables))
             for variables in (outer, given)
         )
         assert below_hook == below_run
@@ -290,36 +289,61 @@ def test_the_answer_is_not_printed_at_a_terminal(shop):
     assert (done.returncode, b"--changes" in done.stderr) == (2, True)
 
 
-def test_a_sealed_value_wins_and_is_marked_without_a_tag(shop):
-    key = read_key(str(shop.home / HOOKS), create=True)
-    given = ask(shop, DB_PASSWORD=seal("changed", key), OTHER=seal(KEY, key))
-    assert (given["DB_PASSWORD"], given["OTHER"]) == ("changed", KEY)
-    reference = read_reference(shop, "API_KEY")[2:-1]
-    tagged = f"{reference}:{compute_tag(key, KEY.encode()).hex()}"
-    assert {"DB_PASSWORD", "OTHER", tagged} <= {*given[MARK].split(",")}
-    assert "API_KEY" in ask(shop, API_KEY=seal(f"${{{reference}}}", key))[MARK].split(",")
-    damaged = shop.fw(ASK, DB_PASSWORD=seal("changed", bytes(32)))
-    assert (damaged.status, damaged.out, "DB_PASSWORD" in damaged.err) == (1, b"", True)
-
-
 def test_a_delivered_setting_is_not_marked_as_a_secret(user):
     given = ask(turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n"})))
-    assert (given["PORT"], list_marked(given)) == ("3000", {"API_KEY", MARK})
+    assert (given["PORT"], list_marked(given)) == ("3000", {"API_KEY", LOADED})
 
 
-def test_a_value_that_depends_on_the_command_has_no_tag(user):
-    files = {".env": f"API_KEY={KEY}\n", ".env.test": f"API_KEY={OTHER_KEY}\n", **DJANGO}
-    turn_on_hooks(import_project(user, files, ".env", ".env.test"))
-    usual, testing = ask(user), ask(user, "run --changes -- pytest")
-    assert (usual["API_KEY"], "API_KEY" in usual[MARK].split(",")) == (KEY, False)
-    assert (testing["API_KEY"], "API_KEY" in testing[MARK].split(",")) == (OTHER_KEY, True)
+@pytest.fixture
+def blog(user):
+    """No other file sets TITLE, so `fw run` does. API_KEY is behind a reference."""
+    files = {
+        "package.json": json.dumps({"dependencies": {"dotenv": "*"}}),
+        "app.js": 'require("dotenv").config();',
+        ".env": f"API_KEY={KEY}\nTITLE=blog\nPORT=3000\n",
+        ".env.production": f"API_KEY={OTHER_KEY}\nPORT=80\n",
+        ".env.test": "API_KEY=test\n",
+    }
+    return turn_on_hooks(import_project(user, files, ".env", ".env.production"))
 
 
-def test_a_secret_that_an_outer_program_has_removed_stays_removed(user):
-    turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nDB_PASSWORD={PASSWORD}\n"}))
-    done = user.fw(ASK, TURBO_FW_CLEARED="API_KEY,DB_PASSWORD,OTHER", DB_PASSWORD="fw://local.shop/db-password")
-    assert (KEY.encode() in done.out, PASSWORD.encode() in done.out) == (False, True)
-    assert re.findall("API_KEY|DB_PASSWORD", done.err) == ["API_KEY"]
+def test_settings_are_left_to_the_loader_unless_a_profile_is_selected(blog):
+    assert "TITLE" not in ask(blog)
+    assert ask(blog, FACTORYWAGER_PROFILE="production").items() >= {"TITLE": "blog", "PORT": "80"}.items()
+    outer = parse_environment(blog.do("run -- env -0"))
+    assert "TITLE" not in blog.do(ASK, **outer | {MARK: "on"}).split("\0")
+
+
+def test_only_another_profile_replaces_what_the_loader_has_set(blog):
+    loaded = ask(blog) | {"API_KEY": KEY, "TITLE": "blog", "PORT": "3000"}
+    assert {"API_KEY", "TITLE", "PORT"}.isdisjoint(blog.do("run --changes -- jest", **loaded).split("\0"))
+    assert "TITLE" not in list_marked(loaded | ask(blog, **loaded))
+    line = "run --profile production -- printenv API_KEY PORT"
+    assert blog.do(line, **loaded).split() == [OTHER_KEY, "80"]
+    assert blog.do(line, **loaded | {"PORT": "1"}).split() == [OTHER_KEY, "1"]
+
+
+def test_a_secret_that_was_emptied_below_a_hook_stays_empty(blog):
+    done = blog.fw(ASK, **ask(blog) | {"API_KEY": "", "TITLE": "blog", "PORT": "3000"})
+    assert (done.err, b"\0API_KEY=" in b"\0" + done.out) == ("", False)
+
+
+def test_the_profile_reaches_only_a_task_of_turborepo_by_its_copy(blog):
+    copied = {"TURBO_FACTORYWAGER_PROFILE": "production"}
+    assert ask(blog, **copied, TURBO_HASH="1")["API_KEY"] == OTHER_KEY
+    assert "API_KEY" not in ask(blog, **copied)
+    assert "API_KEY" not in ask(blog, **copied, TURBO_HASH="1", FACTORYWAGER_PROFILE="default")
+
+
+def test_the_node_hook_gets_the_preload_without_a_second_option(blog):
+    script = blog.home / HOOKS / "start.cjs"
+    hooked = {"NODE_OPTIONS": f'--require "{script}"', PLACE: "blog|"}
+    assert PRELOAD in ask(blog, **hooked)["NODE_OPTIONS"]  # it is off
+    script.write_text("// on")
+    given = hooked | ask(blog, **hooked)
+    assert (given["NODE_OPTIONS"], given[PRELOAD_VARIABLE]) == (hooked["NODE_OPTIONS"], PRELOAD)
+    for name in hooked:  # a terminal without the hook, and the hook of 1.6.0
+        assert PRELOAD in ask(blog, **{name: hooked[name]})["NODE_OPTIONS"]
 
 
 def test_a_withheld_variable_is_removed_but_no_setting_of_fw(shop):
@@ -330,4 +354,7 @@ def test_a_withheld_variable_is_removed_but_no_setting_of_fw(shop):
 
 def test_a_script_that_has_read_the_file_gets_a_warning(user):
     turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n", "start.sh": "source .env\n"}))
-    assert "API_KEY" in user.fw(ASK, API_KEY="", PORT="3000").err
+    read = {"API_KEY": "", "PORT": "3000"}
+    assert "API_KEY" in user.fw(ASK, **read).err
+    assert user.fw("run --changes -- node --env-file=.env app.js", **read).err == ""
+    assert user.fw(ASK, **ask(user) | read).err == ""

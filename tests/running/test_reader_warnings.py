@@ -45,7 +45,7 @@ def test_empty_variable_that_may_be_the_callers_is_named(shop: Checkout, caller:
         ("shell", _READ, "bash", ["KEY TOKEN"]),
         ("shell", "KEY= PORT=", "bash", ["KEY"]),
         ("shell", f"{_READ} TOKEN=mine", "bash", ["KEY"]),
-        ("shell", f"{_READ} TOKEN=mine TURBO_FW_CLEARED=KEY", "bash", []),
+        ("shell", f"{_READ} TOKEN=mine TURBO_FW_LOADED=KEY", "bash", []),
         ("shell", "KEY=mine", "bash", []),
         (PYTHON, _READ, "bash", []),
         ("make", f"{_READ} MAKELEVEL=1 VSCODE_PID=1", "make", ["KEY TOKEN"]),

@@ -9,6 +9,7 @@ from fnmatch import fnmatchcase
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
+from ..model.home import user_home
 from ..model.paths import format_path
 from ..model.plurals import join_first
 from ..project.delivery import list_deliverable
@@ -17,12 +18,13 @@ from ..project.dotenv.loaders import LOADERS, NODE, PYTHON, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ..system.repositories import find_worktree_root
 from .checkout import load_project
+from .importing.detection.node_options import list_overwriting_files, overwrites_options
 from .importing.readers import RepositorySurvey
 from .importing.start_warnings import list_moved_secrets
 from .starting.folder import ProjectFolder
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ..flow import Flow
     from ..project.project import Project
@@ -33,8 +35,6 @@ _RUNTIME_OF_PROGRAM: Final = {
     **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
     **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
 }
-_SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=((?:"[^"]*"|'[^']*'|[^\s"';&|])*)""")
-_CROSS_ENV: Final = re.compile(r"\bcross-env(?:-shell)? +(?:\w+=\S* +)*$")
 _WORD: Final = re.compile(r"""[^\s"'`;&|()<>]+""")
 _MAX_NAMES: Final = 4  # names in a warning
 
@@ -115,11 +115,16 @@ def describe_shell_readers(project: Project) -> str | None:
     return f"make and shells have no start hook, so you still need `fw run --` for {names}"
 
 
-def describe_overwritten_options(folders: Iterable[str]) -> Iterator[str]:
-    """A warning for each package.json with scripts that drop the Node hook."""
+def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
+    """A warning for each file that drops the Node hook."""
+    for path in _list_overwriting_files(folders):
+        yield (
+            f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
+            "start its value with ${NODE_OPTIONS}, or use `fw run`"
+        )
     for folder in folders:
         scripts = ProjectFolder(folder).read_scripts()
-        if names := [name for name, script in scripts.items() if _overwrites_options(str(script))]:
+        if names := [name for name, script in scripts.items() if overwrites_options(str(script), has_hook=True)]:
             yield (
                 f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
                 f"{join_first(names, _MAX_NAMES)}, so the Node hook gives no secrets there; "
@@ -127,13 +132,13 @@ def describe_overwritten_options(folders: Iterable[str]) -> Iterator[str]:
             )
 
 
-def drops_node_hook(command: str, folders: Iterable[str]) -> bool:
+def drops_node_hook(command: str, folders: Sequence[str]) -> bool:
     """Whether a command may lead to a script that drops the Node hook, in any of these folders."""
     scripts = [(name, str(text)) for folder in folders for name, text in ProjectFolder(folder).read_scripts().items()]
     pending = [command]
     while pending:
         line = pending.pop()
-        if _overwrites_options(line):
+        if overwrites_options(line, has_hook=True):
             return True
         # As in `run-p dev:*` and `concurrently npm:api`. npm also runs a script's pre and post scripts.
         words = [re.sub(r"^(?:npm|pnpm|yarn):", "", word) for word in _WORD.findall(line)]
@@ -141,12 +146,9 @@ def drops_node_hook(command: str, folders: Iterable[str]) -> bool:
         started = [(name, text) for name, text in scripts if any(fnmatchcase(name, pattern) for pattern in patterns)]
         scripts = [script for script in scripts if script not in started]
         pending += [text for _, text in started]
-    return False
+    return bool(_list_overwriting_files(folders))
 
 
-def _overwrites_options(script: str) -> bool:
-    """An assignment by cross-env does no harm: it has the hook itself, and passes on the secrets or the hook."""
-    return any(
-        "NODE_OPTIONS" not in match[1] and not _CROSS_ENV.search(script[: match.start()])
-        for match in _SETS_NODE_OPTIONS.finditer(script)
-    )
+def _list_overwriting_files(folders: Sequence[str]) -> list[str]:
+    searched = map(ProjectFolder, dict.fromkeys([*folders, *filter(None, [user_home()])]))
+    return [path for folder in searched for path in list_overwriting_files(folder.path, folder.read_text)]

@@ -94,8 +94,6 @@ ALLOW_DISK: Final = Setting(
 DAEMON: Final = Setting("ready", "`0`: disable the daemon")
 DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "0")
 
-# Starts a value that a start hook has encrypted; see `project.start_hooks.sealing`.
-SEALED_PREFIX: Final = "${FW_SEALED_"
 # State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
 # The variables that were set from a project; see `project.delivery_record`.

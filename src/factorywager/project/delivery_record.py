@@ -28,6 +28,7 @@ EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
 KIND_DECLARED, KIND_SETTING, KIND_EXPLICIT = "d", "s", "g"
+KIND_EXPECTED: Final = "l"  # a start hook has left it to the program's dotenv loader, which may set it
 
 VariableOrigin = tuple[str, str, str, int]
 """A variable's kind, its project's service, the result of `describe_choice` or `describe_step`, and the time in ms (0

@@ -23,6 +23,7 @@ from ..system.files.reading import FileKind, read_user_file
 from .delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
+    KIND_EXPECTED,
     KIND_EXPLICIT,
     KIND_SETTING,
     STEP_PREFIX,
@@ -91,7 +92,8 @@ class InheritedEnvironment:
                 still_applies = choice != step and (has_same_profiles or not settings.profiles)
             else:
                 still_applies = bool(choice) and not (current or settings.profiles)
-            if is_related and (kind == KIND_EXPLICIT or still_applies):
+            is_loaders = kind == KIND_EXPECTED and current in ("", choice)  # only another selection replaces it
+            if is_loaders or (is_related and (kind == KIND_EXPLICIT or still_applies)):
                 continue
             del self.caller_variables[name]
             self.replaceable.add(name)

@@ -135,6 +135,14 @@ class Trust:
         remove(path)
         return True
 
+    def deny_shell(self, project: Project) -> None:
+        """Revoke only what ``allow(shell=True)`` has added."""
+        from json import dumps
+
+        record = self._read(project)
+        if record.pop("shell", False):
+            write_atomically(self.locate_record(project) or "", dumps(record).encode(), 0o600)
+
     def require(self, project: Project, consequence: str, profile: str | None = None) -> None:
         """Check that the user has allowed the project in its current state.
 

@@ -8,21 +8,30 @@ from __future__ import annotations
 
 import os
 import re
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
+from ..cli import registry
 from ..cli.output import STDOUT, describe_error
 from ..cli.project import current
 from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
 from ..model.home import start_hooks_directory
 from ..model.settings import BROKER, BROKER_ENV, PREFIX, is_behind_broker
-from ..project.delivery_record import KIND_SETTING, describe_choice, encode_delivery_record
-from ..project.dotenv.values import list_cleared
+from ..project.delivery_record import KIND_EXPECTED, KIND_SETTING, describe_choice, encode_delivery_record
+from ..project.dotenv.preload import PRELOAD, build_node_options
 from ..project.start_hooks.checkouts import is_own_project
-from ..project.start_hooks.sealing import compute_tag, load_sealing_key, unseal_variables
-from ..project.start_hooks.switches import MARK, OFF
+from ..project.start_hooks.switches import (
+    CARRIED,
+    LOADED,
+    MARK,
+    OFF,
+    PLACE,
+    PRELOAD_VARIABLE,
+    format_node_option,
+    is_node_hook_on,
+)
 from ..system.proc_stat import read_proc_stat
 from .empty_variables import describe_script_readers
-from .environment import encode_name, read_own_environment
+from .environment import read_own_environment, respell_names
 from .plan import build_plan
 
 if TYPE_CHECKING:
@@ -50,7 +59,7 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
         raise ArgumentValueError("--changes is for the start hooks, and prints secrets", hint="remove --changes")
     if is_behind_broker() or _is_below_run(session.parent_pid):
         return EXIT_NOT_LOADED
-    session.settings = session.settings.under(interactive="0")
+    session.settings = session.settings.under(interactive="0", **_read_carried_settings())
     session.interactive = False
     parent = dict(read_own_environment())
     try:
@@ -59,6 +68,9 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
                 "no start hook is set up in this home directory",
                 hint="keep HOME and XDG_DATA_HOME as they are, or put `fw run --` before the outermost command",
             )
+        if PLACE not in os.environ:
+            integrate: Any = registry.load("integrate")
+            integrate.update_start_hooks(session)
         manifest = current.manifest(session)
         if manifest is None:
             return EXIT_NOT_LOADED
@@ -66,26 +78,28 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
             raise AccessDeniedError(
                 "you have not imported or set up this checkout", hint="review it, then run `fw setup`"
             )
-        unsealed = unseal_variables(os.environ)
-        os.environ.update(unsealed)
         plan = build_plan(resources)
-        completed = _complete_references(session, plan.command_input.child_env.environment)
-        mark = _format_mark(
-            plan, {*map(encode_name, unsealed), *completed}, describe_choice(manifest, session.settings)
-        )
     except FactoryWagerError as error:
         _print_error(session, error)
         return EXIT_NOT_LOADED
     report(plan._replace(is_empty=False, advice=(), one_time_notices=[*plan.one_time_notices, *plan.advice]))
-    outer_commands = list(_read_ancestors(session.parent_pid, "cmdline"))
-    for warning in describe_script_readers(current.resolver(session), outer_commands):
+    own_command = os.fsencode("\0".join(plan.command_input.argv))  # only Linux shows those of the ancestors
+    commands = [own_command, *_read_ancestors(session.parent_pid, "cmdline")]
+    for warning in describe_script_readers(current.resolver(session), commands):
         session.output.warning(warning)
-    changes = _compute_changes(plan, parent) | completed
-    _keep_removed(session, changes, parent)
-    changes[MARK.encode()] = mark
-    entries = [name if value is None else b"%b=%b" % (name, value) for name, value in changes.items()]
-    session.output.write(b"".join(entry + b"\0" for entry in entries))
+    child = _build_environment(session, plan, describe_choice(manifest, session.settings))
+    # The program may use the library, which needs the caller's own settings.
+    removed = [name for name in parent if name not in child and not name.startswith(PREFIX.encode())]
+    changed = {name: value for name, value in child.items() if parent.get(name) != value and name != MARK.encode()}
+    assignments = map(b"=".join, respell_names(changed, plan.command_input.child_env.spellings).items())
+    session.output.write(b"\0".join([*removed, *assignments, f"{MARK}=on\0".encode()]))
     return 0
+
+
+def _read_carried_settings() -> dict[str, str]:
+    """Return the profile and the store that Turborepo has removed from its task's environment."""
+    names = {setting.name: f"TURBO_{setting.variable}" for setting in CARRIED if setting.variable not in os.environ}
+    return {name: os.environ.get(variable, "") for name, variable in names.items() if "TURBO_HASH" in os.environ}
 
 
 def _is_below_run(pid: int) -> bool:
@@ -117,25 +131,35 @@ def _print_error(session: Session, error: FactoryWagerError) -> None:
     session.output.warning("the program starts without this project's secrets")
 
 
-def _format_mark(plan: RunPlan, changed: set[bytes], usual_choice: str) -> bytes:
-    """List the variables that may hold a secret, with a tag where a program below a launcher would get the same value.
+def _build_environment(session: Session, plan: RunPlan, choice: str) -> dict[bytes, bytes]:
+    """Return what `fw run` would pass, with the variables that the hooks below need.
 
     Args:
-        changed: the variables that were changed above a launcher.
-        usual_choice: see `describe_choice`. Another one, such as the mode of `pytest`, depends on the command.
+        choice: see `describe_choice`.
     """
+    declared = plan.declared
+    assert declared is not None
     origins = plan.command_input.origins
-    child = plan.command_input.child_env.environment
-    secrets = {name for name, (kind, *_) in origins.items() if kind != KIND_SETTING} | {*plan.loader_secrets} | changed
-    of_mode = {name for name, (_, _, choice, _) in origins.items() if choice != usual_choice} & {*plan.loader_secrets}
-    key = load_sealing_key()
-    tags = {name: compute_tag(key, child[name]).hex().encode() for name in (secrets & {*origins}) - changed - of_mode}
-    entries = [b"%b:%b" % (name, tags[name]) if name in tags else name for name in sorted(secrets)]
-    return b",".join([*entries, MARK.encode()])
+    child = dict(plan.command_input.child_env.environment)
+    expected = dict.fromkeys(declared.loader_values.keys() - child.keys(), (KIND_EXPECTED, "", choice, 1))
+    child |= encode_delivery_record({**declared.loader_values, **child}, {**expected, **origins})
+    completed = _complete_references(session, child)
+    secrets = [name for name, (kind, *_) in origins.items() if kind not in (KIND_SETTING, KIND_EXPECTED)]
+    inherited = child.get(LOADED.encode(), LOADED.encode()).split(b",")
+    child[LOADED.encode()] = b",".join(sorted({*secrets, *declared.loader_secrets, *completed, *inherited}))
+    return child | completed | _move_preload(os.fsdecode(child.get(b"NODE_OPTIONS", b"")))
+
+
+def _move_preload(options: str) -> dict[bytes, bytes]:
+    """Let the Node hook load the preload. One of 1.6.0 finds it only among the options."""
+    if not (PRELOAD in options and format_node_option() in options and PLACE in os.environ and is_node_hook_on()):
+        return {}
+    others = options.replace(build_node_options({}), "").strip()
+    return {b"NODE_OPTIONS": os.fsencode(others), PRELOAD_VARIABLE.encode(): os.fsencode(PRELOAD)}
 
 
 def _complete_references(session: Session, child: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
-    """Return the values that a script below a launcher has built from a reference, with the secret in its place."""
+    """Return the values that a script has built from a reference, with the secret in its place."""
     completed = {}
     for name, text in child.items():
         references = [reference for reference in re.findall(_REFERENCE, text) if child.get(reference)]
@@ -146,23 +170,3 @@ def _complete_references(session: Session, child: Mapping[bytes, bytes]) -> dict
         elif references:
             completed[name] = re.sub(_REFERENCE, lambda match: child.get(match[1]) or match[0], text)
     return completed
-
-
-def _keep_removed(session: Session, changes: dict[bytes, bytes | None], parent: Mapping[bytes, bytes]) -> None:
-    """Take the secrets that an outer program has removed out of the changes. A loader might have set them again."""
-    cleared = map(encode_name, list_cleared(os.environ))
-    names = [name for name in cleared if name in changes and name not in parent]
-    for name in names:
-        del changes[name]
-    if names:
-        session.output.warning(f"not setting {os.fsdecode(b', '.join(names))}, which an outer program has removed")
-
-
-def _compute_changes(plan: RunPlan, parent: Mapping[bytes, bytes]) -> dict[bytes, bytes | None]:
-    """Return the variables to set, and ``None`` for those to remove."""
-    child = dict(plan.command_input.child_env.environment)
-    child |= encode_delivery_record(child, plan.command_input.origins)
-    changed = {name: value for name, value in child.items() if parent.get(name) != value}
-    # The program may use the library, which needs the caller's own settings.
-    removed = [name for name in parent if name not in child and not name.startswith(PREFIX.encode())]
-    return {**dict.fromkeys(removed), **changed}

@@ -35,7 +35,7 @@ class DeclaredValues(NamedTuple):
         spellings: the names as the project has them; see `respell_names`.
         choice, services: for the delivery record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
         stale_names: inherited variables that an earlier `fw` set, and that must be removed.
-        loader_secrets: for a start hook, the variables that the program's own loader may give a secret.
+        loader_secrets, loader_values: for a start hook; see `DotenvDelivery`.
     """
 
     values: Mapping[bytes, bytes]
@@ -51,6 +51,7 @@ class DeclaredValues(NamedTuple):
     services: Mapping[str, str] = {}
     stale_names: Sequence[str] = ()
     loader_secrets: Collection[bytes] = ()
+    loader_values: Mapping[bytes, bytes] = {}
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
@@ -124,12 +125,10 @@ def resolve_declared(
     """
     manifest = resolver.manifest
     delivery: DotenvDelivery | None = None
-    loader_secrets: Collection[str] = ()
     if imported is not None and is_for_hook:
         from ..project.dotenv.hook_delivery import StartHookDelivery
 
         delivery = StartHookDelivery(resolver, imported)
-        loader_secrets = delivery.loader_secrets
     elif imported is not None:
         from ..project.dotenv.delivery import DotenvDelivery
 
@@ -204,7 +203,8 @@ def resolve_declared(
         choice=resolver.describe_choice(delivery.modes),
         services=delivery.services,
         stale_names=replaced,
-        loader_secrets=[*map(encode_name, loader_secrets)],
+        loader_secrets=[*map(encode_name, delivery.loader_secrets)],
+        loader_values=_encode(delivery.loader_values),
     )
 
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from ..model.plurals import join_first
 from ..model.settings import DELIVERED_VARIABLE
-from ..project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, list_cleared, name_script_reader
+from ..project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, name_script_reader
+from ..project.start_hooks.switches import list_loaded
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -56,9 +57,9 @@ def describe_script_readers(resolver: Resolver, outer_commands: Sequence[bytes])
 
 
 def _list_empty(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:
-    """Return the secrets whose variables are empty, unless a program with a start hook has emptied them."""
+    """Return the secrets whose variables are empty, unless a start hook above had delivered them."""
     lines = [line for file in layout.imported for line in file.lines.values() if line.form != "value"]
-    return {line.name for line in lines if environment.get(line.name) == ""} - {*list_cleared(environment)}
+    return {line.name for line in lines if environment.get(line.name) == ""} - {*list_loaded(environment)}
 
 
 def _list_skipped(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:

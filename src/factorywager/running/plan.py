@@ -64,7 +64,7 @@ class RunPlan(NamedTuple):
         dotenv_overrides: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about dotenv files, shown on every run at a terminal, and otherwise once per directory.
         one_time_notices: notices that are shown once per directory.
-        loader_secrets: for a start hook, the variables that the program's own dotenv loader may give a secret.
+        declared: the project's values, if there is a project.
     """
 
     command_input: CommandInput
@@ -75,7 +75,7 @@ class RunPlan(NamedTuple):
     warnings: Sequence[str]
     advice: Sequence[str]
     one_time_notices: Sequence[str] = ()
-    loader_secrets: Collection[bytes] = ()
+    declared: DeclaredValues | None = None
 
     def __repr__(self) -> str:
         return f"RunPlan({self.command_input!r})"
@@ -156,11 +156,9 @@ def build_plan(resources: RunResources) -> RunPlan:
 
     gets_values = bool(child_env.secret_values)
     files: Sequence[tuple[DeliveryFile, bytes]] = ()
-    loader_secrets: Collection[bytes] = ()
     if declared is not None:
         gets_values = bool(gets_values or declared.values or declared.files or declared.is_imported)
         files = declared.files
-        loader_secrets = declared.loader_secrets
 
     has_chosen_variables = request.env_file or request.only or request.excluded_names or command.scope
     needs_no_explanation = gets_values or has_chosen_variables or warnings or broker is not None
@@ -173,7 +171,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         warnings=warnings,
         advice=advice,
         one_time_notices=notices,
-        loader_secrets=loader_secrets,
+        declared=declared,
     )
 
 

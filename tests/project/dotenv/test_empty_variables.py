@@ -16,7 +16,7 @@ _FILE = {".env": "KEY=dev # reference\nOTHER=b # reference\nA=a # comment\nPORT=
         ("KEY= OTHER=", ""),
         ("KEY= A=mine", ""),
         ("KEY= OTHER= PORT=80 HOST=localhost", "dev"),
-        ("KEY= OTHER= PORT=80 HOST=localhost TURBO_FW_CLEARED=A,KEY", ""),
+        ("KEY= OTHER= PORT=80 HOST=localhost TURBO_FW_LOADED=A,KEY", ""),
         ("KEY= PORT=81", "dev"),  # an older version of the file
         ("KEY= CI=true", "dev"),
     ],

@@ -1,20 +1,13 @@
-"""The files and sealed values of start hooks, for tests that start neither Node nor Python."""
+"""The files of start hooks, for tests that start neither Node nor Python."""
 
 from __future__ import annotations
 
 import sys
 from pathlib import Path
 
-from factorywager.addons.integrations.start_hooks.factorywager_start import seal_value
 from factorywager.project.start_hooks.node_hook import format_settings_line
 from factorywager.project.start_hooks.python_hooks import MODULE, PythonHook, write_record
-from factorywager.project.start_hooks.sealing import compute_tag, load_sealing_key
 from factorywager.project.start_hooks.switches import locate_node_hook
-
-
-def seal(value: str, key: bytes | None = None) -> str:
-    key = key or load_sealing_key()
-    return seal_value(value.encode(), compute_tag(key, value.encode()), key)
 
 
 def plant_node_hook(program: str = sys.executable) -> None:

@@ -24,7 +24,7 @@ from ...project.location import is_within
 from ...project.start_hooks.checkouts import is_own_project
 from ...project.start_hooks.node_hook import has_shell_hook, is_node_hook_broken
 from ...project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
-from ...project.start_hooks.switches import is_node_hook_on
+from ...project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
 from ..hook_fit import (
     describe_overwritten_options,
     describe_shell_readers,
@@ -95,6 +95,7 @@ class HookOffer:
         """Ask about each hook that fits and is off, and turn on those that the user wants."""
         confirm = self._session.prompts.confirm
         self.warn_of_caveat()
+        self._session.output.note(TESTS_NOTICE)
         with suppress(FactoryWagerError, KeyboardInterrupt):  # no answer means no
             for environment in self._list_unhooked():
                 place = escape_text(format_path(environment))
@@ -178,7 +179,7 @@ def integrate_runtime(session: Session, runtime: str, *places: str) -> None:
         _warn_of_failure(session, f"the {runtime.capitalize()} hook is not on"),
         closing(CommandSession(_INTEGRATE, options, session.output)) as inner,
     ):
-        for note in command.run(inner, options).notes:
+        for note in filter(TESTS_NOTICE.__ne__, command.run(inner, options).notes):  # the user has seen that one
             session.output.note(note)
 
 

@@ -1,5 +1,6 @@
 """Turn off a project's Python start hook when an undo leaves it without an imported file, or removes its record.
 
+That also ends `fw allow --shell`, whose settings would override the restored files.
 The Node hook serves every checkout, so it stays on. `import --undo --all` names each hook that stays on.
 """
 
@@ -16,6 +17,7 @@ from ...project.start_hooks.checkouts import is_own_project
 from ...project.start_hooks.node_hook import has_node_package
 from ...project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
 from ...project.start_hooks.switches import is_node_hook_on
+from ...project.trust import Trust
 from ..checkout import find_checkout, load_project
 from ..undo_files import read_files
 
@@ -29,8 +31,9 @@ if TYPE_CHECKING:
 def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable[[], Result[Any]]) -> Result[Any]:
     """Run an undo, and return its result with a note for each hook that it has made unnecessary."""
     start = os.path.dirname(identify_path(files[0])) if files else get_current_directory()
-    project = load_project(start) if os.path.isdir(start_hooks_directory()) else None
-    if project is None:
+    project = load_project(start)
+    is_in_shell = project is not None and Trust().is_shell_allowed(project)
+    if project is None or not (is_in_shell or os.path.isdir(start_hooks_directory())):
         return undo()
     root = project.root
     was_imported = _has_imported_file(root)
@@ -57,6 +60,9 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
         elif has_lost_record or (is_complete and _has_import_ended(root, may_end_import=may_end_import)):
             places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
             notes = [f"Turned off the Python hook in {each}." for each in places]
+            if is_in_shell and not session.dry_run:
+                Trust().deny_shell(project)
+                notes.append("The shell hook no longer loads all of this project's variables.")
         elif is_leaving and result.failure is None:
             notes = _describe_python_hooks(root)
         else:

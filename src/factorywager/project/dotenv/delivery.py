@@ -131,6 +131,8 @@ class DotenvDelivery:
         router: decides whether a plain variable is safe to set, and which files the command loads.
         declared_elsewhere: the names that other profiles and members declare.
         protected: the protected secrets that were skipped, because the shell hook cannot prompt to unlock them.
+        loader_secrets: for a start hook, the variables that the program's own loader may give a secret.
+        loader_values: for a start hook, what that loader will probably set.
     """
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
@@ -142,6 +144,8 @@ class DotenvDelivery:
         self.unset: list[str] = []
         self.modes: set[str] = set()
         self.services: dict[str, str] = {}
+        self.loader_secrets: set[str] = set()
+        self.loader_values: dict[str, str] = {}
 
         caller_variables = resolver.dotenv.select_caller_variables(
             request.environment, callers_first=request.callers_first

@@ -6,6 +6,7 @@ reads it again, so such a stale variable gets its value, where `fw run` only rem
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from .delivery import DotenvDelivery
@@ -23,17 +24,12 @@ if TYPE_CHECKING:
 
 
 class StartHookDelivery(DotenvDelivery):
-    """A delivery that replaces stale variables.
-
-    Attributes:
-        loader_secrets: the variables that the program's own loader may give a secret.
-    """
+    """A delivery that replaces stale variables, and notes what it leaves to the program's own loader."""
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         super().__init__(resolver, request)
         self._referenced: dict[str, str] = {}  # by the reference's variable, before it is encoded for a loader
         self._replacements: dict[str, set[str]] = {}
-        self.loader_secrets: set[str] = set()
 
     def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
         yield from super().compute_variables(values)
@@ -43,6 +39,20 @@ class StartHookDelivery(DotenvDelivery):
             else:
                 self._request.warn(f"{name} has different values in different apps; start the app in its own folder")
         self.unset = [name for name in self.unset if name not in self.variables]
+
+    def _choose_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
+        """Leave the settings to a Node or Python loader, which may read them again. It cannot select a profile."""
+        settings = super()._choose_settings(secrets, kept)
+        left = {
+            name: unquote_template(line.text) or ""
+            for name, layout in self._resolver.dotenv.settings.items()
+            if any(loader.runtime for loader in layout.loaders) and (line := layout.find_line(name))
+        }
+        self.loader_values |= {**left, **secrets}
+        if len(self._resolver.manifest.profiles) > 1:
+            return settings
+        # One that an outer `fw` has set would otherwise be removed.
+        return {name: text for name, text in settings.items() if name not in left or name in os.environ}
 
     def _set_reference(
         self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from ...model.reference import SCHEME
 from ..location import is_within
+from ..start_hooks.switches import list_loaded
 from .layout import DotenvFile, DotenvLayout
 from .lines import GUARD
 from .loaders import is_expanded_again
@@ -20,8 +21,6 @@ from .loaders import is_expanded_again
 if TYPE_CHECKING:
     from .lines import DotenvLine
 
-# The secrets that a program has emptied or removed for a launcher, with commas between them. The start hooks set it.
-CLEARED: Final = "TURBO_FW_CLEARED"
 MAKEFILE: Final = "a Makefile"
 
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
@@ -103,7 +102,7 @@ def find_who_emptied(
     A reader sets the file's other variables too. If only some are set, it may have read an older version of the file.
     A script may export only the variable that it needs, and so leave no trace.
     """
-    if name in list_cleared(environment):
+    if name in list_loaded(environment):  # a reader below a start hook had the secret
         return "caller"
     files = [file for file in layout.imported if name in file.lines and _is_expanded(file.lines[name])]
     if any(is_in_environment(file, environment) for file in files):
@@ -126,10 +125,6 @@ def is_in_environment(file: DotenvFile, environment: Mapping[str, str]) -> bool:
     """Whether something has evidently read a file, because all of its variables are set."""
     traces = _list_traces(file, environment)
     return bool(traces) and all(traces)
-
-
-def list_cleared(environment: Mapping[str, str]) -> list[str]:
-    return environment.get(CLEARED, "").split(",")
 
 
 def _is_expanded(line: DotenvLine) -> bool:

@@ -28,15 +28,18 @@ def read_node_hook() -> str:
         return ""
 
 
-def is_node_hook_broken() -> bool:
-    """Whether the hook is on, but the `fw` that it calls is gone. It starts no program."""
-    if not is_node_hook_on():
-        return False
+def read_node_program() -> str:
+    """Return the `fw` that the hook calls; empty if the hook is off or damaged."""
     line = re.search(r"^const SETTINGS = (.*);$", read_node_hook(), re.MULTILINE)
     try:
-        return line is None or not os.access(json.loads(line[1])["program"], os.X_OK)
+        return str(json.loads(line[1])["program"]) if line else ""
     except (ValueError, KeyError, TypeError):
-        return True
+        return ""
+
+
+def is_node_hook_broken() -> bool:
+    """Whether the hook is on, but the `fw` that it calls is gone. It starts no program."""
+    return is_node_hook_on() and not os.access(read_node_program(), os.X_OK)
 
 
 def has_node_package(project: Project) -> bool:

@@ -8,6 +8,7 @@ so that the hook still asks after a move, and `fw` can say what to do.
 from __future__ import annotations
 
 import os
+import stat
 from typing import Final, NamedTuple
 
 from ...errors import CorruptError
@@ -47,12 +48,20 @@ class PythonHook(NamedTuple):
 
     @property
     def has_files(self) -> bool:
-        """False after the environment was deleted or created again."""
-        return os.path.isfile(self.path) and os.path.isfile(os.path.join(self.site_packages, f"{MODULE}.py"))
+        """False after the environment was deleted or created again, or its files were hidden."""
+        module = os.path.join(self.site_packages, f"{MODULE}.py")
+        return os.path.isfile(self.path) and os.path.isfile(module) and not is_hidden(self.path)
 
     @property
     def has_program(self) -> bool:
         return os.path.isfile(self.program)
+
+
+def is_hidden(path: str) -> bool:
+    """Python skips a .pth file with the hidden flag, which iCloud gives to everything below a folder such as .venv."""
+    status = os.stat(path)
+    flags = getattr(status, "st_flags", 0) & stat.UF_HIDDEN
+    return bool(flags | getattr(status, "st_file_attributes", 0) & stat.FILE_ATTRIBUTE_HIDDEN)
 
 
 def find_environment(directory: str) -> str | None:
@@ -80,12 +89,16 @@ def is_environment(path: str) -> bool:
     return is_conda or os.path.isfile(os.path.join(path, "pyvenv.cfg"))
 
 
-def list_python_hooks(project_root: str) -> list[PythonHook]:
-    """Return the hooks that this user has turned on for the project at this root."""
+def list_all_hooks() -> list[PythonHook]:
     directory = start_hooks_directory()
     names = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
     hooks = [read_record(os.path.join(directory, name)) for name in names if name.startswith(_RECORD_PREFIX)]
-    return [hook for hook in hooks if hook is not None and identify_path(project_root) in hook.checkouts]
+    return list(filter(None, hooks))
+
+
+def list_python_hooks(project_root: str) -> list[PythonHook]:
+    """Return the hooks that this user has turned on for the project at this root."""
+    return [hook for hook in list_all_hooks() if identify_path(project_root) in hook.checkouts]
 
 
 def remove_python_hooks(project_root: str, *, dry_run: bool = False) -> list[PythonHook]:

@@ -7,11 +7,24 @@ from collections.abc import Mapping
 from typing import Final
 
 from ...model.home import start_hooks_directory
+from ...model.settings import PROFILE, STORE
 
-# `OFF`, or the variables that a hook has loaded and an installer must not inherit, each as NAME or NAME:TAG (see
-# `sealing`). Turborepo passes on only TURBO_*.
-MARK: Final = "TURBO_FW_STARTED"
+# Turborepo passes on only TURBO_*. So it drops `PLACE` with the secrets, and its tasks ask again.
+MARK: Final = "TURBO_FW_STARTED"  # "on" or `OFF`. A hook of 1.6.0 would encrypt the variables that it listed
 OFF: Final = "off"
+LOADED: Final = "TURBO_FW_LOADED"  # the variables that may hold a secret, with commas between them
+PLACE: Final = "FW_STARTED_IN"  # the project and profile for which a hook has asked; one of 1.6.0 does not set it
+PRELOAD_VARIABLE: Final = "FW_PRELOAD"  # a script for the Node hook to load. Next.js 15 fails with two --require
+CARRIED: Final = (PROFILE, STORE)  # the Node hook copies each setting's variable to TURBO_NAME
+
+TESTS_NOTICE: Final = (
+    "Tests get the secrets too, even if they never load .env. "
+    "To keep one from them, such as DATABASE_URL, give it another value in .env.test."
+)
+
+
+def list_loaded(environment: Mapping[str, str]) -> list[str]:
+    return environment.get(LOADED, "").split(",")
 
 
 def locate_node_hook() -> str:
@@ -30,11 +43,6 @@ def format_node_option() -> str:
     """Return the hook's part of ``NODE_OPTIONS``, in which a backslash escapes inside double quotes."""
     quoted = locate_node_hook().replace("\\", "\\\\").replace('"', '\\"')
     return f'--require "{quoted}"'
-
-
-def add_node_option(options: str) -> str:
-    """Return ``NODE_OPTIONS`` with the hook first, so that it runs before ``--require dotenv/config``."""
-    return f"{format_node_option()} {remove_node_option(options)}".rstrip()
 
 
 def remove_node_option(options: str) -> str:

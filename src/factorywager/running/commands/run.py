@@ -29,7 +29,7 @@ import sys
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import NotFoundError, PlatformError
-from ...model.settings import BROKER_ENV, SEALED_PREFIX, has_broker_address
+from ...model.settings import BROKER_ENV, has_broker_address
 from ..environment import may_be_filtered_by_agent, read_own_environment
 from ..execution import execute_plan
 from ..options import Options
@@ -45,10 +45,6 @@ def run(session: Session, options: Options) -> Result[None]:
     if not options.changes:
         _restore_filtered(session)
         session.allow_protected(program=options.command)
-        if SEALED_PREFIX.encode() in b"".join(read_own_environment().values()):
-            from ..sealed_values import restore_sealed_values
-
-            restore_sealed_values(session, options)
     if sys.platform == "win32":
         from ...system.supervision.windows_folder import delete_leftovers
 

@@ -11,8 +11,7 @@ from pathlib import Path
 from factorywager.addons.integrations.start_hooks.node import _build_script
 from factorywager.addons.integrations.start_hooks.python import _build_files
 from factorywager.project.start_hooks.python_hooks import PythonHook, write_record
-from factorywager.project.start_hooks.sealing import compute_tag, load_sealing_key
-from factorywager.project.start_hooks.switches import MARK, format_node_option, locate_node_hook
+from factorywager.project.start_hooks.switches import LOADED, MARK, format_node_option, locate_node_hook
 from harness.loaders import find_node
 from rules.user import parse_environment
 
@@ -44,15 +43,13 @@ class BareHook:
     def __init__(self, runtime):
         self.runtime = runtime
         self.home = Path.home()
-        self.key = load_sealing_key()
         self.env = {"HOME": str(self.home), "PATH": os.defpath, "NODE_OPTIONS": format_node_option()}
         self.write({"fw": _FW, "shop/.git/HEAD": "", "shop/factorywager.toml": ""})
-        tag = compute_tag(self.key, TOKEN.encode()).hex()
-        self.answer_with(f"API_TOKEN={TOKEN}", f"{MARK}=API_TOKEN:{tag},{MARK}")
+        self.answer_with(f"API_TOKEN={TOKEN}", f"{LOADED}=API_TOKEN,{LOADED}", f"{MARK}=on")
         if runtime == "node":
             self.interpreter = find_node()
             self.script = Path(locate_node_hook())
-            self.script.write_text(_build_script(str(self.home / "fw")))
+            self.write({self.script: _build_script(str(self.home / "fw"))})
             return
         environment = self.home / "shop/.venv"
         venv.create(environment, symlinks=True)

@@ -1,173 +1,162 @@
-"""What the two hook scripts let a child inherit: an installer no secret, and any program a changed value."""
+"""What the two hook scripts let a child inherit: an install no secret, and any other command what it was given."""
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
-from factorywager.project.dotenv.values import CLEARED
-from factorywager.project.start_hooks.sealing import compute_tag, list_sealed, unseal_variables
-from factorywager.project.start_hooks.switches import MARK, OFF
+from factorywager.addons.integrations.start_hooks import factorywager_start, programs
+from factorywager.project.start_hooks.switches import LOADED, MARK, OFF
 from rules.user import parse_environment
 
 from .node_user import TOKEN
 
 pytestmark = pytest.mark.external
 
-_PASSWORD = "example-pa$$word"
-_ESCAPED = _PASSWORD.replace("$", "\\$")
-_REFERENCE = "FW_DB_PASSWORD_0123ABCD"
-_BASE_REFERENCE = "TURBO_FW_API_KEY__BASE_89ABCDEF"
-_EMPTY_REFERENCE = "FW_OPTIONAL_0123ABCD"
-_DELIVERED = {"API_TOKEN": TOKEN, _REFERENCE: _ESCAPED, _BASE_REFERENCE: "example-key", _EMPTY_REFERENCE: ""}
-_INSTALLERS = """npm npx pnpm pnpx yarn yarnpkg npm-cli.js yarn-4.1.0.cjs pnpm.mjs corepack bun bunx cargo composer uv
-    uvx pip pip3.12 pipx pipenv poetry pdm hatch setup.py _in_process.py make turbo lerna concurrently tox nox
-    pre-commit pre_commit fw factorywager factorywager-plain launcher printEnvVariables.py printEnvVariablesToFile.py
-    uv.exe npm.cmd /usr/bin/npm true&&uv true;uv true|uv (uv) "uv" 'uv' `uv` uv>log uv<input"""
+_INHERITED = {"API_TOKEN": TOKEN, "DB_PASSWORD": "built", "PORT": "1", LOADED: "API_TOKEN,DB_PASSWORD", MARK: "on"}
+# Text is a shell's command, and a list has a program's arguments.
+_INSTALLS = [
+    *("npm i", "npm install", "npm ci", "npm add x", "npm update", "npm up", "npm upgrade", "npm rebuild", "bun i"),
+    *("pnpm install", "pnpm --filter web add x", "npm --prefix web install", "npm --prefix 'my web' --silent ci"),
+    *("yarn", "yarn --frozen-lockfile", "yarn --cwd web", "yarn install", "yarn add x", "yarn upgrade", "yarnpkg"),
+    *("pip install x", "pip3.12 -q download x", "pip wheel .", "python -m pip install x", "py -3 -m pip install x"),
+    *("uv sync", "uv lock", "uv add x", "uv pip install x", "uv pip sync x", "uv tool upgrade x", "uv run pip install"),
+    *("pipx install x", "pipenv sync", "poetry -C api install", "pdm update", "cargo install x", "composer require x"),
+    *("cd web && npm install", "cd 'my web'; CI=1 yarn", "npm ci || npm install", "yarn 2>&1 | tee log", "yarn > log"),
+    *("A='b c' env B=1 sudo -E nice time timeout 60s npm i", "exec corepack pnpm i", "npx -y pnpm install", "npm ci;"),
+    *('"/my tools/npm.cmd" install', "./node_modules/.bin/yarn", "\n  npm ci\n"),
+    ["/my tools/npm", "--prefix", "my web", "install"],
+    ["C:\\Program Files\\nodejs\\npm.CMD", "install"],
+    ["/my app/bin/python", "-m", "pip", "install", "x; python_version < '4'"],
+    ["node", "/lib/npm/bin/npm-cli.js", "install"],
+    ["node", ".yarn/releases/yarn-4.1.0.cjs"],
+    ["/bin/bash", "-lc", "cd web && pnpm install"],
+    ["C:\\Windows\\cmd.exe", "/d", "/s", "/c", '"pnpm ^"--dir^" ^"web^" ^"install^""'],
+    ["cmd.exe", "/d", "/s", "/c", '"cd web && yarn"'],
+]
+_OTHERS = [
+    *("npx -y server", "uvx server", "uv run app.py", "make install", "npm run install", "npm --silent run add"),
+    *("pnpm sync", "yarn up", "yarn ci", "yarn dev", "yarn --silent dev", "pnpm install:db", "pnpm update-schema"),
+    *("npm install && node seed.js", "npm ci; npm test", "npm ci & node app.js", "npm ci\nnpm test", "make && npm i"),
+    *("my-npm install", "npm/app install", "uvicorn sync", "which yarn", "git commit -m 'npm update'", "uv run sync"),
+    *("docker run -e API_TOKEN image npm install", "poetry run install", "pnpm -r exec add", "npm init", ""),
+    ["node", "agent.js", "please run npm install"],
+    ["node", "create.js", "--with", "yarn"],
+    ["node", "npm install"],
+    ["sh", "-c", "echo $API_TOKEN", "x", "npm install"],
+]
+# A pattern that backtracks would take hours.
+_LONG = [["npm", *["--a", "b"] * 500], ["env", *["-a", "/b/env", "A=1"] * 500], ["yarn", *["--cwd", "a"] * 500, "b"]]
+_LONG += [f"npm ci{' ' * 500_000}&& b"]
 _NODE_CALLS = """
 import { execSync, execFileSync, spawnSync, spawn, exec, execFile } from "node:child_process";
 import { Worker, isMainThread } from "node:worker_threads";
 import { once } from "node:events";
 const env = Object.assign(Object.create({ OWN: "own" }), process.env);
-execSync("./uv");
+execSync("./uv sync");
 if (isMainThread) {
-  execSync("./uv", { env }); execSync("./uv", null);
-  execFileSync("./uv"); execFileSync("./uv", { env }); execFileSync("./uv", null, { env });
-  execFileSync("env", ["./uv"]); spawnSync("./uv"); spawnSync("env", ["./uv"], { env });
-  for (const start of [spawn, exec, execFile]) await once(start("./uv", { env }), "exit");
+  execSync("./uv sync", { env }); execSync("./yarn", null);
+  execFileSync("./yarn"); execFileSync("./yarn", { env }); execFileSync("./yarn", null, { env });
+  execFileSync("env", ["./uv", "sync"]); spawnSync("./uv sync", { shell: true }); spawnSync("env", ["./yarn"], { env });
+  for (const start of [spawn, exec, execFile]) await once(start("./yarn", { env }), "exit");
   new Worker("./calls.mjs");
 }
 """
 _PYTHON_CALLS = """\
 import os, pathlib, subprocess
 env = os.environ | {"OWN": "own"}
-subprocess.run("./uv")
-subprocess.run(args=("env", "./uv"), env=env)
-subprocess.run([b"./uv"], env=os.environb)
-subprocess.run(pathlib.Path("uv").absolute())
-subprocess.run(iter(["env", "./uv"]))
-subprocess.run(["other"], executable="./uv")
-subprocess.Popen(["./uv"], -1, None, None, None, None, None, True, False, None, env, None).wait()
+subprocess.run("./yarn")
+subprocess.run(args=("env", "./uv", "sync"), env=env)
+subprocess.run([b"./uv", b"sync"], env=os.environb)
+subprocess.run(pathlib.Path("yarn").absolute())
+subprocess.run(iter(["env", "./yarn"]))
+subprocess.run(["./uv sync"], shell=True)
+subprocess.Popen(["./yarn"], -1, None, None, None, None, None, True, False, None, env, None).wait()
 """
-_UV = '#!/bin/sh\necho "${API_TOKEN-none}${OWN+,$OWN}" >> ~/report\n'
+_REPORTER = '#!/bin/sh\necho "${API_TOKEN-none}${OWN+,$OWN}" >> ~/report\n'
+_REPORTERS = {"shop/uv": _REPORTER, "shop/yarn": _REPORTER}
 
 
-def build_loaded(hook):
-    """Return what `fw` answers. OF_MODE depends on the command, and a loader may set the two that have no value."""
-    tagged = [f"{name}:{compute_tag(hook.key, value.encode()).hex()}" for name, value in _DELIVERED.items()]
-    mark = ",".join([*tagged, "OF_MODE", "DB_PASSWORD", "DATABASE_URL", MARK])
-    return {**_DELIVERED, "OF_MODE": "example-for-tests", MARK: mark}
+def list_words(command):
+    return ["-c", command] if isinstance(command, str) else command
 
 
-def describe_variables(hook, environment):
-    """Return the variables that the tests are about, with a sealed value as ``sealed VALUE``."""
+def select_installs_in_python(commands, _):
+    return [command for command in commands if factorywager_start.is_install(list_words(command))]
+
+
+def select_installs_in_node(commands, node):
+    code = f"{node.script.read_text()}\nconsole.log(JSON.stringify(JSON.parse(fs.readFileSync(0)).map(isInstall)));"
+    node.write({"table.js": code})
+    answers = json.loads(node.run("table.js", folder=".", stdin=json.dumps([*map(list_words, commands)])))
+    return [command for command, is_install in zip(commands, answers, strict=True) if is_install]
+
+
+@pytest.mark.parametrize("select", [select_installs_in_node, select_installs_in_python], ids=["node", "python"])
+def test_only_a_command_that_does_nothing_else_is_an_install(node, monkeypatch, select):
+    monkeypatch.setattr(factorywager_start, "INSTALL_PATTERN", programs.INSTALL_PATTERN)
+    monkeypatch.setattr(factorywager_start, "QUOTING_PATTERN", programs.QUOTING_PATTERN)
+    assert select([*_INSTALLS, *_OTHERS, *_LONG], node) == _INSTALLS
+
+
+def start_child(hook, changes, command):
+    hook.write({"shop/npm": "#!/bin/sh\nexec env -0\n"})
+    environment = parse_environment(hook.start_children(changes, command))
     assert hook.errors == ""
-    shown = environment | {name: f"sealed {value}" for name, value in unseal_variables(environment).items()}
-    if CLEARED in shown:
-        shown[CLEARED] = set(shown[CLEARED].split(","))
-    ignored = {*hook.env, "PWD", "OLDPWD", "SHLVL", "_", "LC_CTYPE"}
-    return {name: value for name, value in shown.items() if name not in ignored}
+    return {name: environment[name] for name in ("API_TOKEN", "api_token", "PORT", MARK) if name in environment}
 
 
-def start_launcher(hook, changes):
-    return parse_environment(hook.start_children(changes, "env -0 # npm", **build_loaded(hook)))
+@pytest.mark.parametrize("token", [TOKEN, f"{TOKEN}_2", "", None])
+def test_launcher_gets_what_the_program_has_given_it(hook, token):
+    given = start_child(hook, {"API_TOKEN": token}, "./npm run dev")
+    assert (given.get("API_TOKEN"), given[MARK]) == (token, "on")
 
 
-def test_every_installer_starts_without_the_secrets(hook):
-    others = ["app", "uvicorn", "my-npm", "npm/app"]
-    words = [*_INSTALLERS.split(), *others]
-    lines = hook.start_children({}, *(f"echo ${{API_TOKEN-none}} # {word}" for word in words)).split()
-    assert [word for word, line in zip(words, lines, strict=True) if line == TOKEN] == others
+def test_install_loses_the_loaded_variables_and_the_hooks(hook):
+    changes = {"API_TOKEN": f"{TOKEN}_2", "api_token": TOKEN, "PORT": "1"}  # Windows has them in any case
+    assert start_child(hook, changes, "./npm install") == {"PORT": "1", MARK: OFF}
 
 
-_CHANGES = {
-    "unchanged": ({"PORT": "1"}, {"PORT": "1"}),
-    "own value": ({"API_TOKEN": "own", "DB_PASSWORD": "test"}, {"API_TOKEN": "own", "DB_PASSWORD": "test"}),
-    "extended": ({"API_TOKEN": f"{TOKEN}_2"}, {"API_TOKEN": f"sealed {TOKEN}_2"}),
-    "another secret": ({"DATABASE_URL": _PASSWORD}, {"DATABASE_URL": f"sealed {_PASSWORD}"}),
-    "built and escaped": ({"DATABASE_URL": f"db://{_ESCAPED}"}, {"DATABASE_URL": f"sealed db://{_ESCAPED}"}),
-    "read from a file": (
-        {"DB_PASSWORD": _PASSWORD, "db_password": _ESCAPED, "API_KEY": "example-key", "OPTIONAL": ""},
-        {
-            **dict.fromkeys(("DB_PASSWORD", "db_password"), f"${{{_REFERENCE}}}"),
-            "API_KEY": f"${{{_BASE_REFERENCE}}}",
-            "OPTIONAL": "",
-        },
-    ),
-    "emptied": ({"API_TOKEN": ""}, {"API_TOKEN": "", CLEARED: {"API_TOKEN"}}),
-    "removed": (
-        {"API_TOKEN": None, "OF_MODE": None, _EMPTY_REFERENCE: None, CLEARED: "EARLIER"},
-        {CLEARED: {"API_TOKEN", "OF_MODE", _EMPTY_REFERENCE, "EARLIER"}},
-    ),
-    "new environment": ({"API_TOKEN": None, MARK: None}, {}),
-    "changed mark": ({MARK: "OTHER"}, {}),
-    "hooks turned off": ({MARK: OFF}, {MARK: OFF}),
-}
+def test_answer_of_the_released_fw_is_kept_from_an_install_too(hook):
+    hook.answer_with(f"API_TOKEN={TOKEN}", f"{MARK}=API_TOKEN:0123abcd,{MARK}")
+    assert start_child(hook, {}, "./npm install") == {MARK: OFF}
 
 
-@pytest.mark.parametrize("way", _CHANGES)
-def test_launcher_gets_the_changes_and_no_readable_secret(hook, way):
-    changes, expected = _CHANGES[way]
-    of_mode = {} if "OF_MODE" in changes else {"OF_MODE": "sealed example-for-tests"}
-    assert describe_variables(hook, start_launcher(hook, changes)) == expected | of_mode
+def test_node_gives_no_secret_to_a_step_of_any_install(node):
+    assert start_child(node, {"npm_lifecycle_event": "postinstall"}, "./npm") == {MARK: OFF}
+    assert "API_TOKEN" in start_child(node, {"npm_lifecycle_event": "dev"}, "./npm")
+
+
+def test_launcher_that_has_inherited_secrets_guards_its_installs(hook):
+    hook.write({"shop/yarn": _REPORTER})
+    starts = {"node": 'require("child_process").execSync("./yarn")', "python": "import os\nos.popen('./yarn').read()"}
+    hook.write({"shop/nox": starts[hook.runtime]})
+    hook.run("nox", **_INHERITED)
+    assert (hook.home / "report").read_text() == "none\n"
 
 
 @pytest.mark.parametrize(
-    ("changes", "expected"),
-    [({}, "HOOK"), ({"NODE_OPTIONS": "--own"}, "HOOK --own"), ({"NODE_OPTIONS": "--own", MARK: OFF}, "--own")],
-    ids=["kept", "replaced", "off"],
+    ("words", "variables", "is_install"),
+    [("npm install", {}, True), ("app", {"PIP_BUILD_TRACKER": "/tracker"}, True), ("npm run dev", {}, False)],
+    ids=["installer", "install", "launcher"],
 )
-def test_launcher_keeps_the_node_hook_unless_it_is_off(hook, changes, expected):
-    assert start_launcher(hook, changes)["NODE_OPTIONS"] == expected.replace("HOOK", hook.env["NODE_OPTIONS"])
+def test_install_behind_a_shell_script_drops_what_it_inherits(hook, words, variables, is_install):
+    environment = hook.start(*f"shop/{words}".split(), **_INHERITED, **variables)
+    kept = [environment.get(name) for name in ("API_TOKEN", "DB_PASSWORD", "PORT", MARK)]
+    assert kept == ([None, None, "1", OFF] if is_install else [TOKEN, "built", "1", "on"])
 
 
-def test_value_is_sealed_with_a_random_key_if_there_is_none(hook):
-    next(hook.home.rglob("start-hooks/hook/key")).unlink()
-    first, second = (start_launcher(hook, {}) for _ in range(2))
-    assert "API_TOKEN" in list_sealed(first)
-    assert first["API_TOKEN"] != second["API_TOKEN"]
-
-
-def test_other_child_inherits_and_its_mark_omits_an_own_value(hook):
-    loaded = build_loaded(hook)
-    given = parse_environment(hook.start_children({"DB_PASSWORD": "test"}, "env -0", **loaded))
-    mark = loaded[MARK].replace(",DB_PASSWORD,", ",")
-    assert describe_variables(hook, given) == loaded | {"DB_PASSWORD": "test", MARK: mark}
-    assert hook.start_children({"DB_PASSWORD": "test", MARK: OFF}, f"echo ${MARK}", **loaded) == f"{OFF}\n"
-
-
-@pytest.mark.parametrize(
-    ("main", "variables", "mark"),
-    [("npm", {}, {}), ("app", {"PIP_BUILD_TRACKER": "/tracker"}, {MARK: OFF})],
-    ids=["installer", "install"],
-)
-def test_installer_behind_a_shell_script_drops_what_it_inherits(hook, main, variables, mark):
-    inherited = build_loaded(hook) | {"DB_PASSWORD": _PASSWORD, "DATABASE_URL": "sqlite://", **variables}
-    assert describe_variables(hook, hook.start(f"shop/{main}", **inherited)) == {
-        "DB_PASSWORD": f"${{{_REFERENCE}}}",
-        "DATABASE_URL": "sealed sqlite://",
-        "OF_MODE": "sealed example-for-tests",
-        **variables,
-        **mark,
-    }
-
-
-def test_node_takes_an_undefined_variable_as_removed(node):
-    options = '{ env: { ...process.env, API_TOKEN: undefined }, stdio: "inherit" }'
-    node.write({"shop/app": f'require("child_process").execSync("env -0 # npm", {options});'})
-    environment = parse_environment(node.run("app"))
-    assert ("API_TOKEN" in environment, environment[CLEARED]) == (False, "API_TOKEN")
-
-
-def test_every_way_in_which_node_starts_an_installer_is_guarded(node):
-    node.write({"shop/uv": _UV, "shop/calls.mjs": _NODE_CALLS})
+def test_every_way_in_which_node_starts_an_install_is_guarded(node):
+    node.write({**_REPORTERS, "shop/calls.mjs": _NODE_CALLS})
     node.run("calls.mjs")
     expected = "none none,own none none none,own none,own none none none,own none,own none,own none,own none"
     assert (node.home / "report").read_text().split() == expected.split()
 
 
 @pytest.mark.parametrize("earlier", ["", "import subprocess"])
-def test_every_way_in_which_python_starts_an_installer_is_guarded(python, earlier):
-    python.write({"shop/uv": _UV, "shop/calls.py": _PYTHON_CALLS, python.script.with_name("a.pth"): earlier})
+def test_every_way_in_which_python_starts_an_install_is_guarded(python, earlier):
+    python.write({**_REPORTERS, "shop/calls.py": _PYTHON_CALLS, python.script.with_name("a.pth"): earlier})
     python.run("calls.py")
     expected = ["none", "none,own", "none", "none", "none", "none", "none,own"]
     assert (python.home / "report").read_text().split() == expected

@@ -52,7 +52,6 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     assert read_state(user) == (False, True)
     user.directory = user.home  # in a project, its trial would create the key too
     user.do("integrate node")
-    assert (user.hook.parent / "hook/key").stat().st_mode & 0o777 == 0o600
     assert "Would turn off" in user.fw("integrate node --undo --dry-run").err
     assert read_state(user) == (True, True)
 

@@ -56,7 +56,6 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
     assert "Would turn off" in project.fw("integrate python --undo --dry-run").err
     assert project.expect_secrets("python app.py") == ""
     project.do("integrate python --undo")
-    (project.home / HOOKS / "hook/key").unlink()  # all hooks share it
     assert read_files(project.root, project.home / HOOKS) == before
     assert project.expect_no_secrets("python app.py") == ""
     assert "is not set up" in project.fw("integrate python --undo").err
@@ -223,7 +222,6 @@ def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
 def test_undo_of_one_environment_leaves_the_other(hooked):
     other = create_environment(hooked.home / "other")
     hooked.do("integrate python ../other")
-    assert (hooked.home / HOOKS / "hook/key").exists()
     assert hooked.fw("integrate python --undo ../missing").status == 2
     hooked.do("integrate python --undo .venv")
     assert not list(hooked.site_packages.glob("factorywager*"))

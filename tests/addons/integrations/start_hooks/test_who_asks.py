@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import os
+import runpy
+import venv
 from unittest.mock import ANY
 
 import pytest
 
 from factorywager.addons.integrations.start_hooks import factorywager_start
 from factorywager.project.start_hooks.python_hooks import locate_record
-from factorywager.project.start_hooks.switches import MARK, OFF
+from factorywager.project.start_hooks.switches import LOADED, MARK, OFF, PLACE, PRELOAD_VARIABLE
 from rules.user import parse_environment
 
 from .bare_hook import PROGRAMS
@@ -19,6 +21,9 @@ pytestmark = pytest.mark.external
 
 _EVENTS = """preinstall install postinstall preuninstall uninstall postuninstall preprepare prepare postprepare
     predependencies dependencies postdependencies prepublish pnpm:devPreinstall"""
+_LAUNCHERS = """npm npx pnpm pnpx yarnpkg npm-cli.js pnpm.cjs corepack bun bunx cargo composer uv uvx pipx pipenv poetry
+    pdm hatch make lerna concurrently tox nox pre-commit pre_commit fw factorywager factorywager-plain launcher
+    printEnvVariables.py printEnvVariablesToFile.py uv.exe npm.cmd"""
 _HALF = "#!/bin/sh\nprintf 'API_TOKEN=half\\0'\n"
 
 
@@ -43,10 +48,52 @@ def test_link_to_a_program_counts_as_the_program(hook):
     assert hook.find_asked_folder(hook.start("link", folder=".")) == "shop"
 
 
-@pytest.mark.parametrize("mark", [OFF, f"OTHER,{MARK}"])
-def test_program_below_run_or_a_hook_does_not_ask(hook, mark):
-    environment = hook.start(**{MARK: mark})
-    assert (hook.find_asked_folder(environment), environment[MARK]) == (None, mark)
+def test_program_below_run_does_not_ask(hook):
+    environment = hook.start(**{MARK: OFF})
+    assert (hook.find_asked_folder(environment), environment[MARK]) == (None, OFF)
+
+
+@pytest.mark.parametrize(
+    ("words", "options", "asked"),
+    [
+        ("shop/app", {}, None),
+        ("shop/app", {"folder": "shop/src"}, None),
+        ("shop/app", {"folder": "shop/api"}, "shop/api"),
+        ("shop/app", {"FACTORYWAGER_PROFILE": "production"}, "shop"),
+        ("shop/pytest", {}, "shop"),
+        ("shop/manage test", {}, "shop"),
+    ],
+    ids=["same", "subfolder", "other project", "other profile", "test runner", "test command"],
+)
+def test_child_asks_only_for_another_project_profile_or_mode(hook, words, options, asked):
+    hook.write({"shop/api/factorywager.toml": ""})
+    inherited = {PLACE: f"{hook.home}/shop|", MARK: "on"}
+    assert hook.start()[PLACE] == inherited[PLACE]
+    assert hook.find_asked_folder(hook.start(*words.split(), **inherited, **options)) == asked
+
+
+def test_debugger_makes_its_program_ask_again(python):
+    assert python.start("shop/launcher", **{PLACE: "shop|", LOADED: "API_TOKEN"}).keys().isdisjoint({PLACE, LOADED})
+
+
+def test_node_copies_the_selection_to_names_that_turborepo_keeps(node):
+    environment = node.start("tool", folder=".", FACTORYWAGER_PROFILE="production", FACTORYWAGER_STORE="vault")
+    assert [environment[f"TURBO_FACTORYWAGER_{name}"] for name in ("PROFILE", "STORE")] == ["production", "vault"]
+
+
+def test_entry_point_that_poetry_starts_with_inline_code_asks(python):
+    python.write({"shop/app.py": PROGRAMS["python"]})
+    code = "import sys; from importlib import import_module; sys.argv = ['serve']; import_module('app')"
+    assert python.find_asked_folder(parse_environment(python.run("-c", code))) == "shop"
+
+
+def test_python_asks_from_an_environment_on_top_of_its_own(python):
+    """`uv run --with` makes one."""
+    venv.create(python.home / "cache", symlinks=True)
+    (site_packages,) = python.home.glob("cache/lib/*/site-packages")
+    python.write({site_packages / "overlay.pth": f"import site; site.addsitedir({str(python.script.parent)!r})"})
+    python.interpreter = python.home / "cache/bin/python"
+    assert python.find_asked_folder(python.start()) == "shop"
 
 
 def test_installer_leaves_the_hooks_off(hook):
@@ -63,7 +110,7 @@ def test_install_gets_nothing_and_turns_the_hooks_off(hook, options):
     assert (hook.find_asked_folder(environment), environment[MARK]) == (None, OFF)
 
 
-@pytest.mark.parametrize("event", [*_EVENTS.split(), "pnpm:other"])
+@pytest.mark.parametrize("event", _EVENTS.split())
 def test_no_step_of_an_install_gets_secrets(python, event):
     assert python.find_asked_folder(python.start(npm_lifecycle_event=event)) is None
 
@@ -73,8 +120,14 @@ def test_pnpm_preinstall_gets_nothing_from_the_node_hook(node):
 
 
 def test_launcher_gets_nothing_and_leaves_the_hooks_on(hook):
-    environment = hook.start("shop/turbo")
+    environment = hook.start("shop/npm", "run", "dev")
     assert (hook.find_asked_folder(environment), MARK in environment) == (None, False)
+
+
+def test_launchers_are_known_by_their_whole_name(python):
+    settings = runpy.run_path(python.script)
+    names = [*_LAUNCHERS.split(), "turbo", "uvicorn", "my-npm", "app"]
+    assert list(filter(settings["has_launcher_name"], names)) == _LAUNCHERS.split()
 
 
 def test_answer_is_applied_and_fw_gets_the_command_but_no_input(hook):
@@ -96,12 +149,12 @@ def test_half_an_answer_loads_nothing_and_is_reported(hook, ending):
         text = hook.script.read_text()
         hook.script.write_text(text.replace("TIMEOUT = 30", "TIMEOUT = 0").replace('"seconds": 30', '"seconds": 0.01'))
     environment = hook.start()
-    assert ("API_TOKEN" in environment, environment[MARK]) == (False, OFF)
+    assert ("API_TOKEN" in environment, PLACE in environment) == (False, True)
     assert hook.errors
 
 
 def test_failure_of_the_hook_itself_is_reported(hook):
-    hook.answer_with("=" if hook.runtime == "python" else "NODE_OPTIONS=--require /gone/project/dotenv/preload.cjs")
+    hook.answer_with("=" if hook.runtime == "python" else f"{PRELOAD_VARIABLE}=/gone", f"{MARK}=on")
     hook.start()
     assert "hook failed" in hook.errors
 
@@ -167,6 +220,8 @@ def test_node_passes_its_own_options_to_fw(node):
         ("pyproject.toml", "[tool.factorywager]", "blog"),
         (".env", "KEY=${FW_KEY_0123ABCD}", "blog"),
         (".env.local", "KEY=${TURBO_FW_KEY_0123ABCD}", "blog"),
+        (".env", "# KEY=fw://blog/key", "blog"),
+        (".env", "KEY=plain", None),
         ("pyproject.toml", "[project]", None),
         (".env/pyvenv.cfg", "", None),
     ],
@@ -192,16 +247,11 @@ def test_node_asks_for_the_project_of_the_main_file(node, folder, main, asked):
     assert node.find_asked_folder(node.start(main, folder=folder)) == asked
 
 
-@pytest.mark.parametrize("quote", ["", '"'])
-def test_node_runs_the_preload_with_the_secrets_also_in_a_worker(node, quote):
-    preload = node.home / "project/dotenv/preload.cjs"
-    option = f"--require {quote}{preload}{quote}"
+def test_node_runs_the_preload_with_the_secrets_also_in_a_worker(node):
     app = 'const { Worker, isMainThread } = require("worker_threads"); if (isMainThread) new Worker(__filename);'
-    node.write({preload: 'require("fs").writeSync(1, `${process.env.API_TOKEN} `);', "shop/app": app})
-    node.answer_with(f"API_TOKEN={TOKEN}", f"NODE_OPTIONS={node.env['NODE_OPTIONS']} {option}", f"{MARK}={MARK}")
+    node.write({"preload.cjs": 'require("fs").writeSync(1, `${process.env.API_TOKEN} `);', "shop/app": app})
+    node.answer_with(f"API_TOKEN={TOKEN}", f"{PRELOAD_VARIABLE}={node.home}/preload.cjs", f"{MARK}=on")
     assert node.run("app").split() == [TOKEN, TOKEN]
-    below_launcher = node.run("app", NODE_OPTIONS=f"{option} {node.env['NODE_OPTIONS']}")
-    assert below_launcher.split() == ["undefined", TOKEN, TOKEN]
 
 
 @pytest.mark.parametrize(
@@ -269,5 +319,5 @@ def test_python_with_closed_streams_gets_the_secrets(python):
 
 @pytest.mark.parametrize("status", [0, 1])
 def test_python_on_windows_uses_only_a_successful_answer(tmp_path, status):
-    answer = factorywager_start.ask_on_windows(["sh", "-c", f"pwd -P; exit {status}"], str(tmp_path))
-    assert answer == (b"" if status else f"{tmp_path}\n".encode())
+    answer = factorywager_start.ask_on_windows(["sh", "-c", f"echo $A $PWD; exit {status}"], str(tmp_path), {"A": "a"})
+    assert answer == (b"" if status else f"a {tmp_path}\n".encode())

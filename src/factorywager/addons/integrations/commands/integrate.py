@@ -31,6 +31,7 @@ from ....model.ref import escape_text
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
 from ....model.suggestions import suggest_name
+from ....project.start_hooks.switches import TESTS_NOTICE
 from ....stores.forwarded.own_store import find_local_store
 from ....system.repositories import find_worktree_root
 from ..registry import AGENTS
@@ -105,8 +106,11 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
 def _change_start_hook(session: Session, options: Options, runtime: str) -> Result[Integrated | list[Integrable]]:
     hook = load_hook(runtime)
     change = (hook.remove_hook if options.undo else hook.install_hook)(session, options.places)
+    notes = list(change.notes)
     if not options.undo:
         _warn_of_shell_readers(session)
+        update_start_hooks(session)  # the hooks of 1.6.0 do not work below this one
+        notes += [TESTS_NOTICE] if change.files else []
     return Result(
         lambda: {
             "tool": runtime,
@@ -119,8 +123,20 @@ def _change_start_hook(session: Session, options: Options, runtime: str) -> Resu
             "dry_run": options.dry_run,
         },
         text="\n".join(escape_text(line) for file in change.files for line in file) or None,
-        note=list(change.notes),
+        note=notes,
     )
+
+
+def update_start_hooks(session: Session) -> None:
+    """Replace the hooks that 1.6.0 has installed. `running.changes` calls it when one of them asks."""
+    for runtime in () if session.dry_run else RUNTIMES:
+        try:
+            load_hook(runtime).update_hooks()
+        except FactoryWagerError as error:
+            session.output.warning(
+                f"installs may inherit secrets, because a start hook could not be updated: {error.message}; "
+                f"run `fw integrate {runtime}` where it is used"
+            )
 
 
 def _warn_of_shell_readers(session: Session) -> None:

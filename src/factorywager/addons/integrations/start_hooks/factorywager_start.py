@@ -17,19 +17,23 @@ if TYPE_CHECKING:
 
 # `fw integrate python` fills these in.
 RECORD: str = ""
-MARK: str = ""
-INSTALLER_PATTERN: str = ""
-INSTALLER_PREFIXES: "tuple[str, ...]" = ()
+LAUNCHER_PATTERN: str = ""
+LAUNCHER_PREFIXES: "tuple[str, ...]" = ()
+TEST_WORDS: "tuple[str, ...]" = ()
 INSTALL_EVENTS: "tuple[str, ...]" = ()
+INSTALL_PATTERN: str = ""
+QUOTING_PATTERN: str = ""
 
+# See project/start_hooks/switches.py.
+MARK = "TURBO_FW_STARTED"
+LOADED = "TURBO_FW_LOADED"
+PLACE = "FW_STARTED_IN"
 OFF = "off"
-CLEARED = "TURBO_FW_CLEARED"  # see project/dotenv/values.py
-NODE_OPTION_PATTERN = r'--require "[^"]*start-hooks[\\/]+start\.cjs"'
+
 TIMEOUT = 30  # seconds; fw gives up on a store before that
-# Whatever runs below these is part of an install. The other installers also run the project's own programs.
+# Whatever runs below these is part of an install. The other launchers also run the project's own programs.
 BUILDERS = ("pip", "setup.py", "_in_process.py")
-REFERENCE_PATTERN = r"(?:TURBO_)?FW_(\w+?)(?:__BASE)?_[0-9A-F]{8}"
-TAG_BYTES = 12
+POETRY_SCRIPT = "import sys; from importlib import import_module; sys.argv"  # how it starts an entry point, with -c
 PROJECT_FILES = (".git", "factorywager.toml", "pyproject.toml")
 # The parameters of `Popen`, up to the last one that matters here.
 POPEN_PARAMETERS = (
@@ -62,24 +66,20 @@ def prepare_program() -> None:
         current = os.getcwd()
     except OSError:  # it was deleted
         current = ""
-    event = os.environ.get("npm_lifecycle_event", "")  # noqa: SIM112
-    is_installing = (
-        event in INSTALL_EVENTS
-        or event.startswith("pnpm:")
-        or "PIP_BUILD_TRACKER" in os.environ
-        or "node_modules" in current.split(os.sep)
-    )
-    if is_installing or is_installer(name):
-        if MARK in os.environ:
-            ChildGuard().drop_loaded()
-        if is_installing or name.removesuffix(".exe").rstrip("0123456789.") in BUILDERS:
-            os.environ[MARK] = OFF
-        return
-    if MARK not in os.environ:
-        if first == "-c":  # uv builds packages this way
-            os.environ[MARK] = OFF
-        elif first not in ("", "-"):
-            load_secrets(current, "" if first == "-m" else os.path.realpath(first))
+    is_builder = name.removesuffix(".exe").rstrip("0123456789.") in BUILDERS
+    is_launcher = has_launcher_name(name)
+    if is_builder or is_installing(current) or (is_launcher and is_install([name, *sys.argv[1:]])):
+        for variable in list_loaded():
+            os.environ.pop(variable, None)
+        os.environ[MARK] = OFF
+    elif name == "launcher":  # debugpy's puts the editor's empty values over the loaded ones
+        os.environ.pop(PLACE, None)
+        os.environ.pop(LOADED, None)
+    elif first == "-c" and not sys.orig_argv[-len(sys.argv)].startswith(POETRY_SCRIPT):  # uv builds packages this way
+        os.environ.setdefault(MARK, OFF)
+    elif not is_launcher and first not in ("", "-"):
+        is_test = not {name, *sys.argv[1:]}.isdisjoint(TEST_WORDS)
+        load_secrets(current, "" if first in ("-m", "-c") else os.path.realpath(first), always=is_test)
     if os.environ.get(MARK, OFF) != OFF:
         ChildGuard().install()
 
@@ -94,26 +94,49 @@ def name_program() -> str:
     return os.path.basename(folder) if name in ("__main__.py", "__pip-runner__.py") else name
 
 
-def is_installer(name: str) -> bool:
-    if not name.startswith(INSTALLER_PREFIXES):  # importing `re` takes 5 ms
+def has_launcher_name(name: str) -> bool:
+    if not name.startswith(LAUNCHER_PREFIXES):  # importing `re` takes 5 ms
         return False
     import re
 
-    return re.fullmatch(INSTALLER_PATTERN, name, re.IGNORECASE) is not None
+    return re.fullmatch(LAUNCHER_PATTERN, name, re.IGNORECASE) is not None
 
 
-def load_secrets(current: str, script: str) -> None:
+def is_installing(current: str) -> bool:
+    event = os.environ.get("npm_lifecycle_event", "")  # noqa: SIM112
+    return event in INSTALL_EVENTS or "PIP_BUILD_TRACKER" in os.environ or "node_modules" in current.split(os.sep)
+
+
+def is_install(words: "list[str]") -> bool:
+    """Whether a command only installs packages."""
+    import re
+
+    line = re.sub(QUOTING_PATTERN, lambda match: match[1] or "_", "\0".join(["", *words]))
+    return re.match(INSTALL_PATTERN, line.replace("\0", " "), re.IGNORECASE) is not None
+
+
+def list_loaded() -> "list[str]":
+    """Return the variables that may hold a secret. fw 1.6.0 lists them in the mark, some as NAME:TAG."""
+    entries = os.environ.get(LOADED, os.environ.get(MARK, MARK)).split(",")
+    return [entry.partition(":")[0] for entry in entries]
+
+
+def load_secrets(current: str, script: str, *, always: bool) -> None:
+    """Ask fw, unless the parent has asked for the same project and profile."""
     try:
         with open(RECORD, "rb") as file:
-            _, _, _, program, *checkouts = os.fsdecode(file.read()).split("\0")[:-1]
+            _, recorded, site_packages, program, *checkouts = os.fsdecode(file.read()).split("\0")[:-1]
     except (FileNotFoundError, NotADirectoryError, PermissionError):  # a copy, such as in an image, or another user's
         return
-    prefix = os.path.realpath(sys.prefix)
-    roots = [os.path.normpath(os.path.join(prefix, checkout)) for checkout in checkouts]
-    folder = choose_folder(current, script, list(filter(os.path.isdir, roots)))
-    if not folder:
+    # It may have been moved, and `uv run --with` has another sys.prefix.
+    here = os.path.realpath(os.path.dirname(__file__))
+    environment = os.path.normpath(os.path.join(here, os.path.relpath(recorded, site_packages)))
+    roots = [os.path.normpath(os.path.join(environment, checkout)) for checkout in checkouts]
+    folder = choose_folder(current, script, environment, list(filter(os.path.isdir, roots)))
+    place = f"{find_project(folder) or folder}|{os.environ.get('FACTORYWAGER_PROFILE', '')}"
+    if not folder or (os.environ.get(PLACE) == place and not always):
         return
-    os.environ[MARK] = OFF  # for the programs that fw runs; if it fails, this program's children do not try again
+    os.environ[PLACE] = place  # if fw fails, this program's children do not try again
     if not os.path.isfile(program):
         warn(f"{program} no longer exists", f"run `fw integrate python` again, or delete {RECORD}")
         return
@@ -124,24 +147,28 @@ def load_secrets(current: str, script: str) -> None:
         return
     for entry in os.fsdecode(answer).split("\0")[:-1]:
         variable, is_set, value = entry.partition("=")
+        os.environ.pop(variable, None)
         if is_set:
             os.environ[variable] = value
-        else:
-            os.environ.pop(variable, None)
+        if value and os.name == "nt":  # os.environ has changed the name to capitals, which children would inherit
+            os.unsetenv(variable)
+            os.putenv(variable, value)
 
 
-def choose_folder(current: str, script: str, roots: "list[str]") -> str:
+def choose_folder(current: str, script: str, environment: str, roots: "list[str]") -> str:
     """Return the folder whose secrets the program gets; empty if it neither runs nor is stored in a checkout."""
     if is_in_checkout(current, roots):
         return current
     folder = script if os.path.isdir(script) else os.path.dirname(script)
-    if not is_in_checkout(folder, roots):
-        return ""
     # One project's .venv/bin/pytest may be testing another project.
-    is_borrowed = os.path.realpath(sys.prefix) in list_parents(folder) and any(
-        os.path.lexists(os.path.join(parent, name)) for parent in list_parents(current) for name in PROJECT_FILES
-    )
-    return "" if is_borrowed else folder
+    is_borrowed = environment in list_parents(folder) and find_project(current)
+    return folder if is_in_checkout(folder, roots) and not is_borrowed else ""
+
+
+def find_project(folder: str) -> str:
+    """Return the nearest folder that looks like a project; empty if there is none."""
+    files = (os.path.join(parent, name) for parent in list_parents(folder) for name in PROJECT_FILES)
+    return os.path.dirname(next(filter(os.path.lexists, files), ""))
 
 
 def is_in_checkout(folder: str, roots: "list[str]") -> bool:
@@ -164,8 +191,9 @@ def list_parents(folder: str) -> "list[str]":
 
 def ask_fw(command: "list[str]", folder: str) -> bytes:
     """Return the output of a command that succeeds. Importing `subprocess` takes longer than fw's daemon to answer."""
+    variables = {**os.environ, MARK: OFF}  # for the programs that fw runs
     if sys.platform == "win32":
-        return ask_on_windows(command, folder)
+        return ask_on_windows(command, folder, variables)
     import select
     import time
 
@@ -178,7 +206,7 @@ def ask_fw(command: "list[str]", folder: str) -> bytes:
             os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
             for descriptor in (0, 1):  # in case it was closed, and is its own duplicate
                 os.set_inheritable(descriptor, True)
-            os.execv(command[0], command)  # noqa: S606
+            os.execve(command[0], command, variables)  # noqa: S606
         except OSError as error:
             warn(f"cannot run {command[0]} ({error.strerror})", "reinstall it, then run `fw integrate python` again")
         finally:
@@ -201,13 +229,13 @@ def ask_fw(command: "list[str]", folder: str) -> bytes:
         os.close(reader)
 
 
-def ask_on_windows(command: "list[str]", folder: str) -> bytes:
+def ask_on_windows(command: "list[str]", folder: str, variables: "dict[str, str]") -> bytes:
     import subprocess
 
     flags = 0 if sys.stderr else getattr(subprocess, "CREATE_NO_WINDOW", 0)  # pythonw has no console
     try:
         return subprocess.check_output(
-            command, cwd=folder, stdin=subprocess.DEVNULL, timeout=TIMEOUT, creationflags=flags
+            command, cwd=folder, env=variables, stdin=subprocess.DEVNULL, timeout=TIMEOUT, creationflags=flags
         )
     except subprocess.CalledProcessError:
         return b""
@@ -222,22 +250,10 @@ def warn(reason: str, hint: str) -> None:
 
 
 class ChildGuard:
-    """Makes `Popen` start an installer without the loaded variables. As a finder, it waits for `subprocess`."""
+    """Makes `Popen` start an install without the loaded variables. As a finder, it waits for `subprocess`."""
 
     def __init__(self) -> None:
-        mark = os.environ[MARK].upper() if os.name == "nt" else os.environ[MARK]
-        # Each is NAME:TAG if fw would deliver the same value again, and else NAME.
-        self.entries = {entry.partition(":")[0]: entry for entry in (*mark.split(","), MARK)}
-        # A variable that is not set yet may be built from a secret when the program loads .env.
-        self.loaded = {variable: os.environ.get(variable) for variable in self.entries}
-        self.node_options = os.environ.get("NODE_OPTIONS", "")
-
-    def drop_loaded(self) -> None:
-        """Hide the loaded variables from this program, which is an installer."""
-        kept = self.hide_secrets(dict(os.environ), list(self.loaded))
-        for variable in self.loaded:
-            os.environ.pop(variable, None)
-        os.environ.update(kept)
+        self.loaded = {variable.upper() for variable in list_loaded()}  # Windows ignores case
 
     def install(self) -> None:
         if "subprocess" in sys.modules:
@@ -279,97 +295,16 @@ class ChildGuard:
 
     def withhold_variables(self, options: "dict[str, Any]") -> None:
         """Change the ``env`` among the arguments of `Popen`."""
-        import re
-
         kinds = (str, bytes, os.PathLike)
         words: Any = options.get("args")
         if isinstance(words, kinds) or not hasattr(words, "__iter__"):
             words = [words]
         elif iter(words) is words:  # it can be read only once
             words = options["args"] = list(words)
-        line = " ".join(os.fsdecode(word) for word in (*words, options.get("executable")) if isinstance(word, kinds))
-        names = (os.path.normcase(os.path.basename(word)) for word in re.split(r"[\s\"'`;&|()<>]+", line))
-        given = os.environ if options.get("env") is None else options["env"]
-        variables = {os.fsdecode(variable): os.fsdecode(value) for variable, value in given.items()}
-        withheld = [variable for variable in self.loaded if not self.is_own_value(variable, variables.get(variable))]
-        if any(map(is_installer, names)):
-            options["env"] = self.keep_node_hook(self.hide_secrets(variables, withheld))
-        elif variables.get(MARK) == self.loaded[MARK] and len(withheld) < len(self.loaded):
-            options["env"] = {**variables, MARK: ",".join(self.entries[variable] for variable in withheld)}
-
-    def keep_node_hook(self, variables: "dict[str, str]") -> "dict[str, str]":
-        """The program below a launcher has to ask again, even if the launcher is given other options."""
-        import re
-
-        hook = re.search(NODE_OPTION_PATTERN, self.node_options)
-        options = variables.get("NODE_OPTIONS", "")
-        if hook is None or hook[0] in options or variables.get(MARK) == OFF:
-            return variables
-        return {**variables, "NODE_OPTIONS": f"{hook[0]} {options}".rstrip()}
-
-    def is_own_value(self, variable: str, value: "str | None") -> bool:
-        """Whether the program, or its dotenv loader, has set a value that has no secret in it."""
-        if variable == MARK:
-            return value == OFF
-        if not value or value == self.loaded[variable]:
-            return False
-        return not any(secret and remove_escapes(secret) in remove_escapes(value) for secret in self.loaded.values())
-
-    def hide_secrets(self, variables: "dict[str, str]", withheld: "list[str]") -> "dict[str, str]":
-        """Drop the withheld variables that are as fw delivered them, and seal the others.
-
-        Otherwise `uv run alembic`, given a test database, would lose it and ask for the real one. The format is that of
-        project/start_hooks/sealing.py.
-        """
-        from hashlib import sha256
-
-        key = read_key()
-        kept = {variable: value for variable, value in variables.items() if variable not in withheld}
-        for variable in variables.keys() - kept.keys() - {MARK}:
-            plain = os.fsencode(variables[variable])
-            tag = sha256(key + plain).digest()[:TAG_BYTES]
-            if tag.hex() != self.entries[variable].partition(":")[2].lower():
-                kept[variable] = seal_value(plain, tag, key) if plain else ""
-        cleared = {variable for variable in withheld if kept.get(variable) == ""}
-        if MARK in variables:  # an environment without it is a new one, and has lost nothing
-            cleared.update(filter(self.was_set, self.entries.keys() - variables.keys()))
-        if cleared:
-            cleared.update(variables.get(CLEARED, "").split(","))
-            kept[CLEARED] = ",".join(sorted(cleared - {""}))
-        return kept | self.restore_references(variables)
-
-    def was_set(self, variable: str) -> bool:
-        return ":" in self.entries[variable] or bool(self.loaded[variable])
-
-    def restore_references(self, variables: "dict[str, str]") -> "dict[str, str]":
-        """Return the reference for each secret that was read from a dotenv file. It says from which file."""
-        import re
-
-        references = {}
-        for reference, secret in self.loaded.items():
-            match = re.fullmatch(REFERENCE_PATTERN, reference)
-            if match and secret:
-                references[match[1], remove_escapes(secret)] = reference
-        keys = {variable: (variable.upper(), remove_escapes(value)) for variable, value in variables.items()}
-        return {variable: f"${{{references[key]}}}" for variable, key in keys.items() if key in references}
-
-
-def seal_value(plain: bytes, tag: bytes, key: bytes) -> str:
-    from hashlib import pbkdf2_hmac
-
-    stream = pbkdf2_hmac("sha256", key, tag, 1, len(plain) + 1)  # the length must not be 0
-    encrypted = bytes(byte ^ mask for byte, mask in zip(plain, stream, strict=False))
-    return f"${{FW_SEALED_{(tag + encrypted).hex()}}}"
-
-
-def read_key() -> bytes:
-    try:
-        with open(os.path.join(os.path.dirname(RECORD), "hook", "key"), "rb") as file:
-            return file.read()
-    except OSError:
-        return os.urandom(32)  # fw then says that it cannot decrypt the values
-
-
-def remove_escapes(value: str) -> str:
-    """fw escapes a value for a loader that would expand it."""
-    return value.replace("\\", "")
+        if options.get("shell") or isinstance(options.get("args"), str):  # on Windows, text is a command line
+            words = ["-c", *words]
+        if is_install([os.fsdecode(word) for word in words if isinstance(word, kinds)]):
+            given = os.environ if options.get("env") is None else options["env"]
+            variables = {os.fsdecode(variable): value for variable, value in given.items()}
+            options["env"] = {name: variables[name] for name in variables if name.upper() not in self.loaded}
+            options["env"][MARK] = OFF

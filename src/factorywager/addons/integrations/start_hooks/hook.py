@@ -31,6 +31,9 @@ class StartHook(Protocol):
 
     def install_hook(self, session: Session, places: Sequence[str]) -> HookChange: ...
 
+    def update_hooks(self) -> None:
+        """Rewrite the hooks that another version has installed. Each still calls the same `fw`."""
+
     def remove_hook(self, session: Session, places: Sequence[str]) -> HookChange: ...
 
     def list_states(self, session: Session) -> list[IntegrationState]: ...

@@ -15,16 +15,21 @@ from ....model.paths import get_current_directory
 from ....model.ref import escape_text
 from ....project.location import may_have_project
 from ....project.start_hooks.checkouts import is_in_own_checkout
-from ....project.start_hooks.node_hook import format_settings_line, has_shell_hook, is_node_hook_broken, read_node_hook
-from ....project.start_hooks.sealing import load_sealing_key
-from ....project.start_hooks.switches import MARK, format_node_option, is_node_hook_on, locate_node_hook
+from ....project.start_hooks.node_hook import (
+    format_settings_line,
+    has_shell_hook,
+    is_node_hook_broken,
+    read_node_hook,
+    read_node_program,
+)
+from ....project.start_hooks.switches import CARRIED, MARK, format_node_option, is_node_hook_on, locate_node_hook
 from ....system.files.private import make_private_directory
 from ....system.files.store_changes import mark_change
 from ....system.files.writing import write_atomically
 from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
+from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, QUOTING_PATTERN, TEST_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,7 +40,7 @@ _ANSWER_SECONDS: Final = 30  # after which a program starts without its secrets
 _REPAIR: Final = "run `fw integrate node`"
 # Scripts for `node -e`, which get the hook's path.
 _IS_PRELOADED: Final = "process.exitCode = require.cache[require.resolve(process.argv[1])]?.exports.loadSecrets ? 0 : 1"
-_ASK: Final = f"require(process.argv[1]).loadSecrets('.'); process.exitCode = process.env.{MARK} === 'off' ? 1 : 0"
+_ASK: Final = f"require(process.argv[1]).loadSecrets('.'); process.exitCode = process.env.{MARK} === 'on' ? 0 : 1"
 _SHELL_LINES: Final = {
     "bash": ("~/.bashrc", 'eval "$(fw hook bash)"'),
     "zsh": ("~/.zshrc", 'eval "$(fw hook zsh)"'),
@@ -58,7 +63,6 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         result = "Would install the hook for Node." if files else "The hook for Node is already installed."
         return HookChange(files, [result, *_list_missing_steps(session)])
     make_private_directory(start_hooks_directory())
-    load_sealing_key()  # a program may start where the home directory is read-only
     _write_hook(script)
     has_node = _is_node_working()
     if has_node and (failure := _run_node(_IS_PRELOADED)):
@@ -80,6 +84,12 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         steps.append(f"From the next prompt, Node programs in {where} get its secrets without `fw run`.")
         steps.append("Installers, `node -e` and the interactive prompt do not.")
     return HookChange(files, [result, *steps])
+
+
+def update_hooks() -> None:
+    program = read_node_program()
+    if program and (script := _build_script(program)) != read_node_hook():
+        _write_hook(script)
 
 
 def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
@@ -127,9 +137,12 @@ def _reject_places(places: Sequence[str]) -> None:
 def _build_script(program: str) -> str:
     settings = {
         "program": program,
-        "mark": MARK,
-        "installers": INSTALLER_PATTERN,
+        "launchers": LAUNCHER_PATTERN,
+        "tests": TEST_WORDS,
         "events": INSTALL_EVENTS,
+        "install": INSTALL_PATTERN,
+        "quoting": QUOTING_PATTERN,
+        "carried": [setting.variable for setting in CARRIED],
         "seconds": _ANSWER_SECONDS,
     }
     template = Path(__file__).with_name("start.cjs").read_text(encoding="utf-8")

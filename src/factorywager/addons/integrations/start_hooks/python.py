@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import stat
 import sys
 from contextlib import suppress
 from importlib.resources import files
@@ -26,6 +25,8 @@ from ....project.start_hooks.python_hooks import (
     PythonHook,
     find_environment,
     is_environment,
+    is_hidden,
+    list_all_hooks,
     list_compiled_files,
     list_hook_files,
     list_python_hooks,
@@ -34,8 +35,6 @@ from ....project.start_hooks.python_hooks import (
     remove_python_hook,
     write_record,
 )
-from ....project.start_hooks.sealing import load_sealing_key
-from ....project.start_hooks.switches import MARK
 from ....system.files.private import remove
 from ....system.files.reading import read_regular_file
 from ....system.files.writing import check_can_write, write_atomically
@@ -43,7 +42,7 @@ from ....system.processes import Command, RunProcess, find_program
 from ....system.repositories import list_search_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .installers import INSTALL_EVENTS, INSTALLER_PATTERN
+from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, QUOTING_PATTERN, TEST_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -66,6 +65,11 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     if not start_hooks_directory():
         raise PlatformError("the hook needs a home directory", hint="set HOME")
     version, site_packages = _describe_environment(environment)
+    if os.path.isdir(site_packages) and is_hidden(site_packages):
+        raise PlatformError(
+            f"Python would ignore the hook, because the files in {format_path(environment)} are hidden, as iCloud does",
+            hint="name the environment `venv`, or move the project out of iCloud",
+        )
     before = None
     with suppress(CorruptError):  # it is written again
         before = read_record(locate_record(environment))
@@ -86,7 +90,16 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     if not (changed or is_recorded):
         return HookChange([], [f"The hook is already set up in {shown}."])
     result = f"Programs that {shown} runs in this project now get its secrets."
-    return HookChange(changed, [result, "Installers, `python -c`, `python < FILE` and the interactive prompt do not."])
+    exceptions = "Installers, `python -c`, `python < FILE` and the interactive prompt do not."
+    return HookChange(changed, [result, exceptions, "If you create the environment again, run `fw setup`."])
+
+
+def update_hooks() -> None:
+    for hook in list_all_hooks():
+        path = os.path.join(hook.site_packages, f"{MODULE}.py")
+        contents = _build_files(hook, _OLDEST)[path]
+        if hook.has_files and not _has_contents(path, contents):
+            _write_files(hook, {path: contents})
 
 
 def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
@@ -224,13 +237,15 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
 def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
     """Return the contents of each file. The module is first, as the others need it."""
     # The letters with which each alternative starts.
-    prefixes = re.findall(r"(?<=[(|])(?:\w(?![?*]))+", INSTALLER_PATTERN)
+    prefixes = re.findall(r"(?<=[(|])(?:\w(?![?*]))+", LAUNCHER_PATTERN)
     settings = {
         "RECORD": locate_record(hook.environment),
-        "MARK": MARK,
-        "INSTALLER_PATTERN": INSTALLER_PATTERN,
-        "INSTALLER_PREFIXES": tuple(map(str.lower, prefixes) if os.name == "nt" else prefixes),
-        "INSTALL_EVENTS": tuple(INSTALL_EVENTS),
+        "LAUNCHER_PATTERN": LAUNCHER_PATTERN,
+        "LAUNCHER_PREFIXES": tuple(map(str.lower, prefixes) if os.name == "nt" else prefixes),
+        "TEST_WORDS": TEST_WORDS,
+        "INSTALL_EVENTS": INSTALL_EVENTS,
+        "INSTALL_PATTERN": INSTALL_PATTERN,
+        "QUOTING_PATTERN": QUOTING_PATTERN,
     }
     template = files(__package__).joinpath(f"{MODULE}.py").read_text("utf-8")
     texts = {
@@ -244,20 +259,22 @@ def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
 
 def _has_contents(path: str, contents: bytes) -> bool:
     try:
-        is_hidden = getattr(os.stat(path), "st_flags", 0) & stat.UF_HIDDEN  # Python skips a hidden .pth file
-        return not is_hidden and read_regular_file(path, len(contents) + 1) == contents
+        return not is_hidden(path) and read_regular_file(path, len(contents) + 1) == contents
     except OSError:
         return False
+
+
+def _write_files(hook: PythonHook, contents: dict[str, bytes]) -> None:
+    for path, raw in contents.items():
+        write_atomically(path, raw, 0o644)
+    for path in list_compiled_files(hook.site_packages):  # Python compares only the size, and the time in seconds
+        remove(path)
 
 
 def _write_hook(hook: PythonHook, contents: dict[str, bytes], *, is_new: bool) -> None:
     """Write the files and the record, and check that Python runs the hook. A new one that fails is removed."""
     write_record(hook)
-    load_sealing_key()  # a program may start where the home directory is read-only
-    for path, raw in contents.items():
-        write_atomically(path, raw, 0o644)
-    for path in list_compiled_files(hook.site_packages):  # Python compares only the size, and the time in seconds
-        remove(path)
+    _write_files(hook, contents)
     if (problem := check_hook(hook.environment)) is not None:
         if is_new:
             remove_python_hook(hook, hook.checkouts[-1])

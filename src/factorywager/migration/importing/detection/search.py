@@ -14,16 +14,14 @@ from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script, may_be_program
 from .containers import find_compose_uses
 from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
+from .node_options import list_overwriting_files, overwrites_options
 from .paths import SourceFile
 from .tree import Caveat, LoaderUse, RepositoryTree, decode_text, join_paths
 
 _BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
 _NOT_LIBRARY: Final = re.compile(r"(?i)config\.\w+$|test|spec|e2e|script|seed|migrat|example")
 _NEEDS_NO_PRELOAD: Final = re.compile(r"\s(?:next|nux[ti]|astro|vite|react-scripts|tsc|tsup|eslint|prettier)(?:\s|$)")
-_SETS_NODE_OPTIONS: Final = re.compile(r"""\bNODE_OPTIONS=("[^"]*"|'[^']*'|\S*)""")
-_NODE_OPTIONS: Final = (
-    "NODE_OPTIONS is overwritten by a script in {package}, so that script may not get the secrets from {{file}}"
-)
+_NODE_OPTIONS: Final = "{package} overwrites NODE_OPTIONS, so a script may not get the secrets from {{file}}"
 
 
 def find_uses(tree: RepositoryTree) -> list[LoaderUse]:
@@ -113,16 +111,20 @@ def _find_bun_uses(tree: RepositoryTree, packages: list[PackageManifest]) -> Ite
 def _add_node_options_caveats(
     tree: RepositoryTree, uses: list[LoaderUse], packages: list[PackageManifest]
 ) -> list[LoaderUse]:
-    """Mark the loaders that depend on the preload where a script drops it."""
+    """Mark the loaders that depend on the preload where a script or a package manager drops it."""
     dropping = {
-        package.folder: make_relative_path(package.path, tree.top).replace("{", "{{").replace("}", "}}")
+        package.folder: path for package in packages for path in list_overwriting_files(package.folder, tree.read_text)
+    }
+    dropping |= {
+        package.folder: package.path
         for package in packages
         for line in package.scripts
-        if any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(line))
+        if overwrites_options(line, has_hook=False)
         and (re.search("dotenv|env-cmd", line) or not _NEEDS_NO_PRELOAD.search(line))
     }
     for index, use in enumerate(uses):
         package = next(filter(None, map(dropping.get, tree.list_parents(os.path.dirname(use.evidence)))), None)
         if package and use.loader not in ("", "foreman") and LOADERS[use.loader].preloadable and not use.caveat:
-            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=package), reference_pattern="."))
+            shown = make_relative_path(package, tree.top).replace("{", "{{").replace("}", "}}")
+            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=shown), reference_pattern="."))
     return uses

@@ -1,0 +1,30 @@
+"""Find what overwrites ``NODE_OPTIONS``, and so drops the Node hook and the preload that expands references."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable
+from typing import Final
+
+_ASSIGNMENT: Final = re.compile(r"""\bNODE_OPTIONS=((?:"[^"]*"|'[^']*'|[^\s"';&|])*)""")
+_CROSS_ENV: Final = re.compile(r"\bcross-env(?:-shell)? +(?:\w+=\S* +)*$")
+# npm and pnpm give every script this value.
+_SETTINGS: Final = {
+    ".npmrc": re.compile(r"(?m)^[ \t]*node-options[ \t]*=(?!.*\$\{NODE_OPTIONS).*\w"),
+    "pnpm-workspace.yaml": re.compile(r"(?m)^nodeOptions:(?!.*\$\{NODE_OPTIONS).*\w"),
+}
+
+
+def overwrites_options(script: str, *, has_hook: bool) -> bool:
+    """With the Node hook, an assignment by cross-env does no harm: it has the secrets, and passes them on."""
+    return any(
+        "NODE_OPTIONS" not in match[1] and not (has_hook and _CROSS_ENV.search(script[: match.start()]))
+        for match in _ASSIGNMENT.finditer(script)
+    )
+
+
+def list_overwriting_files(folder: str, read_text: Callable[[str], str]) -> list[str]:
+    """Return the package managers' files in a folder that overwrite the variable."""
+    patterns = {os.path.join(folder, name): pattern for name, pattern in _SETTINGS.items()}
+    return [path for path, pattern in patterns.items() if pattern.search(read_text(path))]
