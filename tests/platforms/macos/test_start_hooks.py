@@ -58,7 +58,6 @@ def test_only_a_script_that_has_read_the_file_causes_a_warning(mac: Mac, shop: P
     (shop / "package.json").write_text('{"scripts": {"start": "node --env-file=.env app.js"}}')
     (shop / "app.js").write_text("console.log(process.env.API_TOKEN, process.env.PORT);")
     (shop / "start.sh").write_text("#!/bin/sh\nset -a\n. ./.env\nnode app.js\n")
-    (shop / ".env.test").write_text("API_TOKEN=test\n")  # so .env gets a reference, which a script can export
     plaintext = _read(mac, "node --env-file=.env app.js")
     _read(mac, "fw import --yes; fw integrate node")
     prompt = 'eval "$(fw hook bash --update)"'
