@@ -132,6 +132,7 @@ def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: 
         if os.path.isabs(local_app_data):
             return ensure_unredirected_folder(local_app_data)
         return home and choose_folder_in_profile(home)
+    base: str | None
     if sys.platform == "darwin":
         base = home and f"{home}/Library/{macos_subdir}"
     else:
