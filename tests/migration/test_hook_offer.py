@@ -89,6 +89,7 @@ _STARTS = {
     "Node hook broken": (_NODE, "broken-node", True, "node"),
     "no shell hook": (_NODE, "node no-shell-hook", True, None),
     "script drops the hook": (build_package(dev=_DROPS), "node", True, None),
+    ".npmrc drops the hook": (_NODE | {".npmrc": "node-options=--no-warnings\n"}, "node", True, None),
     "another loader": (_NODE | _COMPOSE, "node", True, None),
     "Node without a loader": ({"package.json": '{"scripts": {"dev": "node a"}}'} | _PYTHON, "node python", True, None),
     "Python has no environment": (_NODE | _PYTHON, "node", True, None),
@@ -205,6 +206,34 @@ def test_script_that_drops_the_node_hook_is_found(
     checkout.write(build_package(**scripts))
     assert drops_node_hook("npm run dev", [str(checkout.root)]) == is_dropped
     assert len(list(describe_overwritten_options([str(checkout.root)]))) == (is_dropped or "build" in scripts)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "is_dropped"),
+    [
+        (".npmrc", "fund=false\r\n node-options = --no-warnings\r\n", True),
+        ("~/.npmrc", "node-options=--no-warnings", True),
+        ("pnpm-workspace.yaml", 'nodeOptions: "--no-warnings"', True),
+        (".npmrc", "node-options=${NODE_OPTIONS} --no-warnings\n; node-options=--old\nnode-options=\n", False),
+        ("pnpm-workspace.yaml", 'nodeOptions: "${NODE_OPTIONS:- } --no-warnings"', False),
+    ],
+)
+def test_setting_that_drops_the_node_hook_is_found(checkout: Checkout, name: str, text: str, is_dropped: bool) -> None:
+    Path(name).expanduser().write_text(text)
+    assert len(list(describe_overwritten_options([str(checkout.root)]))) == is_dropped
+
+
+def test_integrate_says_that_tests_get_the_secrets(shop: CommandLine) -> None:
+    assert ".env.test" in shop("integrate", "node", "--dry-run").err
+
+
+@pytest.mark.parametrize("options", [(), ("--dry-run",)])
+def test_undo_ends_allow_shell_but_keeps_the_permission(shop: CommandLine, options: tuple[str, ...]) -> None:
+    write(shop, _ENV | _NODE | {"factorywager.toml": '[project]\nname = "shop"\n'})
+    for words in (("import", "--yes"), ("allow", "--shell"), ("import", "--undo", *options)):
+        assert shop(*words).status == 0
+    (record,) = Path.home().glob(".local/state/factorywager/allowed/*")
+    assert json.loads(record.read_text()).keys() & {"shell", "digests"} == {"digests", *(["shell"] if options else [])}
 
 
 def test_hook_is_certain_only_for_programs_of_its_runtime() -> None:

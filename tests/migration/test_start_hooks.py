@@ -106,7 +106,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     shell.type("VIRTUAL_ENV_DISABLE_PROMPT=1 . .venv/bin/activate")
     imported = shell.type("fw import", [MOVE, YES])
     assert (imported.status, find_start(imported.text)) == (0, "python main.py")
-    assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]")
+    assert imported.text.index("Moved 1 secret") < imported.text.index(".env.test") < imported.text.index("[y/N]")
+    assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
     assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
     assert gets_secret(user)

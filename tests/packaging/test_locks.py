@@ -98,6 +98,7 @@ def test_scripts_install_nothing_without_hashes() -> None:
         ("tests/harness/peers/hosts/vercel-newest", "bun.lock"),
         ("tests/harness/peers/hosts/wrangler-minimum", "bun.lock"),
         ("tests/harness/peers/hosts/wrangler-newest", "bun.lock"),
+        ("tests/harness/peers/dev-servers", "bun.lock"),
         ("tests/harness/peers/loaders", "bun.lock"),
         ("tests/harness/peers/starters", "bun.lock"),
         ("tests/addons/integrations/versions", "bun.lock"),

@@ -328,6 +328,17 @@ def test_a_secret_that_was_emptied_below_a_hook_stays_empty(blog):
     assert (done.err, b"\0API_KEY=" in b"\0" + done.out) == ("", False)
 
 
+def test_a_secret_that_was_removed_below_a_hook_stays_removed(shop):
+    given = ask(shop)
+    assert given.pop("DATABASE_URL") == URL
+    assert "DATABASE_URL" not in ask(shop, **given)
+    assert "DATABASE_URL" in ask(shop, **given | {LOADED: ""})
+    shop.directory = shop.home / "blog"
+    write(shop, {".env": f"DATABASE_URL={URL}\n"})
+    shop.do("import --yes")
+    assert "DATABASE_URL" in ask(shop, **given)
+
+
 def test_the_profile_reaches_only_a_task_of_turborepo_by_its_copy(blog):
     copied = {"TURBO_FACTORYWAGER_PROFILE": "production"}
     assert ask(blog, **copied, TURBO_HASH="1")["API_KEY"] == OTHER_KEY

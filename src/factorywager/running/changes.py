@@ -15,8 +15,14 @@ from ..cli.output import STDOUT, describe_error
 from ..cli.project import current
 from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
 from ..model.home import start_hooks_directory
-from ..model.settings import BROKER, BROKER_ENV, PREFIX, is_behind_broker
-from ..project.delivery_record import KIND_EXPECTED, KIND_SETTING, describe_choice, encode_delivery_record
+from ..model.settings import BROKER, BROKER_ENV, DELIVERED_VARIABLE, PREFIX, is_behind_broker
+from ..project.delivery_record import (
+    KIND_EXPECTED,
+    KIND_SETTING,
+    describe_choice,
+    encode_delivery_record,
+    read_delivery_record,
+)
 from ..project.dotenv.preload import PRELOAD, build_node_options
 from ..project.start_hooks.checkouts import is_own_project
 from ..project.start_hooks.switches import (
@@ -28,6 +34,7 @@ from ..project.start_hooks.switches import (
     PRELOAD_VARIABLE,
     format_node_option,
     is_node_hook_on,
+    list_loaded,
 )
 from ..system.proc_stat import read_proc_stat
 from .empty_variables import describe_script_readers
@@ -88,6 +95,8 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
     for warning in describe_script_readers(current.resolver(session), commands):
         session.output.warning(warning)
     child = _build_environment(session, plan, describe_choice(manifest, session.settings))
+    for name in _list_removed(child, manifest.service):
+        child.pop(name, None)
     # The program may use the library, which needs the caller's own settings.
     removed = [name for name in parent if name not in child and not name.startswith(PREFIX.encode())]
     changed = {name: value for name, value in child.items() if parent.get(name) != value and name != MARK.encode()}
@@ -148,6 +157,14 @@ def _build_environment(session: Session, plan: RunPlan, choice: str) -> dict[byt
     inherited = child.get(LOADED.encode(), LOADED.encode()).split(b",")
     child[LOADED.encode()] = b",".join(sorted({*secrets, *declared.loader_secrets, *completed, *inherited}))
     return child | completed | _move_preload(os.fsdecode(child.get(b"NODE_OPTIONS", b"")))
+
+
+def _list_removed(child: Mapping[bytes, bytes], service: str) -> list[bytes]:
+    """Return the secrets that an outer program got from its hook and has removed, as it may for its tests."""
+    absent = {*list_loaded(os.environ)} - os.environ.keys()
+    values = {name: os.fsdecode(child.get(os.fsencode(name), b"")) for name in absent}
+    record = read_delivery_record({**values, DELIVERED_VARIABLE: os.environ.get(DELIVERED_VARIABLE, "")})
+    return [os.fsencode(name) for name, (_, owner, _, _) in record.items() if owner == service]
 
 
 def _move_preload(options: str) -> dict[bytes, bytes]:

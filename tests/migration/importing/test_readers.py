@@ -237,7 +237,8 @@ def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loade
             "pyproject.toml limits",
         ),
         ({"a.go": "godotenv.Overload()"}, "godotenv", "a.go lets .env override"),
-        ({"package.json": package("dotenv", dev="NODE_OPTIONS=--inspect node .")}, "dotenv", "NODE_OPTIONS"),
+        ({"package.json": package("dotenv", dev="NODE_OPTIONS=--inspect node .")}, "dotenv", "package.json overwrites"),
+        ({"package.json": package("dotenv"), ".npmrc": "node-options=--inspect"}, "dotenv", ".npmrc overwrites"),
     ],
 )
 def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, str], loader: str, caveat: str) -> None:

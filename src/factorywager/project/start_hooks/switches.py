@@ -19,7 +19,7 @@ CARRIED: Final = (PROFILE, STORE)  # the Node hook copies each setting's variabl
 
 TESTS_NOTICE: Final = (
     "Tests get the secrets too, even if they never load .env. "
-    "To keep one from them, such as DATABASE_URL, give it another value in .env.test."
+    "To keep one from such tests, for example DATABASE_URL, give it another value in .env.test."
 )
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness.deployment.node_clis import install_node_packages
 from harness.parts import require
+from harness.python_hook import create_environment
 from rules.user import User
 
 PEERS = Path(__file__).parents[3] / "harness/peers"
@@ -56,9 +57,9 @@ def install_starters():
     return install_node_packages(PEERS / "starters")
 
 
-def link_starters(folder):
+def link_starters(folder, packages="starters"):
     """Give a project the locked packages. Bundlers reject a node_modules that is a symbolic link."""
-    source = install_starters()
+    source = install_node_packages(PEERS / packages)
     is_same_disk = source.stat().st_dev == folder.stat().st_dev
     subprocess.run(["cp", "-al" if is_same_disk else "-a", source, folder], check=True)
 
@@ -80,6 +81,17 @@ class NodeUser(User):
         self.shell("git init -q")
         self.do("import --yes")
         return self.directory
+
+    def create_project(self, name, files, *, imports=""):
+        """Create a repository with a virtual environment, and stay in it. Without imports, it is a plaintext twin."""
+        self.directory = self.home / name
+        write_files(self.directory, {".gitignore": "node_modules\n.venv\n.env*\n", **files})
+        create_environment(self.directory / ".venv")
+        self.env |= {"PATH": f"{self.directory}/.venv/bin:{self.env['PATH']}", "UV_OFFLINE": "1", "UV_NO_CACHE": "1"}
+        self.shell("git init -q; git add -A; git commit -qm plaintext; git branch old")
+        for line in (f"import --yes {imports}", "integrate node", "integrate python") if imports else ():
+            self.do(line)
+        return self
 
     def import_app(self, name="shop", files=()):
         package = format_package(name, dependencies={"dotenv": "*"}, scripts={"dev": "node app.js"})

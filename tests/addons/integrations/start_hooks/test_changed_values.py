@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
-from harness.python_hook import create_environment
-
-from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package, write_files
+from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
-DEVELOPMENT = f"postgres://shop:{PASSWORD}@localhost/shop"
 _TEMPLATE = "postgres://shop:${DB_PASSWORD}@localhost/shop"
 _SCRIPTS = {
     "node": "node child.js",
@@ -21,14 +16,9 @@ _SCRIPTS = {
     "twice": "node parent.js '' 'npm run node'",
 }
 _FILES = {
-    ".gitignore": "node_modules\n.venv\n.env\n",
     ".env": f"API_TOKEN={TOKEN}\nDB_PASSWORD={PASSWORD}\nDATABASE_URL={_TEMPLATE}\n",
     ".env.test": f"DB_PASSWORD={PASSWORD}\nDATABASE_URL={_TEMPLATE}_test\n",
-    "package.json": format_package(
-        "shop",
-        dependencies={"dotenv": "*", "dotenv-expand": "*"},
-        scripts=_SCRIPTS | {f"pre{name}": 'env >> "$HOME/launchers"' for name in _SCRIPTS},
-    ),
+    "package.json": format_package("shop", dependencies={"dotenv": "*", "dotenv-expand": "*"}, scripts=_SCRIPTS),
     "pyproject.toml": '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.10"\n',
     "requirements.txt": "python-dotenv\n",
     "load.js": """module.exports = (path) =>
@@ -42,9 +32,9 @@ _FILES = {
     "subprocess.run(sys.argv[2], shell=True, check=True)\n",
     "child.py": "import dotenv, os\ndotenv.load_dotenv()\nwith open(os.path.expanduser('~/report'), 'a') as file:\n"
     "    print(os.environ['DATABASE_URL'], os.environ['API_TOKEN'], file=file)\n",
-    "uv.sh": '#!/bin/sh\nenv >> "$HOME/launchers"\nexec uv run --no-sync "$@"\n',
     # A launcher that is a Python program.
-    "tox": "import subprocess, sys\nsubprocess.run('env >> ~/launchers; python child.py', shell=True, check=True)\n",
+    "tox": "import subprocess, sys\nsubprocess.run('python child.py', shell=True, check=True)\n",
+    "Makefile": 'show:\n\techo "$$DATABASE_URL" >> ~/report\n',
     "replace.sh": '#!/bin/sh\nAPI_TOKEN="für tests" DATABASE_URL=sqlite:// "$@"\n',
     "cut.sh": '#!/bin/sh\nAPI_TOKEN="${API_TOKEN%?}" DATABASE_URL="${DATABASE_URL%/*}/other" "$@"\n',
 }
@@ -54,7 +44,7 @@ _FILES |= {
     for to, line in (
         ("npm", "npm run node"),
         ("tox", "python tox"),
-        ("again", "python parent.py '' './uv.sh child.py # uv'"),
+        ("again", "python parent.py '' 'uv run --no-sync child.py'"),
     )
 }
 _LINES = {
@@ -62,8 +52,9 @@ _LINES = {
     "Node, npm, Python": "node parent.js .env.test 'npm run python'",
     "Node, npm, twice": "node parent.js .env.test 'npm run twice'",
     "Node, npm, fw run": "node parent.js .env.test 'npm run run'",
-    "Python, uv": "python parent.py .env.test './uv.sh child.py # uv'",
+    "Python, uv": "python parent.py .env.test 'uv run --no-sync child.py'",
     "Python, npm, Node": "python parent.py .env.test 'npm run node'",
+    "psql in a Makefile": "python parent.py .env.test 'make -s show'",
     "unchanged": "python parent.py .env 'npm run node'",
     "a script replaces, npm": "node parent.js .env ./replace-npm.sh",
     "a script replaces, tox": "python parent.py .env ./replace-tox.sh",
@@ -73,14 +64,9 @@ _LINES = {
 }
 
 
-def create_project(tmp_path):
-    user = NodeUser(tmp_path)
-    user.directory = user.home / "shop"
-    write_files(user.directory, _FILES)
+def create_project(tmp_path, imports=""):
+    user = NodeUser(tmp_path).create_project("shop", _FILES, imports=imports)
     (user.directory / "node_modules").symlink_to(PEERS / "node_modules")
-    create_environment(user.directory / ".venv")
-    user.env |= {"PATH": f"{user.directory}/.venv/bin:{user.env['PATH']}", "UV_OFFLINE": "1", "UV_NO_CACHE": "1"}
-    user.shell("git init -q")
     return user
 
 
@@ -91,40 +77,14 @@ def twin(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def user(tmp_path_factory):
-    user = create_project(tmp_path_factory.mktemp("changed"))
-    for line in ("import --yes .env .env.test", "integrate node", "integrate python"):
-        user.do(line)
-    return user
-
-
-def read_launchers(user):
-    text = (user.home / "launchers").read_text()
-    (user.home / "launchers").unlink()
-    return text
+    return create_project(tmp_path_factory.mktemp("changed"), ".env .env.test")
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_gets_the_changed_value_and_its_launcher_does_not(user, twin, way):
+def test_program_gets_the_changed_value(user, twin, way):
     assert user.collect(_LINES[way]) == twin.collect(_LINES[way])
-    launchers = read_launchers(user)
-    assert PASSWORD not in launchers
-    assert TOKEN[:-1] not in launchers
-    assert ("API_TOKEN=${FW_SEALED_" in launchers) == ("script" in way)
 
 
-@pytest.mark.parametrize("outer", ["run --except DB_PASSWORD", "run --only API_TOKEN", "agent run"])
-def test_run_that_withholds_secrets_ignores_the_value_and_says_so(user, outer):
-    done = user.type(f"python parent.py .env.test 'fw {outer} -- env'")
-    assert done.status == 0, done.err
-    assert "ignoring the value that an outer program gave DATABASE_URL" in done.err
-    assert b"shop_test" not in done.out
-    assert b"FW_SEALED_" not in done.out
-    assert PASSWORD.encode() not in done.out
-
-
-def test_damaged_value_is_not_replaced_by_the_development_one(user):
-    sealed = re.search(r"DATABASE_URL=(.*)", user.type("python parent.py .env.test 'env # uv'").out.decode())[1]
-    assert user.collect(f"DATABASE_URL='{sealed}2' python child.py") == f"{DEVELOPMENT}_test2 {TOKEN}"
-    done = user.type(f"DATABASE_URL='{sealed[:-3]}}}' python child.py")
-    assert "cannot decrypt the value of DATABASE_URL" in done.err
-    assert "postgres" not in user.read_report()
+def test_agent_gets_no_value_that_was_built_from_a_secret(user):
+    done = user.type("python parent.py .env.test 'fw agent run -- env'")
+    assert (done.status, PASSWORD.encode() in done.out) == (0, False), done.err

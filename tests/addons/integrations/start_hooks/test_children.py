@@ -25,7 +25,7 @@ _INSTALLS = [
     *("pipx install x", "pipenv sync", "poetry -C api install", "pdm update", "cargo install x", "composer require x"),
     *("cd web && npm install", "cd 'my web'; CI=1 yarn", "npm ci || npm install", "yarn 2>&1 | tee log", "yarn > log"),
     *("A='b c' env B=1 sudo -E nice time timeout 60s npm i", "exec corepack pnpm i", "npx -y pnpm install", "npm ci;"),
-    *('"/my tools/npm.cmd" install', "./node_modules/.bin/yarn", "\n  npm ci\n"),
+    *('"/my tools/npm.cmd" install', "./node_modules/.bin/yarn", 'cd .&&"uv" build', "\n  npm ci\n"),
     ["/my tools/npm", "--prefix", "my web", "install"],
     ["C:\\Program Files\\nodejs\\npm.CMD", "install"],
     ["/my app/bin/python", "-m", "pip", "install", "x; python_version < '4'"],

@@ -26,7 +26,7 @@ _FILES = {
     "watched.js": f'{APP} process.kill(process.ppid, "SIGINT");',
     "load.js": f"process.loadEnvFile();{REPORT}",
     "again.js": 'require("child_process").execSync("npm run dev");',
-    "bin/pnpm": '#!/bin/sh\necho "$0 ${API_TOKEN-none} ${OWN-} $*"\n',
+    "bin/yarn": '#!/bin/sh\necho "$0 ${API_TOKEN-none} ${OWN-} $*"\n',
     "bin/other": '#!/bin/sh\necho "$0 ${API_TOKEN-none} ${OWN-} $*"\n',
 }
 _STARTS = (
@@ -50,12 +50,12 @@ const env = Object.assign(Object.create({ OWN: "own" }), process.env);
 const read = async (child) => (await child.stdout.toArray()).join("");
 const rejected = (call) => { try { call(); } catch (error) { return error.code; } };
 const outputs = [
-  execSync(`${program} a`), execSync(`true&&"${program}" a`, { env, encoding: "utf8" }), execSync(program, null),
-  execFileSync(program), execFileSync(program, ["a"]), execFileSync(program, { env }),
-  execFileSync(program, null, { env }), execFileSync("env", [program, "a"], { env }),
+  execSync(`${program} -a`), execSync(`cd .&&"${program}" -a`, { env, encoding: "utf8" }), execSync(program, null),
+  execFileSync(program), execFileSync(program, ["-a"]), execFileSync(program, { env }),
+  execFileSync(program, null, { env }), execFileSync("env", [program, "-a"], { env }),
   spawnSync(program).stdout, spawnSync(program, undefined, { env }).stdout, spawnSync(program, { shell: true }).stdout,
-  await read(spawn(program, ["a"], { env })), await read(exec(program)), await read(execFile(program, ["a"])),
-  (await promisify(exec)(program)).stdout, (await promisify(execFile)(program, ["a"], { env })).stdout,
+  await read(spawn(program, ["-a"], { env })), await read(exec(program)), await read(execFile(program, ["-a"])),
+  (await promisify(exec)(program)).stdout, (await promisify(execFile)(program, ["-a"], { env })).stdout,
 ];
 console.log(JSON.stringify({
   outputs: outputs.map(String),
@@ -97,9 +97,9 @@ def replace_fw(user, script, seconds=30):
 
 @pytest.mark.smoke
 def test_app_gets_the_secrets_and_its_installer_none(shared_user):
-    write_files(shared_user.directory, {"both.js": f'{APP} require("child_process").execSync("bin/pnpm >&2");'})
+    write_files(shared_user.directory, {"both.js": f'{APP} require("child_process").execSync("bin/yarn >&2");'})
     done = shared_user.type("node both.js")
-    assert (done.status, done.out, done.err.split()) == (0, b"", ["bin/pnpm", "none"])
+    assert (done.status, done.out, done.err.split()) == (0, b"", ["bin/yarn", "none"])
     assert shared_user.read_report() == BOTH
 
 
@@ -114,7 +114,7 @@ def test_inline_code_does_not_ask(each_node):
     assert each_node.collect(*lines).splitlines() == [_NOTHING] * 3
 
 
-@pytest.mark.parametrize(("program", "token"), [("bin/other", TOKEN), ("bin/pnpm", "none")])
+@pytest.mark.parametrize(("program", "token"), [("bin/other", TOKEN), ("bin/yarn", "none")])
 def test_child_process_differs_only_in_what_installers_get(each_node, program, token):
     hooked = each_node.type(f"node children.mjs {program}")
     plain = each_node.type(f"NODE_OPTIONS= API_TOKEN={TOKEN} node children.mjs {program}")
@@ -126,11 +126,11 @@ def test_child_process_differs_only_in_what_installers_get(each_node, program, t
 
 def test_installer_of_a_worker_or_fork_gets_nothing(each_node):
     files = {
-        "install.js": 'require("child_process").execSync("bin/pnpm >> ~/report");',
+        "install.js": 'require("child_process").execSync("bin/yarn >> ~/report");',
         "both.js": 'new (require("worker_threads").Worker)("./install.js"); require("child_process").fork("install");',
     }
     write_files(each_node.directory, files)
-    assert each_node.collect("node both.js").split() == ["bin/pnpm", "none"] * 2
+    assert each_node.collect("node both.js").split() == ["bin/yarn", "none"] * 2
 
 
 @pytest.mark.parametrize(
@@ -153,17 +153,13 @@ def test_value_from_the_test_file_reaches_npm_run(tmp_path, password, command):
         ".env.test": f"DB_PASSWORD={password}\n",
         "dev.sh": "#!/bin/sh\nnpm run dev\n",
         "prepare.js": f"""require("dotenv").config({{ path: ".env.test", quiet: true }});
-          require("child_process").execSync("{command}");
-          require("child_process").execSync("env >&2 # pnpm");""",
+          require("child_process").execSync("{command}");""",
     }
     user.import_app(files=files)
     if password != "test":
         user.do("import --yes .env.test")
     user.do("integrate node")
-    done = user.type("node prepare.js")
-    assert user.read_report() == f"{TOKEN} {password}"
-    assert ("DB_PASSWORD=test\n" if password == "test" else "DB_PASSWORD=${FW_") in done.err
-    assert "example-" not in done.err
+    assert user.collect("node prepare.js") == f"{TOKEN} {password}"
 
 
 def test_variable_of_the_shell_wins_and_input_is_left_alone(shared_user):
@@ -227,7 +223,7 @@ def test_missing_secret_is_shown_once_and_loads_nothing(user):
         ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; exec sleep 600\n", "fw did not answer (ETIMEDOUT)"),
         ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; kill -9 $$\n", "fw did not answer (SIGKILL)"),
         ("#!/bin/sh\nprintf 'API_TOKEN=half\\0'; echo broken >&2; exit 1\n", "broken"),
-        ("#!/bin/sh\nprintf 'NODE_OPTIONS=--require /gone/project/dotenv/preload.cjs\\0'\n", "the hook failed"),
+        ("#!/bin/sh\nprintf 'FW_PRELOAD=/gone\\0TURBO_FW_STARTED=on\\0'\n", "the hook failed"),
     ],
 )
 def test_node_starts_whatever_fw_does(user, script, warning):

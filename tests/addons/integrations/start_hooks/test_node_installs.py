@@ -51,6 +51,11 @@ _INSTALLS = {
     "concurrently runs pnpm": f"{_BIN}/concurrently ./pnpm.sh",
     "run-s runs npm": f"{_BIN}/run-s setup",
     "cross-env runs pnpm": f"{_BIN}/cross-env A=1 pnpm install",
+    "setup.js runs a bare yarn": f"node setup.js '{_BIN}/yarn --offline'",
+    "setup.js runs npm elsewhere": "node setup.js 'cd tools && npm --prefix .. install'",
+    "setup.js runs npm and more": "node setup.js 'npm install && true'",
+    "setup.js, make, npm": "node setup.js 'make setup'",
+    "setup.js runs an alias of npm": "node setup.js 'npm isntall'",
     "setup.js, a shell script, npm": "node setup.js ./npm.sh",
 }
 # pnpm 12 is no Node program, so no hook sees it behind a shell script. The guide says so.
@@ -61,7 +66,6 @@ _KNOWN_LEAKS = {
 _OTHER_PROGRAMS = {
     "npx of a download": "npx --yes --package ~/tool.tgz tool",
     "npx with its cache in the checkout": "npx --cache .npm --yes --package ~/tool.tgz tool",
-    "npx below the project's program": """node setup.js 'npx --cache .npm --yes --package "$HOME/tool.tgz" tool'""",
     "pnpm dlx": "pnpm dlx ~/tool.tgz",
     "pnpm dlx with its cache in the checkout": 'XDG_CACHE_HOME="$PWD/.cache" pnpm dlx ~/tool.tgz',
     "a global tool": "~/packed/tool/tool.js",

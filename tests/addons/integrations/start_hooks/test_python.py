@@ -1,17 +1,25 @@
 """`fw integrate python`: which environment it changes, its undo, and that Python starts whatever goes wrong."""
 
 import json
+import os
 import re
 import shutil
+import stat
 import sys
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
+from factorywager.addons.integrations.start_hooks import python
 from factorywager.addons.integrations.start_hooks.python import _build_files, check_hook
+from factorywager.errors import PlatformError
+from factorywager.project.start_hooks import python_hooks
 from factorywager.project.start_hooks.python_hooks import PythonHook
 from harness.conda import install_programs
 from harness.python_hook import RECORD, TOKEN, PythonProject, create_environment
+from project.start_hooks.hook_files import plant_python_hook
 
 pytestmark = pytest.mark.external
 
@@ -61,6 +69,20 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
     assert "is not set up" in project.fw("integrate python --undo").err
 
 
+@pytest.mark.parametrize(("field", "flag"), [("st_flags", stat.UF_HIDDEN), ("st_file_attributes", 2)])
+def test_hidden_files_are_reported_and_refused(tmp_path, monkeypatch, field, flag):
+    """It imitates the flags of macOS and Windows."""
+    hook = plant_python_hook(tmp_path / ".venv", tmp_path)
+    monkeypatch.setattr(python, "current", Mock())
+    monkeypatch.setattr(python, "_describe_environment", lambda _: ([3, 13], hook.site_packages))
+    with monkeypatch.context() as patch:
+        patch.setattr(python_hooks, "os", Mock(wraps=os, path=os.path, stat=lambda _: SimpleNamespace(**{field: flag})))
+        assert not hook.has_files
+        with pytest.raises(PlatformError, match="hidden"):
+            python.install_hook(Mock(), [hook.environment])
+    assert hook.has_files
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("version", ["python310", "python315"])
 def test_oldest_and_newest_python(tmp_path, version):
@@ -68,7 +90,7 @@ def test_oldest_and_newest_python(tmp_path, version):
     project.do("integrate python")
     assert project.expect_secrets("python -W error app.py; python -m app") == ""
     project.write(".venv/bin/uv", f"#!{sys.executable}\n{RECORD}")
-    project.write("tasks.py", "import os, subprocess\nos.environ['API_TOKEN']\nsubprocess.run('uv')")
+    project.write("tasks.py", "import os, subprocess\nos.environ['API_TOKEN']\nsubprocess.run(['uv', 'sync'])")
     assert project.expect_no_secrets("python -W error tasks.py") == ""
     if version == "python315":  # it can read what later versions need, and then skips the .pth file
         start_file = project.site_packages / "factorywager_start.start"

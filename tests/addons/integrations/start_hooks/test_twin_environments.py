@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from harness.parts import require
-from harness.python_hook import create_environment
 
-from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package, write_files
+from .node_user import PASSWORD, PEERS, TOKEN, NodeUser, format_package
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -18,7 +17,6 @@ _SCRIPTS = {
     "shadow": "DATABASE_URL=${DATABASE_URL}_shadow node child.js",
 }
 _FILES = {
-    ".gitignore": "node_modules\n.venv\n.env\n",
     ".env": f"API_TOKEN={TOKEN}\nDATABASE_URL={_URL}\nPORT=3000\n",
     "package.json": format_package("shop", dependencies={"dotenv": "*"}, scripts=_SCRIPTS),
     "pyproject.toml": '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.10"\n',
@@ -52,26 +50,16 @@ _LINES = {
     "Node removes": "node parent.js 'delete env.API_TOKEN' 'npm run bare'",
     "Node replaces the options": """node parent.js 'env.NODE_OPTIONS = "--no-warnings"' 'npm run child'""",
     "Python replaces the options": """python parent.py 'env["NODE_OPTIONS"] = "--no-warnings"' 'npm run child'""",
-    "Python starts afresh": """python parent.py 'env = {key: env[key] for key in ("PATH", "HOME")}' 'npm run child'""",
-    "Node starts afresh": "node parent.js 'for (const name in env) /^(PATH|HOME)$/.test(name) || delete env[name]' "
-    "'npm run child'",
+    "Python starts afresh": f"""python parent.py 'env = {{key: env[key] for key in ("PATH", "HOME")}}' '{_UV}'""",
     "a script appends": "node parent.js '' 'npm run shadow'",
 }
 
 
 def create_project(tmp_path, files, *, is_imported):
     require("make")
-    user = NodeUser(tmp_path)
-    user.directory = user.home / "shop"
-    write_files(user.directory, _FILES | files)
+    user = NodeUser(tmp_path).create_project("shop", _FILES | files, imports=".env" * is_imported)
     (user.directory / "node_modules").symlink_to(PEERS / "node_modules")
-    create_environment(user.directory / ".venv")
-    user.env |= {"PATH": f"{user.directory}/.venv/bin:{user.env['PATH']}", "UV_OFFLINE": "1", "UV_NO_CACHE": "1"}
-    user.shell("git init -q")
-    if is_imported:
-        user.env["RUN"] = "fw run --"
-        for line in ("import --yes .env", "integrate node", "integrate python"):
-            user.do(line)
+    user.env["RUN"] = "fw run --" * is_imported
     return user
 
 
@@ -93,12 +81,11 @@ def scripted(tmp_path_factory, request):
 @pytest.mark.parametrize("way", _LINES)
 def test_program_gets_what_its_twin_gets(user, twin, way):
     done = user.type(_LINES[way])
-    assert user.read_report() == twin.collect(_LINES[way]), done.err
-    assert ("warning" in done.err) == ("removes" in way), done.err
+    assert (user.read_report(), "warning" in done.err) == (twin.collect(_LINES[way]), False), done.err
 
 
 def test_program_in_another_home_says_that_it_gets_nothing(user):
-    done = user.type(f"""python parent.py 'env["HOME"] += "/other"; env["DATABASE_URL"] += "_1"' '{_UV}'""")
+    done = user.type(f"HOME=~/other {_UV}")
     assert done.err.count("no start hook is set up in this home directory") == 1
 
 

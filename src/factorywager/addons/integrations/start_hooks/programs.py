@@ -18,7 +18,7 @@ _OTHERS: Final = ("fw", "factorywager(-plain)?", "launcher", r"printEnvVariables
 LAUNCHER_PATTERN: Final = rf"({'|'.join((*_PACKAGE_MANAGERS, *_TASK_RUNNERS, *_OTHERS))})(\.(exe|cmd))?"
 
 # A program with one of these names or arguments always asks, since `fw` chooses .env.test from its command line.
-TEST_WORDS: Final = ("pytest", "pytest.exe", "unittest", "test", "jest", "jest.js", "vitest", "vitest.mjs")
+TEST_WORDS: Final = ("pytest", "pytest.exe", "py.test", "unittest", "test", "jest", "jest.js", "vitest", "vitest.mjs")
 
 # The values of npm_lifecycle_event during an install.
 INSTALL_EVENTS: Final = (
@@ -32,7 +32,7 @@ _INSTALL_VERBS: Final = {
     "npm|npm-cli|pnpm|bun": "i|install|ci|add|update|up|upgrade|rebuild",
     "yarn|yarnpkg|yarn-[0-9.]+": "install|add|upgrade",
     "pip[0-9.]*": "install|download|wheel",
-    "uv|pipx|pipenv|poetry|pdm": "(pip +|tool +)?(install|add|update|upgrade|sync|lock)",
+    "uv|pipx|pipenv|poetry|pdm": "(pip +|tool +)?(install|add|update|upgrade|sync|lock|build)",
     "cargo|composer": "install|update|require",
 }
 # They run the command that follows their options.
@@ -44,7 +44,7 @@ _OPTION: Final = rf"{_GAP}-[^\s&;]*({_GAP}(?!(run|exec|dlx|x)\b){_VALUE})?"
 
 
 def _match_program(names: str) -> str:
-    return rf"""("[^"]*[/\\]|[^\s"&;=]*[/\\])?({names})(\.(exe|cmd|[cm]?js))?"?"""
+    return rf"""("([^"]*[/\\])?|[^\s"&;=]*[/\\])?({names})(\.(exe|cmd|[cm]?js))?"?"""
 
 
 _ASSIGNMENT: Final = r"""\w+=("[^"]*"|'[^']*'|[^\s&;"'])*"""

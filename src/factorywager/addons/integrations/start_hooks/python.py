@@ -160,7 +160,7 @@ def _choose_environment(project: Project, places: Sequence[str]) -> str:
     if environment is None:
         raise ArgumentValueError(
             "this project has no virtual environment",
-            hint="create or activate one, or specify its directory: `fw integrate python VENV`",
+            hint="create or activate one, as `poetry run fw integrate python` does, or specify its directory",
         )
     if not is_environment(environment):
         raise ArgumentValueError(
