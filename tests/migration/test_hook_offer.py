@@ -18,7 +18,6 @@ from factorywager.migration.hook_fit import (
     _resolve_deliverable,
     describe_overwritten_options,
     describe_shell_readers,
-    drops_node_hook,
     find_start_runtime,
     find_unloadable,
     map_runtimes,
@@ -190,12 +189,7 @@ def test_script_that_sources_an_imported_file_is_found(checkout: Checkout, folde
     ("scripts", "is_dropped"),
     [
         ({"dev": _DROPS}, True),
-        ({"predev": _DROPS}, True),
-        ({"postdev": _DROPS}, True),
-        ({"dev": "run-p dev:*", "dev:api": _DROPS}, True),
-        ({"dev": "concurrently npm:api", "api": _DROPS}, True),
         ({"dev": f"cross-env A=1 true && {_DROPS}"}, True),
-        ({"dev": "npm run dev", "build": _DROPS}, False),
         ({"dev": f"cross-env A=1 {_DROPS}"}, False),
         ({"dev": 'NODE_OPTIONS="$NODE_OPTIONS --no-warnings" node app.js'}, False),
     ],
@@ -204,8 +198,7 @@ def test_script_that_drops_the_node_hook_is_found(
     checkout: Checkout, scripts: dict[str, str], is_dropped: bool
 ) -> None:
     checkout.write(build_package(**scripts))
-    assert drops_node_hook("npm run dev", [str(checkout.root)]) == is_dropped
-    assert len(list(describe_overwritten_options([str(checkout.root)]))) == (is_dropped or "build" in scripts)
+    assert len(list(describe_overwritten_options([str(checkout.root)]))) == is_dropped
 
 
 @pytest.mark.parametrize(

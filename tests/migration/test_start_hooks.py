@@ -32,8 +32,6 @@ PYTHON = {
 }
 COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
-BUILD_OVERWRITES = {"dev": "node --env-file=.env app.js", "build": OVERWRITING["dev"]}
-STARTS_BUILD = {**BUILD_OVERWRITES, "dev": "npm run build"}
 SHELL_READERS = {
     "Makefile": "include .env\nexport\n\ndev:\n\t.venv/bin/python main.py\n",
     "scripts/a.sh": "set -a; . ./.env; set +a\n",
@@ -123,10 +121,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
         (False, {}, "fw run -- npm run dev"),
         (True, COMPOSE, "fw run -- npm run dev"),
         (True, {"package.json": json.dumps({"scripts": OVERWRITING})}, "fw run -- npm run dev"),
-        (True, {"package.json": json.dumps({"scripts": BUILD_OVERWRITES})}, "npm run dev"),
-        (True, {"package.json": json.dumps({"scripts": STARTS_BUILD})}, "fw run -- npm run dev"),
     ],
-    ids=["covered", "no shell hook", "another loader", "overwritten options", "in another script", "indirectly"],
+    ids=["covered", "no shell hook", "another loader", "overwritten options"],
 )
 def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hook, files, start):
     write(user, ENV, NODE, files)

@@ -123,16 +123,6 @@ def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
     assert "API_KEY" not in ask(user, API_KEY="")
 
 
-def test_a_reference_inside_a_longer_value_is_completed_or_reported(shop):
-    longer = read_reference(shop, "API_KEY") + "_2"
-    given = ask(shop, OTHER=longer)
-    assert given["OTHER"] == f"{KEY}_2"
-    assert "UNKNOWN" not in ask(shop, UNKNOWN="${FW_OTHER_KEY_0123ABCD}")
-    assert "OTHER" in list_marked(given)
-    shop.do("set API_KEY", "back\\slash")
-    assert "OTHER has a reference instead of a secret" in shop.fw(ASK, OTHER=longer).err
-
-
 def test_an_empty_variable_of_unknown_origin_is_replaced_with_a_warning(shop):
     done = shop.fw(ASK, API_KEY="", PORT="1")
     assert f"\0API_KEY={KEY}\0".encode() in b"\0" + done.out

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import os
-import re
 from contextlib import closing
-from fnmatch import fnmatchcase
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
@@ -35,7 +33,6 @@ _RUNTIME_OF_PROGRAM: Final = {
     **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
     **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
 }
-_WORD: Final = re.compile(r"""[^\s"'`;&|()<>]+""")
 _MAX_NAMES: Final = 4  # names in a warning
 
 
@@ -117,11 +114,12 @@ def describe_shell_readers(project: Project) -> str | None:
 
 def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
     """A warning for each file that drops the Node hook."""
-    for path in _list_overwriting_files(folders):
-        yield (
-            f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
-            "start its value with ${NODE_OPTIONS}, or use `fw run`"
-        )
+    for searched in map(ProjectFolder, dict.fromkeys(filter(None, [*folders, user_home()]))):
+        for path in list_overwriting_files(searched.path, searched.read_text):
+            yield (
+                f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
+                "start its value with ${NODE_OPTIONS}, or use `fw run`"
+            )
     for folder in folders:
         scripts = ProjectFolder(folder).read_scripts()
         if names := [name for name, script in scripts.items() if overwrites_options(str(script), has_hook=True)]:
@@ -130,25 +128,3 @@ def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
                 f"{join_first(names, _MAX_NAMES)}, so the Node hook gives no secrets there; "
                 f'write NODE_OPTIONS="$NODE_OPTIONS …" instead, or use `fw run`'
             )
-
-
-def drops_node_hook(command: str, folders: Sequence[str]) -> bool:
-    """Whether a command may lead to a script that drops the Node hook, in any of these folders."""
-    scripts = [(name, str(text)) for folder in folders for name, text in ProjectFolder(folder).read_scripts().items()]
-    pending = [command]
-    while pending:
-        line = pending.pop()
-        if overwrites_options(line, has_hook=True):
-            return True
-        # As in `run-p dev:*` and `concurrently npm:api`. npm also runs a script's pre and post scripts.
-        words = [re.sub(r"^(?:npm|pnpm|yarn):", "", word) for word in _WORD.findall(line)]
-        patterns = [when + word for word in words for when in ("", "pre", "post")]
-        started = [(name, text) for name, text in scripts if any(fnmatchcase(name, pattern) for pattern in patterns)]
-        scripts = [script for script in scripts if script not in started]
-        pending += [text for _, text in started]
-    return bool(_list_overwriting_files(folders))
-
-
-def _list_overwriting_files(folders: Sequence[str]) -> list[str]:
-    searched = map(ProjectFolder, dict.fromkeys([*folders, *filter(None, [user_home()])]))
-    return [path for folder in searched for path in list_overwriting_files(folder.path, folder.read_text)]

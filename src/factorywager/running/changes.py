@@ -7,7 +7,6 @@ one sets `MARK`. If the status is not 0, there is no answer, and the hook loads 
 from __future__ import annotations
 
 import os
-import re
 from typing import TYPE_CHECKING, Any, Final
 
 from ..cli import registry
@@ -51,7 +50,6 @@ if TYPE_CHECKING:
 EXIT_NOT_LOADED: Final = 1
 
 _MAX_PROBLEMS: Final = 3  # lines of an error, which every linter and git hook shows too
-_REFERENCE: Final = rb"\$\{((?:TURBO_)?FW_\w+_[0-9A-F]{8})\}"
 _OFF_ENTRIES: Final = (f"\0{MARK}={OFF}\0".encode(), f"\0{BROKER}=".encode(), f"\0{BROKER_ENV}=".encode())
 
 
@@ -66,7 +64,8 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
         raise ArgumentValueError("--changes is for the start hooks, and prints secrets", hint="remove --changes")
     if is_behind_broker() or _is_below_run(session.parent_pid):
         return EXIT_NOT_LOADED
-    session.settings = session.settings.under(interactive="0", **_read_carried_settings())
+    _restore_carried_settings()
+    session.settings = session.settings.under(interactive="0")
     session.interactive = False
     parent = dict(read_own_environment())
     try:
@@ -94,7 +93,7 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
     commands = [own_command, *_read_ancestors(session.parent_pid, "cmdline")]
     for warning in describe_script_readers(current.resolver(session), commands):
         session.output.warning(warning)
-    child = _build_environment(session, plan, describe_choice(manifest, session.settings))
+    child = _build_environment(plan, describe_choice(manifest, session.settings))
     for name in _list_removed(child, manifest.service):
         child.pop(name, None)
     # The program may use the library, which needs the caller's own settings.
@@ -105,10 +104,11 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
     return 0
 
 
-def _read_carried_settings() -> dict[str, str]:
-    """Return the profile and the store that Turborepo has removed from its task's environment."""
-    names = {setting.name: f"TURBO_{setting.variable}" for setting in CARRIED if setting.variable not in os.environ}
-    return {name: os.environ.get(variable, "") for name, variable in names.items() if "TURBO_HASH" in os.environ}
+def _restore_carried_settings() -> None:
+    """Select the profile and the store that Turborepo has removed from its task's environment."""
+    if "TURBO_HASH" in os.environ:
+        for setting in CARRIED:
+            os.environ.setdefault(setting.variable, os.environ.get(f"TURBO_{setting.variable}", ""))
 
 
 def _is_below_run(pid: int) -> bool:
@@ -140,7 +140,7 @@ def _print_error(session: Session, error: FactoryWagerError) -> None:
     session.output.warning("the program starts without this project's secrets")
 
 
-def _build_environment(session: Session, plan: RunPlan, choice: str) -> dict[bytes, bytes]:
+def _build_environment(plan: RunPlan, choice: str) -> dict[bytes, bytes]:
     """Return what `fw run` would pass, with the variables that the hooks below need.
 
     Args:
@@ -152,11 +152,10 @@ def _build_environment(session: Session, plan: RunPlan, choice: str) -> dict[byt
     child = dict(plan.command_input.child_env.environment)
     expected = dict.fromkeys(declared.loader_values.keys() - child.keys(), (KIND_EXPECTED, "", choice, 1))
     child |= encode_delivery_record({**declared.loader_values, **child}, {**expected, **origins})
-    completed = _complete_references(session, child)
     secrets = [name for name, (kind, *_) in origins.items() if kind not in (KIND_SETTING, KIND_EXPECTED)]
     inherited = child.get(LOADED.encode(), LOADED.encode()).split(b",")
-    child[LOADED.encode()] = b",".join(sorted({*secrets, *declared.loader_secrets, *completed, *inherited}))
-    return child | completed | _move_preload(os.fsdecode(child.get(b"NODE_OPTIONS", b"")))
+    child[LOADED.encode()] = b",".join(sorted({*secrets, *declared.loader_secrets, *inherited}))
+    return child | _move_preload(os.fsdecode(child.get(b"NODE_OPTIONS", b"")))
 
 
 def _list_removed(child: Mapping[bytes, bytes], service: str) -> list[bytes]:
@@ -173,17 +172,3 @@ def _move_preload(options: str) -> dict[bytes, bytes]:
         return {}
     others = options.replace(build_node_options({}), "").strip()
     return {b"NODE_OPTIONS": os.fsencode(others), PRELOAD_VARIABLE.encode(): os.fsencode(PRELOAD)}
-
-
-def _complete_references(session: Session, child: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
-    """Return the values that a script has built from a reference, with the secret in its place."""
-    completed = {}
-    for name, text in child.items():
-        references = [reference for reference in re.findall(_REFERENCE, text) if child.get(reference)]
-        if any(b"\\" in child[reference] for reference in references):  # it may be escaped for a loader
-            session.output.warning(
-                f"{os.fsdecode(name)} has a reference instead of a secret; put `fw run --` before the outermost command"
-            )
-        elif references:
-            completed[name] = re.sub(_REFERENCE, lambda match: child.get(match[1]) or match[0], text)
-    return completed

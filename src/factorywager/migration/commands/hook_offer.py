@@ -28,7 +28,6 @@ from ...project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
 from ..hook_fit import (
     describe_overwritten_options,
     describe_shell_readers,
-    drops_node_hook,
     find_start_runtime,
     find_unloadable,
     list_app_folders,
@@ -132,7 +131,7 @@ class HookOffer:
         runtime = find_start_runtime(command)
         if runtime == NODE:
             is_active = self._fits_node and has_shell_hook(self._session.parent_pid)
-            return is_active and not drops_node_hook(command, list_app_folders(self._project))
+            return is_active and not any(describe_overwritten_options(list_app_folders(self._project)))
         if runtime == PYTHON and command.split()[1] == "run":  # uv and its like ignore an environment elsewhere
             return any(is_within(environment, self._project.root) for environment in self._environments)
         return runtime == PYTHON and bool(self._environments)

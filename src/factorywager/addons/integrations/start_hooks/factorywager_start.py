@@ -305,6 +305,5 @@ class ChildGuard:
             words = ["-c", *words]
         if is_install([os.fsdecode(word) for word in words if isinstance(word, kinds)]):
             given = os.environ if options.get("env") is None else options["env"]
-            variables = {os.fsdecode(variable): value for variable, value in given.items()}
-            options["env"] = {name: variables[name] for name in variables if name.upper() not in self.loaded}
-            options["env"][MARK] = OFF
+            pairs = zip(map(os.fsdecode, given), given.values(), strict=True)
+            options["env"] = {name: value for name, value in pairs if name.upper() not in self.loaded} | {MARK: OFF}
