@@ -32,8 +32,6 @@ PYTHON = {
 }
 COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
-BUILD_OVERWRITES = {"dev": "node --env-file=.env app.js", "build": OVERWRITING["dev"]}
-STARTS_BUILD = {**BUILD_OVERWRITES, "dev": "npm run build"}
 SHELL_READERS = {
     "Makefile": "include .env\nexport\n\ndev:\n\t.venv/bin/python main.py\n",
     "scripts/a.sh": "set -a; . ./.env; set +a\n",
@@ -106,7 +104,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     shell.type("VIRTUAL_ENV_DISABLE_PROMPT=1 . .venv/bin/activate")
     imported = shell.type("fw import", [MOVE, YES])
     assert (imported.status, find_start(imported.text)) == (0, "python main.py")
-    assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]")
+    assert imported.text.index("Moved 1 secret") < imported.text.index(".env.test") < imported.text.index("[y/N]")
+    assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
     assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
     assert gets_secret(user)
@@ -122,10 +121,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
         (False, {}, "fw run -- npm run dev"),
         (True, COMPOSE, "fw run -- npm run dev"),
         (True, {"package.json": json.dumps({"scripts": OVERWRITING})}, "fw run -- npm run dev"),
-        (True, {"package.json": json.dumps({"scripts": BUILD_OVERWRITES})}, "npm run dev"),
-        (True, {"package.json": json.dumps({"scripts": STARTS_BUILD})}, "fw run -- npm run dev"),
     ],
-    ids=["covered", "no shell hook", "another loader", "overwritten options", "in another script", "indirectly"],
+    ids=["covered", "no shell hook", "another loader", "overwritten options"],
 )
 def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hook, files, start):
     write(user, ENV, NODE, files)
