@@ -25,7 +25,7 @@ from factorywager.migration.hook_fit import (
 from factorywager.model.settings import BROKER_ENV
 from factorywager.project.folder_services import plan_service_record
 from factorywager.project.start_hooks.python_hooks import list_python_hooks
-from factorywager.project.start_hooks.switches import format_node_option
+from factorywager.project.start_hooks.switches import format_node_option, is_node_hook_on
 from harness.command_line import CommandLine
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 from project.dotenv.checkout import COMMENT, Checkout
@@ -214,6 +214,35 @@ def test_script_that_drops_the_node_hook_is_found(
 def test_setting_that_drops_the_node_hook_is_found(checkout: Checkout, name: str, text: str, is_dropped: bool) -> None:
     Path(name).expanduser().write_text(text)
     assert len(list(describe_overwritten_options([str(checkout.root)]))) == is_dropped
+
+
+@pytest.mark.parametrize(
+    ("version", "passed", "is_warned"), [("2.8.10", "CI", True), ("2.8.10", "TURBO_*", False), ("2.10.0", "CI", False)]
+)
+def test_turborepo_that_drops_the_secrets_is_named(
+    shop: CommandLine, version: str, passed: str, is_warned: bool
+) -> None:
+    turbo = {
+        "turbo.json": {"tasks": {}, "globalPassThroughEnv": [passed]},
+        "node_modules/turbo/package.json": {"version": version},
+    }
+    write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
+    for done in (shop("import", "--yes"), shop("check")):
+        assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
+
+
+def test_update_turns_no_hook_on_and_skips_a_dry_run(shop: CommandLine) -> None:
+    root = shop.directory
+    kept, emptied = (plant_python_hook(root / name, root) for name in ("kept", "emptied"))
+    os.unlink(emptied.path)
+    modules = [Path(hook.site_packages, "factorywager_start.py") for hook in (kept, emptied)]
+    shop("integrate", "node", "--dry-run")
+    assert [bool(module.read_text()) for module in modules] == [False, False]
+    assert shop("integrate", "node").status == 0
+    assert [bool(module.read_text()) for module in modules] == [True, False]
+    shop("integrate", "node", "--undo")
+    shop("run", "--changes", "--", "node")
+    assert not is_node_hook_on()
 
 
 def test_integrate_says_that_tests_get_the_secrets(shop: CommandLine) -> None:

@@ -330,7 +330,7 @@ def test_a_secret_that_was_removed_below_a_hook_stays_removed(shop):
 
 
 def test_the_profile_reaches_only_a_task_of_turborepo_by_its_copy(blog):
-    copied = {"TURBO_FACTORYWAGER_PROFILE": "production"}
+    copied = {"TURBO_FW_PROFILE": "production"}
     assert ask(blog, **copied, TURBO_HASH="1")["API_KEY"] == OTHER_KEY
     assert "API_KEY" not in ask(blog, **copied)
     assert "API_KEY" not in ask(blog, **copied, TURBO_HASH="1", FACTORYWAGER_PROFILE="default")
@@ -345,6 +345,12 @@ def test_the_node_hook_gets_the_preload_without_a_second_option(blog):
     assert (given["NODE_OPTIONS"], given[PRELOAD_VARIABLE]) == (hooked["NODE_OPTIONS"], PRELOAD)
     for name in hooked:  # a terminal without the hook, and the hook of 1.6.0
         assert PRELOAD in ask(blog, **{name: hooked[name]})["NODE_OPTIONS"]
+
+
+def test_a_dotenv_file_cannot_steer_the_hooks(user):
+    lines = "".join(f"{name}=./x\n" for name in (PRELOAD_VARIABLE, "TURBO_FW_PROFILE", "TURBO_FW_STORE", "TITLE"))
+    given = ask(turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\n{lines}"})))
+    assert [name for name in given if given[name] == "./x"] == ["TITLE"]
 
 
 def test_a_withheld_variable_is_removed_but_no_setting_of_fw(shop):

@@ -125,7 +125,6 @@ def config_directory(environment: Mapping[str, str] = os.environ) -> str | None:
 
 def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: Mapping[str, str]) -> str | None:
     home = user_home()
-    base: str | None
     if os.name == "nt":
         from .windows_home import choose_folder_in_profile, ensure_unredirected_folder
 

@@ -107,8 +107,8 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
 def _restore_carried_settings() -> None:
     """Select the profile and the store that Turborepo has removed from its task's environment."""
     if "TURBO_HASH" in os.environ:
-        for setting in CARRIED:
-            os.environ.setdefault(setting.variable, os.environ.get(f"TURBO_{setting.variable}", ""))
+        for name, copy in CARRIED.items():
+            os.environ.setdefault(name, os.environ.get(copy, ""))
 
 
 def _is_below_run(pid: int) -> bool:

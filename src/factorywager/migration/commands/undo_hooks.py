@@ -60,7 +60,7 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
         elif has_lost_record or (is_complete and _has_import_ended(root, may_end_import=may_end_import)):
             places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
             notes = [f"Turned off the Python hook in {each}." for each in places]
-            if is_in_shell and not session.dry_run:
+            if is_in_shell:
                 Trust().deny_shell(project)
                 notes.append("The shell hook no longer loads all of this project's variables.")
         elif is_leaving and result.failure is None:

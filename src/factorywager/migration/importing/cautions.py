@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
@@ -18,6 +19,8 @@ from ...project.dotenv.guards import GUARD_EFFECT, describe_misread_guards, find
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN, DotenvLoader
 from ...project.location import is_within
+from ..starting.folder import ProjectFolder
+from ..starting.passing import find_pass_through_line
 from .detection.bare_exports import selects_nothing
 from .reading import DOCKER_LOADER
 from .start_warnings import describe_broken_starts, describe_compose_defaults, list_moved_secrets
@@ -111,6 +114,7 @@ def list_reader_warnings(
             elif names := _list_affected(caveat, references):
                 warnings.append(f"{join_names(names)}: {caveat.text}")
         for reader in survey.find_readers(file.path):
+            warnings += _check_turbo_version(reader.evidence) if reader.loader == TURBO else []
             if names := _list_missed(layout, file, reader):
                 title = LOADERS[reader.loader].title if reader.loader in LOADERS else reader.loader
                 warnings.append(
@@ -180,6 +184,17 @@ def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
     return join_first(list(dict.fromkeys(names)), _MAX_NAMES)
+
+
+def _check_turbo_version(path: str) -> list[str]:
+    """Turborepo passes ``TURBO_*`` on to its tasks only since 2.9."""
+    folder = ProjectFolder(os.path.dirname(path))
+    version = str(folder.read_json("node_modules/turbo/package.json").get("version"))
+    with suppress(ValueError, RecursionError):  # Turborepo reports a damaged file
+        needed = find_pass_through_line(os.path.basename(path), folder.read_text(path), ["TURBO_FW_*"])
+        if needed and re.match(r"2\.[0-8]\.", version):
+            return [f"Turborepo {version} drops secrets and profiles; add {needed.line} to {format_path(path)}"]
+    return []
 
 
 def _is_bare_export(layout: DotenvLayout, file: DotenvFile, export: DotenvMention) -> bool:

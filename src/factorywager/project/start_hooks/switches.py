@@ -15,7 +15,8 @@ OFF: Final = "off"
 LOADED: Final = "TURBO_FW_LOADED"  # the variables that may hold a secret, with commas between them
 PLACE: Final = "FW_STARTED_IN"  # the project and profile for which a hook has asked; one of 1.6.0 does not set it
 PRELOAD_VARIABLE: Final = "FW_PRELOAD"  # a script for the Node hook to load. Next.js 15 fails with two --require
-CARRIED: Final = (PROFILE, STORE)  # the Node hook copies each setting's variable to TURBO_NAME
+# The Node hook copies these settings for Turborepo's tasks.
+CARRIED: Final = {PROFILE.variable: "TURBO_FW_PROFILE", STORE.variable: "TURBO_FW_STORE"}
 
 TESTS_NOTICE: Final = (
     "Tests get the secrets too, even if they never load .env. "

@@ -78,7 +78,7 @@ def test_debugger_makes_its_program_ask_again(python):
 
 def test_node_copies_the_selection_to_names_that_turborepo_keeps(node):
     environment = node.start("tool", folder=".", FACTORYWAGER_PROFILE="production", FACTORYWAGER_STORE="vault")
-    assert [environment[f"TURBO_FACTORYWAGER_{name}"] for name in ("PROFILE", "STORE")] == ["production", "vault"]
+    assert [environment[f"TURBO_FW_{name}"] for name in ("PROFILE", "STORE")] == ["production", "vault"]
 
 
 def test_entry_point_that_poetry_starts_with_inline_code_asks(python):

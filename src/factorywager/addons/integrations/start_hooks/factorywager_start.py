@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 # `fw integrate python` fills these in.
 RECORD: str = ""
+PROFILE: str = ""
 LAUNCHER_PATTERN: str = ""
 LAUNCHER_PREFIXES: "tuple[str, ...]" = ()
 TEST_WORDS: "tuple[str, ...]" = ()
@@ -133,7 +134,7 @@ def load_secrets(current: str, script: str, *, always: bool) -> None:
     environment = os.path.normpath(os.path.join(here, os.path.relpath(recorded, site_packages)))
     roots = [os.path.normpath(os.path.join(environment, checkout)) for checkout in checkouts]
     folder = choose_folder(current, script, environment, list(filter(os.path.isdir, roots)))
-    place = f"{find_project(folder) or folder}|{os.environ.get('FACTORYWAGER_PROFILE', '')}"
+    place = f"{find_project(folder) or folder}|{os.environ.get(PROFILE, '')}"
     if not folder or (os.environ.get(PLACE) == place and not always):
         return
     os.environ[PLACE] = place  # if fw fails, this program's children do not try again

@@ -142,7 +142,7 @@ def _build_script(program: str) -> str:
         "events": INSTALL_EVENTS,
         "install": INSTALL_PATTERN,
         "quoting": QUOTING_PATTERN,
-        "carried": [setting.variable for setting in CARRIED],
+        "carried": CARRIED,
         "seconds": _ANSWER_SECONDS,
     }
     template = Path(__file__).with_name("start.cjs").read_text(encoding="utf-8")

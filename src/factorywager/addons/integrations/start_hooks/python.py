@@ -16,7 +16,7 @@ from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, Fact
 from ....flow.request import Deadline
 from ....model.home import start_hooks_directory
 from ....model.paths import format_path, get_current_directory, identify_path
-from ....model.settings import is_behind_broker
+from ....model.settings import PROFILE, is_behind_broker
 from ....project.folder_services import find_folder_service, plan_service_record
 from ....project.location import is_within
 from ....project.start_hooks.checkouts import is_own_project
@@ -240,6 +240,7 @@ def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
     prefixes = re.findall(r"(?<=[(|])(?:\w(?![?*]))+", LAUNCHER_PATTERN)
     settings = {
         "RECORD": locate_record(hook.environment),
+        "PROFILE": PROFILE.variable,
         "LAUNCHER_PATTERN": LAUNCHER_PATTERN,
         "LAUNCHER_PREFIXES": tuple(map(str.lower, prefixes) if os.name == "nt" else prefixes),
         "TEST_WORDS": TEST_WORDS,

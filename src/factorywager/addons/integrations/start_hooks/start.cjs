@@ -46,8 +46,8 @@ function prepareProgram() {
     env[MARK] = "off";
     return;
   }
-  for (const name of SETTINGS.carried) {
-    if (env[name]) env[`TURBO_${name}`] = env[name];
+  for (const [name, copy] of Object.entries(SETTINGS.carried)) {
+    if (env[name]) env[copy] = env[name];
   }
   const folder = isLauncher ? undefined : chooseFolder(mainPaths);
   if (!folder) return;
