@@ -118,7 +118,7 @@ def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
         for path in list_overwriting_files(searched.path, searched.read_text):
             yield (
                 f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
-                "start its value with ${NODE_OPTIONS}, or use `fw run`"
+                'write NODE_OPTIONS="$NODE_OPTIONS …" in the scripts instead'
             )
     for folder in folders:
         scripts = ProjectFolder(folder).read_scripts()

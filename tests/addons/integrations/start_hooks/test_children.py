@@ -18,7 +18,7 @@ _INHERITED = {"API_TOKEN": TOKEN, "DB_PASSWORD": "built", "PORT": "1", LOADED: "
 # Text is a shell's command, and a list has a program's arguments.
 _INSTALLS = [
     *("npm i", "npm install", "npm ci", "npm add x", "npm update", "npm up", "npm upgrade", "npm rebuild", "bun i"),
-    *("pnpm install", "pnpm --filter web add x", "npm --prefix web install", "npm --prefix 'my web' --silent ci"),
+    *("pnpm install", "pnpm --filter run-web add x", "npm --prefix web install", "npm --prefix 'my web' --silent ci"),
     *("yarn", "yarn --frozen-lockfile", "yarn --cwd web", "yarn install", "yarn add x", "yarn upgrade", "yarnpkg"),
     *("pip install x", "pip3.12 -q download x", "pip wheel .", "python -m pip install x", "py -3 -m pip install x"),
     *("uv sync", "uv lock", "uv add x", "uv pip install x", "uv pip sync x", "uv tool upgrade x", "uv run pip install"),
@@ -41,6 +41,7 @@ _OTHERS = [
     *("npm install && node seed.js", "npm ci; npm test", "npm ci & node app.js", "npm ci\nnpm test", "make && npm i"),
     *("my-npm install", "npm/app install", "uvicorn sync", "which yarn", "git commit -m 'npm update'", "uv run sync"),
     *("docker run -e API_TOKEN image npm install", "poetry run install", "pnpm -r exec add", "npm init", ""),
+    *('yarn "dev"', '"/my tools/yarn" dev', "yarn --cwd web dev"),
     ["node", "agent.js", "please run npm install"],
     ["node", "create.js", "--with", "yarn"],
     ["node", "npm install"],

@@ -40,7 +40,7 @@ _WRAPPERS: Final = "(ba|z|da)?sh|cmd|env|sudo|exec|time|timeout|nice|corepack|np
 
 _GAP: Final = r' +(\^")?'  # cross-spawn quotes each argument for cmd.exe
 _VALUE: Final = r"""("[^"]*"|'[^']*'|[^\s&;"'^-][^\s&;]*)"""
-_OPTION: Final = rf"{_GAP}-[^\s&;]*({_GAP}(?!(run|exec|dlx|x)\b){_VALUE})?"
+_OPTION: Final = rf"{_GAP}-[^\s&;]*({_GAP}(?!(run|exec|dlx) ){_VALUE})?"
 
 
 def _match_program(names: str) -> str:
@@ -51,7 +51,7 @@ _ASSIGNMENT: Final = r"""\w+=("[^"]*"|'[^']*'|[^\s&;"'])*"""
 _PREFIX: Final = rf"""(({_match_program(_WRAPPERS)}|{_ASSIGNMENT}|-[^\s&;]*|/[a-z]|\d+[sm]?)\s+["(]*)*"""
 _INSTALLS: Final = (
     *(rf"{_match_program(names)}({_OPTION})*{_GAP}({verbs})(?![\w:./-])" for names, verbs in _INSTALL_VERBS.items()),
-    rf"""{_match_program("yarn|yarnpkg|yarn-[0-9.]+")}( +--cwd +{_VALUE}| +-[^\s&;]*)*(?= *([|>)";]|\d>|$))""",
+    rf"""{_match_program("yarn|yarnpkg|yarn-[0-9.]+")}( +--cwd +{_VALUE}| +-[^\s&;]*)*(?= *([|>);]|\d>|"*$))""",
 )
 _REST: Final = r"([^&;\n]|(?<=>)&)*([;\n][;\s]*)?"
 # A whole command line that only installs packages, perhaps after `cd`. With any other command, it is a shell script.
