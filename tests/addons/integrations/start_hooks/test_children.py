@@ -96,8 +96,8 @@ def select_installs_in_node(commands, node):
 
 @pytest.mark.parametrize("select", [select_installs_in_node, select_installs_in_python], ids=["node", "python"])
 def test_only_a_command_that_does_nothing_else_is_an_install(node, monkeypatch, select):
-    monkeypatch.setattr(factorywager_start, "INSTALL_PATTERN", programs.INSTALL_PATTERN)
-    monkeypatch.setattr(factorywager_start, "QUOTING_PATTERN", programs.QUOTING_PATTERN)
+    for name in ("INSTALL_PATTERN", "MANAGER_PATTERN", "QUOTING_PATTERN"):
+        monkeypatch.setattr(factorywager_start, name, getattr(programs, name))
     assert select([*_INSTALLS, *_OTHERS, *_LONG], node) == _INSTALLS
 
 

@@ -23,6 +23,7 @@ LAUNCHER_PREFIXES: "tuple[str, ...]" = ()
 TEST_WORDS: "tuple[str, ...]" = ()
 INSTALL_EVENTS: "tuple[str, ...]" = ()
 INSTALL_PATTERN: str = ""
+MANAGER_PATTERN: str = ""
 QUOTING_PATTERN: str = ""
 
 # See project/start_hooks/switches.py.
@@ -113,7 +114,8 @@ def is_install(words: "list[str]") -> bool:
     import re
 
     line = re.sub(QUOTING_PATTERN, lambda match: match[1] or "_", "\0".join(["", *words]))
-    return re.match(INSTALL_PATTERN, line.replace("\0", " "), re.IGNORECASE) is not None
+    line = line.replace("\0", " ")
+    return bool(re.search(MANAGER_PATTERN, line, re.IGNORECASE) and re.match(INSTALL_PATTERN, line, re.IGNORECASE))
 
 
 def list_loaded() -> "list[str]":

@@ -29,7 +29,7 @@ from ....system.files.writing import write_atomically
 from ....system.processes import Command, RunProcess, find_program, require_in_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, QUOTING_PATTERN, TEST_WORDS
+from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, MANAGER_PATTERN, QUOTING_PATTERN, TEST_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -141,6 +141,7 @@ def _build_script(program: str) -> str:
         "tests": TEST_WORDS,
         "events": INSTALL_EVENTS,
         "install": INSTALL_PATTERN,
+        "managers": MANAGER_PATTERN,
         "quoting": QUOTING_PATTERN,
         "carried": CARRIED,
         "seconds": _ANSWER_SECONDS,

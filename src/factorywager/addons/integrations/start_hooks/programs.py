@@ -56,6 +56,8 @@ _INSTALLS: Final = (
 _REST: Final = r"([^&;\n]|(?<=>)&)*([;\n][;\s]*)?"
 # A whole command line that only installs packages, perhaps after `cd`. With any other command, it is a shell script.
 INSTALL_PATTERN: Final = rf"^\s*{_PREFIX}(cd [^&;\n]*(&&|;) *{_PREFIX})?({'|'.join(_INSTALLS)}){_REST}$"
-# A hook makes that line from the arguments, with a NUL before each. It replaces the matches of this pattern with _ if
+# A line without one of these is no install. Compiling the whole pattern takes several milliseconds.
+MANAGER_PATTERN: Final = "|".join(_INSTALL_VERBS)
+# A hook makes the line from the arguments, with a NUL before each. It replaces the matches of this pattern with _ if
 # they have no group, so that only a shell's script can have several words. A command for the shell follows "-c".
 QUOTING_PATTERN: Final = r"(\x00(?:-[a-z]*c|/c)\x00[^\x00]*)|[\s&;]"

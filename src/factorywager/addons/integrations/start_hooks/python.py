@@ -42,7 +42,7 @@ from ....system.processes import Command, RunProcess, find_program
 from ....system.repositories import list_search_path
 from ..setup.states import IntegrationState
 from .hook import HookChange
-from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, QUOTING_PATTERN, TEST_WORDS
+from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, MANAGER_PATTERN, QUOTING_PATTERN, TEST_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -246,6 +246,7 @@ def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
         "TEST_WORDS": TEST_WORDS,
         "INSTALL_EVENTS": INSTALL_EVENTS,
         "INSTALL_PATTERN": INSTALL_PATTERN,
+        "MANAGER_PATTERN": MANAGER_PATTERN,
         "QUOTING_PATTERN": QUOTING_PATTERN,
     }
     template = files(__package__).joinpath(f"{MODULE}.py").read_text("utf-8")

@@ -76,7 +76,7 @@ function isInstalling() {
 // Whether a command only installs packages.
 function isInstall(words) {
   const line = ["", ...words].join("\0").replace(new RegExp(SETTINGS.quoting, "g"), (_, script) => script ?? "_");
-  return new RegExp(SETTINGS.install, "i").test(line.replaceAll("\0", " "));
+  return [SETTINGS.managers, SETTINGS.install].every((each) => new RegExp(each, "i").test(line.replaceAll("\0", " ")));
 }
 
 function isLauncherOrDownload(file) {
