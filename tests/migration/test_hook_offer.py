@@ -228,7 +228,7 @@ def test_turborepo_that_drops_the_secrets_is_named(
     }
     write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
     for done in (shop("import", "--yes"), shop("check")):
-        assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
+        assert (done.status, (done.out.decode() + done.err).count('"TURBO_FW_*"')) == (0, is_warned)
 
 
 def test_update_turns_no_hook_on_and_skips_a_dry_run(shop: CommandLine) -> None:
