@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.preloaded import preloaded
+
 TESTS = Path(__file__).parents[1]
 
 MODULE = """
@@ -84,3 +86,11 @@ def test_every_case_runs_unless_sets_is_given(tmp_path: Path) -> None:
 
     assert list_cases() == list(range(40))
     assert list_cases("--sets", "4", ".") == [0, 10, 20, 30]
+
+
+@pytest.mark.external
+@pytest.mark.skipif(sys.platform != "linux", reason="commands are forked only on Linux")
+def test_a_hung_command_fails_the_test(tmp_path: Path) -> None:
+    """Its status alone would pass for a refusal."""
+    with pytest.raises(AssertionError, match="did not end"):
+        preloaded().run(["import signal; signal.pause()"], b"", os.environ, tmp_path, 0, "timeit")

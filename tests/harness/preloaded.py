@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import faulthandler
 import functools
 import gc
 import importlib
@@ -26,7 +27,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO
 
@@ -39,6 +40,7 @@ PROGRAM = str(Path(factorywager.__file__).with_name("__main__.py"))
 
 # Variables that an interpreter, or the C library, reads when it starts.
 _READ_AT_START = ("PYTHON", "LC_", "LANG", "LD_", "MALLOC", "GLIBC")
+_DUMP_TIMEOUT = 5.0  # seconds for a hung command to print its stacks
 
 
 @functools.cache
@@ -89,6 +91,9 @@ class Preloaded:
 
         Args:
             module: what runs as the program; it may be one of the harness.
+
+        Raises:
+            AssertionError: it hangs. The message shows where.
         """
         pipes = [os.pipe() for _ in range(4)]
         (their_in, into), (out, their_out), (err, their_err), (report, their_report) = pipes
@@ -99,7 +104,9 @@ class Preloaded:
             os.close(descriptor)
         with open(into, "wb") as writing, open(out, "rb") as output, open(err, "rb") as errors, open(report) as ending:
             pid = int(ending.readline())
-            late = threading.Timer(patience, _kill, [pid])
+            hung: list[str] = []
+            has_ended = threading.Event()
+            late = threading.Timer(patience, _end_hung_command, [pid, hung, has_ended])
             late.start()
             parts: list[bytes] = []
             others = [
@@ -113,6 +120,8 @@ class Preloaded:
                 thread.join()
             status = int(ending.readline())
             late.cancel()
+            has_ended.set()
+        assert not hung, "\n".join([f"{arguments} did not end in {patience:g} s", *hung, said.decode(errors="replace")])
         return status, b"".join(parts), said
 
 
@@ -134,9 +143,23 @@ def _write(into: IO[bytes], data: bytes) -> None:
         into.close()
 
 
-def _kill(pid: int) -> None:
+def _end_hung_command(pid: int, states: list[str], has_ended: threading.Event) -> None:
+    """Add what the command waits for to `states`, have it print its stacks, and kill it."""
+    states += _describe_threads(pid)
     with contextlib.suppress(ProcessLookupError):
-        os.kill(pid, signal.SIGKILL)
+        os.kill(pid, signal.SIGRTMAX)
+        if not has_ended.wait(_DUMP_TIMEOUT):  # it is stopped, or blocks the signal
+            os.kill(pid, signal.SIGKILL)
+
+
+def _describe_threads(pid: int) -> Iterator[str]:
+    """Yield a line for each thread of a process and of its descendants, with its state and kernel function."""
+    for thread in Path(f"/proc/{pid}/task").glob("*"):
+        with contextlib.suppress(OSError):  # it has ended
+            name, _, fields = (thread / "stat").read_text().rpartition(" (")[2].rpartition(") ")
+            yield f"process {pid} ({name}): state {fields[0]} in {(thread / 'wchan').read_text()}"
+            for child in (thread / "children").read_text().split():
+                yield from _describe_threads(int(child))
 
 
 # Imported before the first fork: every module of these packages, and the other modules that many commands need.
@@ -201,6 +224,7 @@ def _become(message: bytes, descriptors: list[int]) -> None:
     for number, descriptor in enumerate(descriptors):
         os.dup2(descriptor, number)
         os.close(descriptor)
+    faulthandler.register(signal.SIGRTMAX, chain=True)  # the default action ends the process
     os.chdir(directory)
     sys.argv = [PROGRAM, *arguments]
     sys.path[0] = directory  # as `-m` does
