@@ -29,11 +29,14 @@ def test_a_row_describes_its_loader(name: str, tmp_path: Path) -> None:
     got = probe.read(tmp_path, NAMES, CALLER)
     expands, ignores_environment = got["REFERENCE"] == "value", got["OUTSIDE"] is None
     skips_local = bool(got["LOCAL"]) and not probe.read(tmp_path, NAMES, build_environment("test"))["LOCAL"]
+    (tmp_path / ".env.development").write_text("LOCAL=mode\n")
+    prefers_local = bool(row.modes) and probe.read(tmp_path, NAMES, build_environment())["LOCAL"] == "local"
     assert row == row._replace(
         expands=expands,
         ignores_environment=ignores_environment,
         overrides=got["BOTH"] == "file" and not ignores_environment,
         keeps_unset=expands and got["UNSET"] == "${FW_UNSET}",
         skips_local=skips_local,
+        prefers_local=prefers_local,
         reexpands=expands and got["DOLLAR"] != CALLER["FW_DOLLAR"],
     )

@@ -23,6 +23,7 @@ from .test_linking import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
 pytestmark = pytest.mark.external
 
 PROFILES = {".env": "KEY=dev # comment", ".env.production": "KEY=live # comment"}
+ONLY_PROFILES = 'required = ["production"]'
 PROFILE_LINK = "# KEY=fw://shop/production/key"
 
 
@@ -53,6 +54,22 @@ def test_set_warns_if_the_app_does_not_get_the_value(ada, shop, files, loaders, 
     if not files:
         shop.write({"factorywager.toml": f'[project]\nname = "shop"\nservice = "shop"\n[secrets]\nKEY = {{ {keys} }}'})
     assert_warns(change(ada, "set KEY"), *words)
+
+
+@pytest.mark.parametrize(
+    ("base", "production", "loaders", "keys", "words"),
+    [
+        (".env.local", "live # reference", NEXT, ONLY_PROFILES, ["overrides that of .env.production"]),
+        (".env.local", "live # reference", NEXT, "", []),
+        (".env.local", "typed", NEXT, ONLY_PROFILES, []),
+        (".env.local", "live # reference", "vite", ONLY_PROFILES, ["load .env.development"]),
+        (".env", "live # reference", NEXT, ONLY_PROFILES, ["load .env.development"]),
+    ],
+)
+def test_set_says_which_file_wins_over_the_other(ada, shop, base, production, loaders, keys, words):
+    files = {base: "KEY=dev # reference", ".env.development": "KEY=typed", ".env.production": f"KEY={production}"}
+    shop.add(files, loaders, declare={"KEY": keys}, toml="" if "#" in production else PRODUCTION)
+    assert_warns(change(ada, "set KEY --yes"), *words)
 
 
 @pytest.mark.parametrize("keys", ['type = "int"', 'field = "/user"'])

@@ -149,15 +149,33 @@ def _find_problem(
     if outcome is not None and is_invalid and name not in session.get_cached(make_reported_variables):
         return f"{outcome.problem}; `fw run` will fail until you fix the value or its rule in the manifest"
     layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
-    if layout is None or not layout.loaders or len(resolver.manifest.profiles) > 1:
+    if layout is None or not layout.loaders or resolver.manifest.has_selected_profile:
         return None
-    return _find_development_file(resolver, layout, name) or _find_unexpanded_use(resolver, layout, name)
+    return (
+        _find_overridden_profiles(resolver, layout, name)
+        or _find_development_file(resolver, layout, name)
+        or _find_unexpanded_use(resolver, layout, name)
+    )
+
+
+def _find_overridden_profiles(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
+    """Warn if a variable that only profiles need now has one value for all their modes."""
+    paths = [format_path(file.path) for file in layout.list_overridden_files(name) if file.lines[name].refers_to_store]
+    if not paths or resolver.manifest.declarations[name].required:
+        return None
+    command = format_project_command(resolver, "delete", name)
+    return f"this {name} overrides that of {' and '.join(paths)}; run `{command}`, and set it with --profile"
 
 
 def _find_development_file(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
     """Warn of ``.env.development``, which development servers load over ``.env`` without any profile."""
+    overridden = layout.list_overridden_files(name)
     for file in layout.find_rivals(name, layout.find_primary_file(name)):
-        if file.mode == _DEVELOPMENT and os.path.dirname(file.path) == layout.table.directory:
+        if (
+            file.mode == _DEVELOPMENT
+            and os.path.dirname(file.path) == layout.table.directory
+            and file not in overridden
+        ):
             is_stored = file.lines[name].refers_to_store
             command = HintBuilder(resolver.settings.under(profile=_DEVELOPMENT)).format_command("set", name)
             fix = f"run `{command}`" if is_stored else "change or remove that line"

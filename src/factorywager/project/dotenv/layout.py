@@ -264,6 +264,16 @@ class DotenvLayout:
         """`find_other_files`, without those that no loader reads."""
         return [file for file in self.find_other_files(name, primary) if not self.is_unread(file)]
 
+    def list_overridden_files(self, name: str) -> list[DotenvFile]:
+        """The files of modes whose line for a variable loses to that of ``.env.local``, as in Next.js."""
+        base = self.find_base_file(name)
+        if base is None or not base.is_local or not any(loader.prefers_local for loader in self.loaders):
+            return []
+        stem = base.path.removesuffix(LOCAL_SUFFIX)
+        return [
+            file for file in self.find_rivals(name, base) if file.path in (f"{stem}.development", f"{stem}.production")
+        ]
+
     def is_unread(self, file: DotenvFile) -> bool:
         """Whether a file such as ``.env.production`` is only a profile: no loader chooses it, and no code names it.
 

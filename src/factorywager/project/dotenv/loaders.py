@@ -25,6 +25,7 @@ class DotenvLoader(NamedTuple):
         overrides: whether the file wins over the caller's variable.
         keeps_unset: whether ``${NAME}`` stays as literal text if the variable is not set.
         skips_local: whether it leaves out ``.env.local`` in test mode.
+        prefers_local: whether ``.env.local`` wins over the file of a mode, which it loads by itself.
         reexpands: whether it expands ``$`` again in a value that it got from the environment.
         modes: those whose files, such as ``.env.production``, it loads without being given their names.
         runtime: the one whose start hook serves it; ``None`` if only `fw run` does.
@@ -39,6 +40,7 @@ class DotenvLoader(NamedTuple):
     overrides: bool = False
     keeps_unset: bool = False
     skips_local: bool = False
+    prefers_local: bool = False
     reexpands: bool = False
     modes: tuple[str, ...] = ()
     runtime: str | None = None
@@ -104,9 +106,18 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True, runtime=NODE),
         DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True, runtime=NODE),
         DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True, runtime=NODE),
-        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True, modes=_USUAL_MODES, runtime=NODE),
+        DotenvLoader(
+            "next",
+            "Next.js",
+            "expand",
+            skips_local=True,
+            prefers_local=True,
+            reexpands=True,
+            modes=_USUAL_MODES,
+            runtime=NODE,
+        ),
         DotenvLoader("vite", "Vite", "expand", reexpands=True, modes=ANY_MODE, runtime=NODE),
-        DotenvLoader("bun", "Bun", "bun", skips_local=True, modes=_USUAL_MODES),
+        DotenvLoader("bun", "Bun", "bun", skips_local=True, prefers_local=True, modes=_USUAL_MODES),
         # Python
         DotenvLoader("python-dotenv", "python-dotenv", "python", runtime=PYTHON),
         DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True, runtime=PYTHON),

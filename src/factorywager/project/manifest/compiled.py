@@ -240,6 +240,11 @@ class Manifest:
         return list(self.document["profiles"])
 
     @property
+    def has_selected_profile(self) -> bool:
+        """Whether a profile is active besides the default one, which always is."""
+        return len(self.document["profiles"]) > 1
+
+    @property
     def services(self) -> Sequence[str]:
         """The services that may have the project's entries, strongest first."""
         return self._add_profiles(self.document["services"])
