@@ -75,7 +75,7 @@ class ValueOrigins:
 
     def list_inherited(self, name: str) -> list[str]:
         """Return the inputs whose value or line is that of a weaker profile. The variable may be one."""
-        if len(self._manifest.profiles) == 1:
+        if not self._manifest.has_selected_profile:
             return []
         return [each for each in self.inputs[name] if self._is_inherited(each)]
 

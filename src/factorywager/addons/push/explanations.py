@@ -82,7 +82,7 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
         if any(resolver.manifest.select_service(service) == service for service in services):
             command = _format_import(resolver, file, "--only", secret, "--force")
             advice = f"remove that line to use the stored value; if the line is newer, store it with `{command}`"
-        if file.mode is None and len(resolver.manifest.profiles) > 1:
+        if file.mode is None and resolver.manifest.has_selected_profile:
             advice = f"give this profile its own with `{format_project_command(resolver, 'set', secret)}`"
         return f"{subject} is in plaintext in {where}", advice
     file = find_deciding_file(resolver, name)

@@ -73,7 +73,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
 def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
     """Remove the lines that stood for these entries, if the manifest no longer declares their variables."""
     manifest = project.manifest
-    if not manifest.dotenvs or len(manifest.profiles) > 1:
+    if not manifest.dotenvs or manifest.has_selected_profile:
         return
     deleted = {variable_to_entry_name(ref.name) for ref in refs if ref.service == manifest.service}
     with closing(current.create_resolver(session, project)) as resolver:

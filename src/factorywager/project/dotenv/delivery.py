@@ -674,7 +674,7 @@ class DotenvDelivery:
             if not member.manifest.declarations[name].allows_delivery(request.level):
                 continue
             # A selected profile may have an entry that wins over the line, and only a lookup can tell.
-            if _has_selected_profile(member) or not _is_overridden_by_line(member, name):
+            if member.manifest.has_selected_profile or not _is_overridden_by_line(member, name):
                 names.append(name)
 
         values = yield from self._reader.resolve_values(member, names)
@@ -699,7 +699,7 @@ class DotenvDelivery:
                 plain[name] = value
 
         yield from self._deliver_folder(member, layout, values, plain)
-        if _has_selected_profile(member):
+        if member.manifest.has_selected_profile:
             self._report_undelivered(layout, values, is_member=True)
         return plain
 
@@ -716,7 +716,7 @@ class DotenvDelivery:
         """
         kept = kept or {}
         settings = self._choose_settings(secrets, kept)
-        if _has_selected_profile(self._resolver):
+        if self._resolver.manifest.has_selected_profile:
             delivered = {**kept, **secrets, **self.variables, **settings}
             for layout in self._resolver.dotenv.layouts:
                 self._report_undelivered(layout, delivered, is_member=False)
@@ -826,11 +826,6 @@ def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
         elif line.form == "value" and "${" not in line.text:
             names.append(name)
     return names
-
-
-def _has_selected_profile(resolver: Resolver) -> bool:
-    """Return whether a profile is active besides the default one, which always is."""
-    return len(resolver.manifest.profiles) > 1
 
 
 def _is_overridden_by_line(resolver: Resolver, name: str) -> bool:

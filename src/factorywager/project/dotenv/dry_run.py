@@ -46,6 +46,6 @@ def try_delivery(
         yield from delivery.compute_variables(values)
     except ConflictError as error:
         return error
-    if len(resolver.manifest.profiles) > 1:
+    if resolver.manifest.has_selected_profile:
         delivery.read_settings(values)  # which names the values that the loader keeps from the program
     return None

@@ -49,7 +49,7 @@ class StartHookDelivery(DotenvDelivery):
             if any(loader.runtime for loader in layout.loaders) and (line := layout.find_line(name))
         }
         self.loader_values |= {**left, **secrets}
-        if len(self._resolver.manifest.profiles) > 1:
+        if self._resolver.manifest.has_selected_profile:
             return settings
         # One that an outer `fw` has set would otherwise be removed.
         return {name: text for name, text in settings.items() if name not in left or name in os.environ}

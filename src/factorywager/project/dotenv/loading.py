@@ -73,7 +73,7 @@ def _read_profile_settings(
     resolver: Resolver, environment: Mapping[str, str], secrets: Mapping[str, str]
 ) -> dict[str, str]:
     """The settings that a selected profile sets or has a part of; no file can be read by itself for these."""
-    if len(resolver.manifest.profiles) == 1:
+    if not resolver.manifest.has_selected_profile:
         return {}
     settings = {
         name: layout

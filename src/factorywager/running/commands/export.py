@@ -226,7 +226,7 @@ def _warn_of_origins(session: Session, resolver: Resolver, chosen: Mapping[str, 
     """Name the secrets for which the profile has only another profile's value, or one that the team has replaced."""
     manifest = resolver.manifest
     secrets = {name: each for name, each in chosen.items() if each.declaration.secret and name in manifest.declarations}
-    if not secrets or (len(manifest.profiles) == 1 and not manifest.reads_team):
+    if not secrets or not (manifest.has_selected_profile or manifest.reads_team):
         return
     from ...project.local_values import locate_values
     from ...project.team.older_checkout import describe_older_values
@@ -234,7 +234,7 @@ def _warn_of_origins(session: Session, resolver: Resolver, chosen: Mapping[str, 
     values = session.run(locate_values(resolver, secrets))
     for text in session.run(describe_older_values(resolver, values)) if manifest.reads_team else ():
         session.output.warning(text)
-    if len(manifest.profiles) > 1 and (inherited := [name for name in values if values[name].origin == "inherited"]):
+    if manifest.has_selected_profile and (inherited := [name for name in values if values[name].origin == "inherited"]):
         profile = manifest.profiles[-1]
         session.output.warning(
             f"{profile} has no value of its own for {', '.join(inherited)}, so the inherited one is exported; "

@@ -96,9 +96,11 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
 
 def update_hooks() -> None:
     for hook in list_all_hooks():
+        if not hook.has_files:
+            continue
         path = os.path.join(hook.site_packages, f"{MODULE}.py")
         contents = _build_files(hook, _OLDEST)[path]
-        if hook.has_files and not _has_contents(path, contents):
+        if not _has_contents(path, contents):
             _write_files(hook, {path: contents})
 
 
