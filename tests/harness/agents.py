@@ -115,6 +115,8 @@ check_for_update_on_startup = false
 
 [sandbox_workspace_write]
 network_access = true
+# Codex would create /tmp/.git while it runs, which puts the folder of every other test into one repository.
+exclude_slash_tmp = true
 writable_roots = ["{self.directory}/.git"]
 
 [model_providers.scripted]
