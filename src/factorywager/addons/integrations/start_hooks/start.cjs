@@ -49,10 +49,11 @@ function prepareProgram() {
   for (const [name, copy] of Object.entries(SETTINGS.carried)) {
     if (env[name]) env[copy] = env[name];
   }
-  const folder = isLauncher ? undefined : chooseFolder(mainPaths);
-  if (!folder) return;
+  const chosen = isLauncher ? undefined : chooseFolder(mainPaths);
+  if (!chosen) return;
+  const place = describePlace(chosen.project);
   const isTest = words.some((word) => SETTINGS.tests.includes(path.basename(word)));
-  if (isTest || env[PLACE] !== describePlace(folder)) loadSecrets(folder);
+  if (isTest || env[PLACE] !== place) loadSecrets(chosen.folder, place);
 }
 
 // The main file as it was named, and without links. A package in node_modules may be a link to a shared store.
@@ -93,9 +94,10 @@ function listLoaded() {
 function chooseFolder(mainPaths) {
   if (mainPaths.length === 0) return undefined;
   const here = findProject(process.cwd());
-  if (here && mainPaths.some((file) => isInside(file, here.checkout))) return process.cwd();
+  if (here && mainPaths.some((file) => isInside(file, here.checkout))) return { folder: process.cwd(), project: here };
   const [outsidePackages] = path.dirname(mainPaths.at(-1)).split(`${path.sep}node_modules`);
-  return findProject(outsidePackages)?.folder;
+  const project = findProject(outsidePackages);
+  return project && { folder: project.folder, project };
 }
 
 // The nearest folder with a project, and its repository. A home directory that is in git is not one checkout.
@@ -109,8 +111,8 @@ function findProject(from) {
   }
 }
 
-function describePlace(folder) {
-  return `${findProject(folder)?.folder}|${process.env.FACTORYWAGER_PROFILE ?? ""}`;
+function describePlace(project) {
+  return `${project?.folder}|${process.env.FACTORYWAGER_PROFILE ?? ""}`;
 }
 
 function hasText(file, pattern) {
@@ -123,9 +125,9 @@ function isInside(file, folder) {
   return !path.isAbsolute(relative) && relative.split(path.sep)[0] !== "..";
 }
 
-function loadSecrets(folder) {
+function loadSecrets(folder, place = describePlace(findProject(folder))) {
   const { env } = process;
-  env[PLACE] = describePlace(folder); // if fw fails, this program's children do not try again
+  env[PLACE] = place; // if fw fails, this program's children do not try again
   const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const answer = require("child_process").spawnSync(SETTINGS.program, ["run", "--changes", "--", ...words], {
     cwd: folder,
