@@ -27,10 +27,11 @@ INSTALL_EVENTS: Final = (
     "pnpm:devPreinstall",
 )
 
+_YARN: Final = "yarn|yarnpkg|yarn-[0-9.]+"
 # Any other word may be one of the project's scripts, as in `pnpm sync` and `yarn up`.
 _INSTALL_VERBS: Final = {
     "npm|npm-cli|pnpm|bun": "i|install|ci|add|update|up|upgrade|rebuild",
-    "yarn|yarnpkg|yarn-[0-9.]+": "install|add|upgrade",
+    _YARN: "install|add|upgrade",
     "pip[0-9.]*": "install|download|wheel",
     "uv|pipx|pipenv|poetry|pdm": "(pip +|tool +)?(install|add|update|upgrade|sync|lock|build)",
     "cargo|composer": "install|update|require",
@@ -51,7 +52,7 @@ _ASSIGNMENT: Final = r"""\w+=("[^"]*"|'[^']*'|[^\s&;"'])*"""
 _PREFIX: Final = rf"""(({_match_program(_WRAPPERS)}|{_ASSIGNMENT}|-[^\s&;]*|/[a-z]|\d+[sm]?)\s+["(]*)*"""
 _INSTALLS: Final = (
     *(rf"{_match_program(names)}({_OPTION})*{_GAP}({verbs})(?![\w:./-])" for names, verbs in _INSTALL_VERBS.items()),
-    rf"""{_match_program("yarn|yarnpkg|yarn-[0-9.]+")}( +--cwd +{_VALUE}| +-[^\s&;]*)*(?= *([|>);]|\d>|"*$))""",
+    rf"""{_match_program(_YARN)}( +--cwd +{_VALUE}| +-[^\s&;]*)*(?= *([|>);]|\d>|"*$))""",
 )
 _REST: Final = r"([^&;\n]|(?<=>)&)*([;\n][;\s]*)?"
 # A whole command line that only installs packages, perhaps after `cd`. With any other command, it is a shell script.
