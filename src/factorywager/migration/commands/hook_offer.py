@@ -6,7 +6,7 @@ import os
 import shutil
 import sys
 from contextlib import closing, contextmanager, suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ...cli import registry
 from ...cli.command_session import CommandSession
@@ -171,14 +171,14 @@ def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str |
 
 def integrate_runtime(session: Session, runtime: str, *places: str) -> None:
     """Run `fw integrate`, and show its notes. A failure is only a warning."""
-    command = registry.load(_INTEGRATE)
+    command: Any = registry.load(_INTEGRATE)
     arguments = [runtime, *places, *(["--dry-run"] if session.dry_run else [])]
     options = parse_options(command.Options, arguments, f"fw {_INTEGRATE}", 0)
     with (
         _warn_of_failure(session, f"the {runtime.capitalize()} hook is not on"),
         closing(CommandSession(_INTEGRATE, options, session.output)) as inner,
     ):
-        for note in filter(TESTS_NOTICE.__ne__, command.run(inner, options).notes):  # the user has seen that one
+        for note in command.change_start_hook(inner, options, runtime, mentions_tests=False).notes:
             session.output.note(note)
 
 

@@ -70,7 +70,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
             "add --service to the helper command in the tool's configuration",
         )
     if tool in RUNTIMES:
-        return _change_start_hook(session, options, tool)
+        return change_start_hook(session, options, tool, mentions_tests=True)
     root = None
     if tool in AGENTS:
         root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
@@ -103,14 +103,17 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     return result
 
 
-def _change_start_hook(session: Session, options: Options, runtime: str) -> Result[Integrated | list[Integrable]]:
+def change_start_hook(
+    session: Session, options: Options, runtime: str, *, mentions_tests: bool
+) -> Result[Integrated | list[Integrable]]:
+    """Turn a hook on or off. `import` and `setup` call it too, and mention tests before they ask."""
     hook = load_hook(runtime)
     change = (hook.remove_hook if options.undo else hook.install_hook)(session, options.places)
     notes = list(change.notes)
     if not options.undo:
         _warn_of_shell_readers(session)
         update_start_hooks(session)  # the hooks of 1.6.0 do not work below this one
-        notes += [TESTS_NOTICE] if change.files else []
+        notes += [TESTS_NOTICE] if mentions_tests and change.files else []
     return Result(
         lambda: {
             "tool": runtime,
