@@ -84,10 +84,10 @@ class Engine:
         gone: whether every connection ends without an answer from now on.
     """
 
-    def __init__(self, keeps: bool, answer: bytes) -> None:
+    def __init__(self, keeps: bool, *answers: bytes) -> None:
         self.writes = 0
         self.gone = False
-        self._keeps, self._answer = keeps, answer
+        self._keeps, self._answers = keeps, answers
         self._versions: list[object] = []
         self.server = WebServer(self._script)
 
@@ -97,8 +97,9 @@ class Engine:
             self.writes += 1
             if self._keeps:
                 self._versions.append(json.loads(body)["data"])
-            self.gone = not self._answer
-            connection.sendall(self._answer)
+            answer = self._answers[: self.writes][-1]  # the last one is repeated
+            self.gone = not answer
+            connection.sendall(answer)
         elif not self.gone:
             number = int(re.search(rb"version=(\d+)", head)[1] if b"version=" in head else 0) or len(self._versions)
             if b"/sys/internal/" in head:
@@ -139,6 +140,16 @@ def test_a_write_whose_outcome_nobody_can_find_out(answer: bytes, monkeypatch: p
     engine.server.stop()
     assert "the value may or may not have been stored" in str(caught.value)
     assert "made-up" not in str(caught.value)
+
+
+def test_an_error_of_the_second_write_mentions_the_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    engine = Engine(False, FAILS, FAILS.replace(b"500", b"400"))
+    monkeypatch.setenv("BAO_ADDR", engine.server.url)
+    monkeypatch.setenv("BAO_TOKEN", TOKEN)
+    with Secrets(OpenBaoStore(), timeout=30, interactive=False) as secrets:
+        with pytest.raises(StoreError, match="may or may not have been stored"):
+            secrets.set(SERVICE, "a", "one")
+    engine.server.stop()
 
 
 def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) -> None:

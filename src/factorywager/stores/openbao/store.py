@@ -189,8 +189,8 @@ class OpenBaoStore(OpenBaoEngine):
         unconfirmed: EntryState | None = None
         rejected_version = -1
         attempt = 0
-        while True:
-            try:
+        try:
+            while True:
                 yield from self._session.pause(attempt, terms)
                 attempt += 1
                 found = yield from self._read(ref, terms)
@@ -198,26 +198,26 @@ class OpenBaoStore(OpenBaoEngine):
                     if unconfirmed[:2] == (yield from self._read(ref, terms, unconfirmed.version))[:2]:
                         return True
                     unconfirmed = None
-            except StoreError as error:
-                if unconfirmed is not None:
-                    error.message += "; the value may or may not have been stored"
-                raise
-            if rejected_version == found.version:
-                # The rejection was spurious or the server is stale; the leader has neither problem.
-                self._session.switch_node()
-            fields = build_fields(found)
-            if fields is None:
-                return False
-            body = encode_body({"data": fields, "options": {"cas": found.version}})
-            response = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
-            if response.ok:
-                return True
-            if response.is_cas_mismatch:
-                rejected_version = found.version
-            elif response.availability != "yes":
-                unconfirmed = EntryState(found.version + 1, fields)
-            else:
-                raise translate(response)
+                if rejected_version == found.version:
+                    # The rejection was spurious or the server is stale; the leader has neither problem.
+                    self._session.switch_node()
+                fields = build_fields(found)
+                if fields is None:
+                    return False
+                body = encode_body({"data": fields, "options": {"cas": found.version}})
+                response = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
+                if response.ok:
+                    return True
+                if response.is_cas_mismatch:
+                    rejected_version = found.version
+                elif response.availability != "yes":
+                    unconfirmed = EntryState(found.version + 1, fields)
+                else:
+                    raise translate(response)
+        except StoreError as error:
+            if unconfirmed is not None:
+                error.message += "; the value may or may not have been stored"
+            raise
 
     def _entries(self, service: str, terms: Terms) -> Flow[dict[str, Any]]:
         """The metadata of a service's entries, by name."""
