@@ -153,7 +153,7 @@ def test_a_cache_is_loaded_by_those_who_want_one(env: dict[str, str]) -> None:
 # to the way to a secret is added here on purpose.  Besides these, each has its own module and those of its store.
 READING = frozenset(
     {
-        "cli", "cli.main", "cli.options", "cli.output", "cli.reader",
+        "cli", "cli.intent", "cli.main", "cli.options", "cli.output", "cli.reader",
         "cli.registry", "cli.results", "cli.session", "cli.command_session",
         "cli.secrets", "cli.secrets.commands", "errors",
         "flow", "flow.blocking", "flow.forks", "flow.lock",

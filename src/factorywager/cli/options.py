@@ -18,6 +18,7 @@ from typing import Any, ClassVar, Final, TypeVar, dataclass_transform, overload
 from ..errors import ArgumentValueError
 from ..flow.request import DEFAULT_TIMEOUT
 from ..stores.provider import BUILT_IN_NAMES as STORES
+from .intent import Intent
 
 T = TypeVar("T")
 S = TypeVar("S", bound=str)
@@ -330,6 +331,10 @@ class CommonOptions(BaseOptions):
         default="auto",
     )
     quiet: bool = flag("--quiet", help="hide notes and warnings")
+
+    def get_intent(self) -> Intent:
+        """Return what the command's changes mean. One that changes a project's values must override this."""
+        return Intent()
 
 
 class ClipboardOptions(CommonOptions):

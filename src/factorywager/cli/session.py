@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from ..system.age_plugin import AgePlugin
     from ..system.launch import Program
     from ..system.terminal.prompts import Prompts
+    from .intent import Intent
     from .output import Output
 
 T = TypeVar("T")
@@ -520,9 +521,9 @@ class Session(ABC):
                 KeyPrompt.ask_passphrase = KeyPrompt.ask_mfa_code = KeyPrompt.connect_plugin = None
 
     @property
-    def is_deleting_service(self) -> bool:
-        """Whether the command is `delete --all`. That is cleaning up, so nothing advises deleting the other copies."""
-        return self.command == "delete" and getattr(self.options, "all", False)
+    def intent(self) -> Intent:
+        """What the command's changes mean."""
+        return self.options.get_intent()
 
     def finish_changes(self) -> None:
         """Make the changes so far reach `fw run` or say why they do not, and name the copies that keep old values."""
@@ -534,14 +535,14 @@ class Session(ABC):
 
             deleted = [entry for entry, is_deleted in changed.items() if is_deleted]
             record_deletions(deleted)
-            for store, ref in () if self.is_deleting_service or self.command in ("import", "migrate") else deleted:
+            for store, ref in () if self.intent.is_cleanup or self.intent.is_import else deleted:
                 forget_released(store, ref)
         try:
             may_have_copies = self.may_have_copies
         except FactoryWagerError:  # a broken manifest, which this command did not need
             return
         self._check_changes(changed)
-        if may_have_copies and not self.is_deleting_service:
+        if may_have_copies and not self.intent.is_cleanup:
             self._report_other_copies(changed)
 
     @abstractmethod

@@ -33,7 +33,6 @@ _RUNTIME_OF_PROGRAM: Final = {
     **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
     **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
 }
-_MAX_NAMES: Final = 4  # names in a warning
 
 
 def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
@@ -91,7 +90,7 @@ def describe_unloadable(reasons: Mapping[str, str], run_command: str) -> str:
     """The warning for the result of `find_unloadable`."""
     clauses = [f"{name} is {reason}" for name, reason in reasons.items()]
     return (
-        f"the start hooks load nothing in this project, because {join_first(clauses, _MAX_NAMES)}; "
+        f"the start hooks load nothing in this project, because {join_first(clauses)}; "
         f"start your programs with `{run_command}`"
     )
 
@@ -108,7 +107,7 @@ def describe_shell_readers(project: Project) -> str | None:
             readers.update(survey(layout.search_root).find_shell_readers(file.path))
     if not readers:
         return None
-    names = join_first(sorted(map(format_path, readers)), _MAX_NAMES)
+    names = join_first(sorted(map(format_path, readers)))
     return f"make and shells have no start hook, so you still need `fw run --` for {names}"
 
 
@@ -125,6 +124,6 @@ def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
         if names := [name for name, script in scripts.items() if overwrites_options(str(script), has_hook=True)]:
             yield (
                 f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
-                f"{join_first(names, _MAX_NAMES)}, so the Node hook gives no secrets there; "
+                f"{join_first(names)}, so the Node hook gives no secrets there; "
                 f'write NODE_OPTIONS="$NODE_OPTIONS …" instead, or use `fw run`'
             )

@@ -10,7 +10,7 @@ def format_count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
-def join_first(names: Sequence[str], limit: int) -> str:
+def join_first(names: Sequence[str], limit: int = 8) -> str:
     """Return the first `limit` names, and count the others: ``A, B and 3 more``."""
     more = len(names) - limit
     return ", ".join(names[:limit]) + (f" and {more:,} more" if more > 0 else "")

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from ..project.dotenv.layout import DotenvLayout
     from ..project.resolver import Resolver
 
-_MAX_NAMES: Final = 4
 # uv and the editors read a dotenv file too, but build nothing from it. These show that one has started the program.
 _READER_VARIABLES: Final = ("UV_ENV_FILE", "VSCODE_PID", "PYCHARM_HOSTED")
 _READER_WORDS: Final = (b"\0--env-file", b"debugpy")
@@ -29,7 +28,7 @@ def describe_ignored_variables(resolver: Resolver) -> Iterator[str]:
         replaced = filter(resolver.dotenv.is_stale, _list_empty(layout, environment))
         names = {name for name in replaced if find_who_emptied(layout, name, environment) == "unknown"}
         if names:
-            shown = join_first(sorted(names), _MAX_NAMES)
+            shown = join_first(sorted(names))
             yield (
                 f"ignoring the empty {shown}, which may come from reading the dotenv file without "
                 "the secrets; to turn a secret off, comment out its line"
@@ -49,7 +48,7 @@ def describe_script_readers(resolver: Resolver, outer_commands: Sequence[bytes])
             continue
         lacking = _list_empty(layout, environment) | _list_skipped(layout, environment)
         if lacking:
-            shown = join_first(sorted(lacking), _MAX_NAMES)
+            shown = join_first(sorted(lacking))
             yield (
                 f"if {script} has read the dotenv file, it got no {shown}, and what it built from that "
                 "is wrong; start it with `fw run`"

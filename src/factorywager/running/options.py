@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from ..cli.intent import Intent
 from ..cli.options import ScopedOptions, command, flag, option, repeated
 from ..errors import ArgumentValueError
 
@@ -115,3 +116,6 @@ class Options(ScopedOptions):
                 f"--sandbox cannot be used with {conflicting[0]}: it takes no secrets or commands from the project",
                 hint=f"remove {conflicting[0]}; to pass a variable from your shell, use `--give NAME`",
             )
+
+    def get_intent(self) -> Intent:
+        return Intent(checks_itself=True)

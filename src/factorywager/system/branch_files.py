@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ..model.paths import identify_path, make_relative_path
-from .branches import Branch, find_blobs, list_unmerged_branches, run_git
-from .git import parse_blobs
+from .branches import Branch, find_blobs, list_unmerged_branches
+from .git import parse_blobs, run_git
 
 _MAX_COMMITS: Final = 10_000  # that are searched, so that a large repository takes under a second
 _BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after

@@ -9,20 +9,15 @@ from contextlib import suppress
 from functools import cache
 from typing import Final
 
-from ..errors import PlatformError
-from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
 from ..model.paths import make_relative_path
 from .files.reading import may_be_planted
-from .git import git_command
-from .processes import RunProcess
+from .git import run_git
 from .repositories import resolve_git_file
 
 _TRUNKS: Final = ("main", "master", "develop", "HEAD")
 _MAIN_REF: Final = re.compile(r"refs/(heads|remotes/origin|remotes/upstream)/(main|master|trunk|HEAD)")
 _REMOTE: Final = "refs/remotes/origin"
-_MAX_OUTPUT: Final = 64 << 20  # bytes that git may print
-_TIMEOUT: Final = 30  # seconds
 
 
 class Branch(NamedTuple):
@@ -133,13 +128,3 @@ def list_unmerged_branches(top: str) -> list[Branch]:
     for ref in sorted(refs, key=lambda ref: ref.startswith("refs/remotes/")):
         branches.setdefault(ref, Branch(top, ref))
     return [branch for ref, branch in branches.items() if not ref.endswith("/HEAD")]
-
-
-def run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
-    """The output; ``None`` if git is missing or fails."""
-    try:
-        command = git_command(*arguments)._replace(directory=top)
-        finished = RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin, max_output=_MAX_OUTPUT).perform()
-    except PlatformError:
-        return None
-    return None if finished.status else finished.output

@@ -7,11 +7,12 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ..errors import ConflictError, PlatformError
-from ..flow import Deadline, Flow
+from ..flow import Deadline, Flow, blocking
 from ..model.paths import identify_path
-from .processes import Command, RunProcess, find_program
+from .processes import Command, ProcessResult, RunProcess, find_program
 
-_MAX_FILE_SIZE: Final = 64 << 20  # bytes of a committed file that is read whole
+_MAX_OUTPUT: Final = 256 << 20  # bytes; the listing of two million files
+_TIMEOUT: Final = 30  # seconds
 _SETTINGS: Final = ("-c", "core.fsmonitor=false", "-c", "core.quotePath=false", "-c", "log.showSignature=false")
 _ENVIRONMENT: Final = {
     "LC_ALL": "C.UTF-8",
@@ -51,15 +52,44 @@ def git_command(*arguments: str, repository: str | None = None) -> Command:
     return Command(argv, _environment(os.environ, is_current_repository=repository is None))
 
 
+def read_git(
+    directory: str | None,
+    deadline: Deadline,
+    *arguments: str,
+    stdin: bytes | None = None,
+    repository: str | None = None,
+) -> Flow[bytes | None]:
+    """What git prints, run in a directory or for a ``repository``; ``None`` if git is missing or fails."""
+    finished = yield from _try_git(directory, deadline, *arguments, stdin=stdin, repository=repository)
+    return None if finished is None or finished.status else finished.output
+
+
+def run_git(
+    directory: str | None, *arguments: str, stdin: bytes | None = None, repository: str | None = None
+) -> bytes | None:
+    """The blocking form of `read_git`."""
+    return blocking.run(read_git(directory, Deadline(_TIMEOUT), *arguments, stdin=stdin, repository=repository))
+
+
+def _try_git(
+    directory: str | None,
+    deadline: Deadline,
+    *arguments: str,
+    stdin: bytes | None = None,
+    repository: str | None = None,
+) -> Flow[ProcessResult | None]:
+    try:
+        command = git_command(*arguments, repository=repository)._replace(directory=directory)
+        finished: ProcessResult = yield RunProcess(command, deadline, stdin_data=stdin, max_output=_MAX_OUTPUT)
+    except PlatformError:  # there is no git
+        return None
+    return finished
+
+
 def read_committed_file(path: str, deadline: Deadline, commit: str = "HEAD") -> Flow[bytes | None]:
     """A file as a commit has it, by default the last one; ``None`` if that does not have it."""
     directory, name = os.path.split(identify_path(path))
-    try:
-        command = git_command("cat-file", "blob", f"{commit}:./{name}")._replace(directory=directory)
-        finished = yield RunProcess(command, deadline, max_output=_MAX_FILE_SIZE)
-    except PlatformError:  # there is no git
-        return None
-    return None if finished.status else finished.output
+    return (yield from read_git(directory, deadline, "cat-file", "blob", f"{commit}:./{name}"))
 
 
 def parse_blobs(output: bytes) -> dict[str, bytes]:
@@ -79,13 +109,8 @@ def parse_blobs(output: bytes) -> dict[str, bytes]:
 def read_deleted_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     """A file as it was before a commit of this branch deleted it; ``None`` if none did."""
     directory, name = os.path.split(identify_path(path))
-    try:
-        command = git_command("--literal-pathspecs", "rev-list", "-1", "HEAD", "--", name)._replace(directory=directory)
-        finished = yield RunProcess(command, deadline)
-    except PlatformError:
-        return None
-    commit = finished.output.decode().strip()
-    return (yield from read_committed_file(path, deadline, f"{commit}^")) if commit else None
+    commit = yield from read_git(directory, deadline, "--literal-pathspecs", "rev-list", "-1", "HEAD", "--", name)
+    return (yield from read_committed_file(path, deadline, f"{commit.decode().strip()}^")) if commit else None
 
 
 def is_tracked(path: str, deadline: Deadline) -> Flow[bool]:
@@ -106,23 +131,17 @@ def is_ignored(path: str, deadline: Deadline) -> Flow[bool]:
 def list_files_named(directory: str, names: Sequence[str], deadline: Deadline) -> Flow[list[str]]:
     """The paths of the files with these names, in or below a directory, that git does not ignore; none without git."""
     patterns = [f":(glob)**/{name}" for name in names]
-    try:
-        command = git_command("ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *patterns)
-        finished = yield RunProcess(command._replace(directory=directory), deadline, max_output=_MAX_FILE_SIZE)
-    except PlatformError:
-        return []
-    found = [] if finished.status else os.fsdecode(finished.output).split("\0")[:-1]
+    listing = ("ls-files", "-z", "--cached", "--others", "--exclude-standard")
+    output = yield from read_git(directory, deadline, *listing, "--", *patterns)
+    found = os.fsdecode(output or b"").split("\0")[:-1]
     return [os.path.normpath(os.path.join(directory, each)) for each in found]
 
 
 def _ask_about_file(path: str, deadline: Deadline, *arguments: str) -> Flow[int | None]:
     """The exit status of a command on one file; ``None`` without git."""
     directory, name = os.path.split(identify_path(path))
-    try:
-        finished = yield RunProcess(git_command(*arguments, "--", name)._replace(directory=directory), deadline)
-    except PlatformError:
-        return None
-    return int(finished.status)
+    finished = yield from _try_git(directory, deadline, *arguments, "--", name)
+    return None if finished is None else finished.status
 
 
 def reject_tracked(path: str) -> None:
@@ -131,15 +150,7 @@ def reject_tracked(path: str) -> None:
     Raises:
         ConflictError: git tracks it, whether it is there or not.
     """
-    directory, name = os.path.split(identify_path(path))  # a link leads to the file that will hold them
-    try:
-        command = git_command("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(
-            directory=directory
-        )
-        finished = RunProcess(command, Deadline(10)).perform()
-    except PlatformError:
-        return  # there is no git, so nothing is tracked
-    if finished.status == 0:
+    if blocking.run(is_tracked(path, Deadline(_TIMEOUT))):
         raise ConflictError(
             f"{path} is tracked by git, so the secrets could end up in your next commit",
             hint="choose a file that is listed in .gitignore, or write this one anyway (force=True)",

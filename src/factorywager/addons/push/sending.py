@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import ExitStack, closing
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...cli.terminal.interrupts import guarantee_cleanup
 from ...errors import ArgumentValueError, CanceledError, FactoryWagerError
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from ...project.resolver import Resolver
     from ...records.pushes import PushRecords, PushTarget
     from ...system.files.lock import FileLock
-
-_MAX_NAMES: Final = 4
 
 
 def lock_pushes(session: Session, records: PushRecords) -> FileLock:
@@ -112,7 +110,7 @@ def _apply_plan(session: Session, push: Push, *, yes: bool) -> None:
     with guarantee_cleanup(lambda: _report_push(session, push)):
         push.apply()
     if push.done and (settings := push.list_unsent_settings()):
-        session.output.note(f"Settings are not pushed, so set these on the host: {join_first(settings, _MAX_NAMES)}.")
+        session.output.note(f"Settings are not pushed, so set these on the host: {join_first(settings)}.")
 
 
 def _report_push(session: Session, push: Push) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from contextlib import closing
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...model.paths import format_path
 from ...model.plurals import join_first
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from ...project.dotenv.hiding import HidingLine
     from ...project.resolver import Resolver
     from ..session import Session
-
-_MAX_NAMES: Final = 8
 
 
 def link_variables(
@@ -62,9 +60,7 @@ def link_variables(
             for change, _ in changes:
                 change.write()
         for change, names in changes:
-            session.output.note(
-                f"Updated {format_path(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
-            )
+            session.output.note(f"Updated {format_path(change.path)} to use the stored {join_first(names)}.")
             if GUARD.encode() in (change.after or b"") and GUARD.encode() not in (change.before or b""):
                 session.output.note(f"A Compose file has a default for a secret, so {GUARD_EFFECT}.")
             has_linked = True
@@ -88,7 +84,7 @@ def _relink_base_files(session: Session, resolver: Resolver, names: Collection[s
                 change.write()
                 session.output.note(
                     f"Updated {format_path(change.path)}, so that your dotenv loader chooses the value of "
-                    f"{join_first(relinked, _MAX_NAMES)}. A command without a loader needs `fw run --only NAME`."
+                    f"{join_first(relinked)}. A command without a loader needs `fw run --only NAME`."
                 )
 
 

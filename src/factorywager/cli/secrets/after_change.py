@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...model.plurals import join_first
@@ -25,10 +25,6 @@ if TYPE_CHECKING:
     from ...project.resolver import Resolver
     from ..session import Session
 
-# These check their own results, or move values without changing them.
-_EXEMPT_COMMANDS: Final = ("import", "migrate", "setup", "run", "vault init")
-_MAX_NAMES: Final = 8
-
 
 def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Make the changes reach `fw run`, or say why they do not.  It raises nothing: the changes are made.
@@ -36,12 +32,12 @@ def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     Args:
         changes: see `ChangeLog.entries`.
     """
-    if session.command not in _EXEMPT_COMMANDS:
+    if not session.intent.checks_itself:
         check_entries(session, changes)
 
 
 def check_entries(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
-    """The same as `check_changes`, for an exempt command that has not checked these changes itself."""
+    """The same as `check_changes`, for changes that a command with `Intent.checks_itself` has not checked."""
     in_projects = {
         key: is_deleted for key, is_deleted in changes.items() if naming.find_project(session, key[1].service)
     }
@@ -50,9 +46,7 @@ def check_entries(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
         if session.store_override is not None and any(store != session.store for store, _ in in_projects):
             _check_default_store(session, in_projects)
     except FactoryWagerError as error:
-        names = join_first(
-            sorted({naming.find_variable(session, ref) or ref.name for _, ref in in_projects}), _MAX_NAMES
-        )
+        names = join_first(sorted({naming.find_variable(session, ref) or ref.name for _, ref in in_projects}))
         session.output.warning(f"could not check what `fw run` passes for {names}: {error.message}; run `fw check`")
 
 
@@ -81,10 +75,10 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             from .written_values import check_written
 
             variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
-            check_written(session, project, variables, is_named=_has_named_secrets(session))
+            check_written(session, project, variables, is_named=session.intent.names_secrets)
             _warn_of_apps(session, written)
             _warn_of_app_lines(session, project, variables)
-            if session.command == "vault restore":
+            if session.intent.is_restore:
                 _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
             from .deleted_values import check_deleted, unlink_undeclared
@@ -123,20 +117,12 @@ def _map_unread_variables(session: Session, project: Project, refs: Sequence[Ref
     return {declaration.variable: refs[0]}
 
 
-def _has_named_secrets(session: Session) -> bool:
-    """Whether the user named what changed, unlike in a plain `team pull`, a sync or the restore of a backup."""
-    if session.command.startswith("sync") or session.command in ("store sync", "vault restore"):
-        return False
-    options = session.options
-    return any(getattr(options, field, None) for field in ("name", "names", "files"))
-
-
 def _warn_of_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
     """Name the restored entries that the manifest of an imported project no longer declares."""
     names = sorted(variable_for_name(ref.service, ref.name) for ref in refs if not ref.name.endswith(".base"))
     if names and project.manifest.dotenvs:
         session.output.warning(
-            f"the manifest does not declare {join_first(names, _MAX_NAMES)}; run `fw project add NAME` for each one "
+            f"the manifest does not declare {join_first(names)}; run `fw project add NAME` for each one "
             "that your app needs"
         )
 

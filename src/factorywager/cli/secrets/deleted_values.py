@@ -46,18 +46,18 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
     names = [name for name in variables if name not in reported]
     if not names:
         return
-    is_undeclared = getattr(session.options, "undeclare", False)  # then no profile gets its value any more
+    is_undeclared = session.intent.undeclares
     with (
         closing(current.create_resolver(session, project)) as resolver,
         closing(session.run(take_inventory(resolver, names, everywhere=is_undeclared))) as inventory,
     ):
-        team_advice = {} if session.is_deleting_service else _advise_pruning(session, inventory.places)
+        team_advice = {} if session.intent.is_cleanup else _advise_pruning(session, inventory.places)
         for name in names:
             ref = variables[name]
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
-            if not session.is_deleting_service:
+            if not session.intent.is_cleanup:
                 _warn_of_remaining_value(session, project, name, places, team_advice)
             if is_undeclared:
                 continue

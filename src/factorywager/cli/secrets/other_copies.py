@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...model.home import records_directory
@@ -17,9 +17,6 @@ if TYPE_CHECKING:
     from ...model import Ref
     from ..session import Session
 
-# With these, the user chooses a value, or brings an earlier one back.
-_CHOOSING_COMMANDS: Final = ("set", "edit", "copy", "restore", "rotate", "team push")
-
 
 def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the copies in the team file (or the user's store, for an entry of the team), on remotes and on hosts.
@@ -28,17 +25,17 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
         changes: see `ChangeLog.entries`.
     """
     with suppress(FactoryWagerError):  # the changes themselves have succeeded
-        if current.team_manifest(session) is not None and not (session.dry_run and session.command.startswith("sync")):
+        if current.team_manifest(session) is not None and not (session.dry_run and session.intent.is_sync):
             from .team_changes import get_team_copy_updater
 
             if (other := get_team_copy_updater(session)) is not None:
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
         _report_remotes(session, changes)
-    if getattr(session.options, "exposed", False):  # its checklist names the hosts, and knows when a push is wrong
+    if session.intent.names_hosts:
         return
     with suppress(FactoryWagerError):  # a user who is no member cannot tell
-        if session.command in _CHOOSING_COMMANDS and current.team_manifest(session) is not None:
+        if session.intent.chooses_value and current.team_manifest(session) is not None:
             from .exposed_changes import warn_of_exposed_values
 
             if warn_of_exposed_values(session, changes):  # which must not be pushed
@@ -49,11 +46,9 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
 
 def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the hosts to which `fw push` has sent the old values."""
-    if session.dry_run or session.command == "protect" or not os.path.isdir(records_directory("pushes", session.store)):
+    is_unchanged = session.dry_run or session.intent.keeps_values or session.intent.is_leaving
+    if is_unchanged or not os.path.isdir(records_directory("pushes", session.store)):
         return
-    is_leaving = getattr(session.options, "undo", False) and getattr(session.options, "all", False)
-    if session.command == "import" and is_leaving:
-        return  # the current values went back into the files, so none has changed
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
     ):
@@ -66,7 +61,7 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
 def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the remotes that get the changes only with the next sync; none of them is contacted."""
     manifest = current.manifest(session)
-    if manifest is None or session.dry_run or session.store_override is not None or session.command.startswith("sync"):
+    if manifest is None or session.dry_run or session.store_override is not None or session.intent.is_sync:
         return
     synced = (session.store, manifest.services[0])
     deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}

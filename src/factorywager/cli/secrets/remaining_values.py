@@ -94,5 +94,5 @@ def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
     from .hints import format_entry_command
 
     session.get_cached(make_reported_entries).add((store, ref))
-    command = "secret purge" if session.command == "purge" else "delete"
+    command = "secret purge" if session.intent.purges else "delete"
     return f"run `{format_entry_command(session, command, ref, store=store)}` to delete it"

@@ -10,7 +10,7 @@ import copy
 import os
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, cast
 
 from ...errors import ConflictError, FactoryWagerError, UnavailableError
 from ...model import Ref, Secret
@@ -32,13 +32,6 @@ if TYPE_CHECKING:
     from ...project.manifest.compiled import Manifest
     from ...stores.team.store import TeamStore
     from ..session import Session
-
-# These write to the shared service unless the user's own store has their entries in the project's.
-_SHARED_SERVICE_COMMANDS: Final = ("store-db", "store-token", "generate-jwt")
-# With these, the user chooses a value in place of the one that `run` has used.
-_OVERRIDING_COMMANDS: Final = ("set", "edit")
-_IMPORTING_COMMANDS: Final = ("import", "migrate")
-_RESTORING_COMMAND: Final = "vault restore"
 
 
 class TeamCopyUpdater:
@@ -101,7 +94,7 @@ class TeamCopyUpdater:
         pairs = [pair for pair in found if pair and not session.run(self._command_store.exists(self._split(pair)[0]))]
         advice = session.run(self.find_obstacles(pairs))
         for pair, changed in session.run(self.copies.find_changes(pairs)).items():
-            if session.command != "purge":  # `--prune` would keep the previous versions
+            if not session.intent.purges:  # `--prune` would keep the previous versions
                 advice.setdefault(
                     pair, f"run {self._format_delete_command(pair, changed, in_team=in_team)} to delete it"
                 )
@@ -135,7 +128,7 @@ class TeamCopyUpdater:
             mark_written(self.copies.own.name, (pair.own for pair in own))
             for service, refs in elsewhere.items():
                 self._record_elsewhere(service, refs)
-        if self._session.command in _IMPORTING_COMMANDS:  # its undo must not advise deleting what teammates use
+        if self._session.intent.is_import:  # its undo must not advise deleting what teammates use
             own = {pair: is_deleted for pair, is_deleted in own.items() if not is_deleted}
             team = {pair: is_deleted for pair, is_deleted in team.items() if not is_deleted}
         self._compare(own, in_team=False)
@@ -170,7 +163,7 @@ class TeamCopyUpdater:
             return copies.find_pair(ref, in_team=True)
         if store != copies.own.name:
             return None
-        if session.command in _SHARED_SERVICE_COMMANDS and session.in_project and ref.service == session.shared_service:
+        if session.intent.prefers_shared_service and session.in_project and ref.service == session.shared_service:
             pair = copies.find_pair(Ref(session.service, ref.name), in_team=False)
             return pair and pair._replace(own=ref)
         return copies.find_pair(ref, in_team=False)
@@ -207,7 +200,7 @@ class TeamCopyUpdater:
             wipe_entries(old)
             wipe_entries(new)
         session.run(copies.record_copies(same))
-        if session.command in _OVERRIDING_COMMANDS and not (in_team or session.dry_run):
+        if session.intent.overrides_team and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         unreported = [pair for pair in stale if (store_override.name, refs[pair][1]) not in reported]
         self._warn_of_copies({pair: pairs[pair] for pair in unreported}, errors, in_team=in_team)
@@ -223,11 +216,11 @@ class TeamCopyUpdater:
         team_errors = {pair: errors[pair.team] for pair in unreported if not in_team and pair.team in errors}
         unreadable = session.run(copies.describe_unreadable(team_errors))
         exposed = set() if in_team or session.dry_run else session.run(copies.find_exposed(unreported))
-        is_imported = session.command in (*_IMPORTING_COMMANDS, _RESTORING_COMMAND) and not (in_team or session.dry_run)
+        is_imported = (session.intent.is_import or session.intent.is_restore) and not (in_team or session.dry_run)
         replaced = session.run(copies.find_replaced(unreported)) if is_imported else set()
         for pair in replaced:  # it is no change of the user's, but an outdated copy
             forget_copy(copies.own.name, pair.own)
-        if session.command == _RESTORING_COMMAND and not in_team:
+        if session.intent.is_restore and not in_team:
             unreported = [*replaced]  # a backup is no choice of a value, so none is to be pushed
         for pair, changed in session.run(copies.find_changes(unreported)).items():
             if pair in obstacles:
@@ -258,7 +251,7 @@ class TeamCopyUpdater:
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
         if in_team and changed == "team":
             use = ""
-        is_ahead = changed == "team" if in_team else changed == "own" or self._session.command in _OVERRIDING_COMMANDS
+        is_ahead = changed == "team" if in_team else changed == "own" or self._session.intent.overrides_team
         command = copies.format_copy_command(
             pair,
             to_team=not in_team,

@@ -19,7 +19,6 @@ from ...project.team.checkout import find_readers
 from ...project.team.copies import EntryPair, read_entries, wipe_entries
 from ...stores.store import Options as StoreOptions
 from ...stores.team.file import STORE
-from ...stores.team.profiles import MAX_NAMED_MEMBERS
 from .after_change import check_entries
 from .first_line import has_several_lines
 from .labels import label_secret
@@ -145,7 +144,7 @@ class TeamOffer:
         profile = self._updater.manifest.profiles[-1]
         if profile != DEFAULT_PROFILE:  # FACTORYWAGER_PROFILE may have selected it
             session.output.note(f"This value is for the profile {profile}.")
-        people = f"for the team ({join_first(entry.readers.members, MAX_NAMED_MEMBERS)})"
+        people = f"for the team ({join_first(entry.readers.members)})"
         # Where nothing is replaced, Enter keeps the value, as it does without a team.
         is_new = entry.value is None
         question = f"Add {entry.pair.name} {people}? [y/n/Mine]" if is_new else f"Replace it {people}? [y/N/mine]"

@@ -30,8 +30,6 @@ if TYPE_CHECKING:
 # The first version that knows restricted profiles. An older one would give its development values to such a profile.
 REQUIRED_VERSION: Final = "1.6"
 
-_MAX_NAMES_SHOWN: Final = 5
-
 
 class RestrictionPlan(NamedTuple):
     """The part of a restriction that is outside the team files.
@@ -125,7 +123,7 @@ def _check_entries(project: Project, profile: str) -> list[str]:
     if own or (outside and len(outside) == len(entries)):
         variables = own or outside
         raise ArgumentValueError(
-            f"cannot restrict {profile}: the team file has {join_first(variables, _MAX_NAMES_SHOWN)} in the service "
+            f"cannot restrict {profile}: the team file has {join_first(variables)} in the service "
             f"{entries[variables[0]].service}, which does not end in /{profile}, so every member could still read it",
             hint=f"remove `service` from the team source in the manifest, and push the secrets of {profile} again",
         )

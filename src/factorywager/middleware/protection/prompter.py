@@ -22,7 +22,6 @@ from ..audit.identity import describe_process
 T = TypeVar("T")
 
 ATTEMPTS: Final = 3
-_MAX_NAMES: Final = 8
 _USE_TERMINAL_HINT: Final = "run the command in the foreground of a terminal"
 
 
@@ -36,7 +35,7 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
     """
     program = " ".join(command) or os.path.basename(sys.argv[0] if sys.argv else "") or "python"
     labels = [_shorten(name.removeprefix(f"{HELPERS_SERVICE}/"), 64) for name in names]
-    wanted = join_first(labels, _MAX_NAMES) or "the key of your protected secrets"
+    wanted = join_first(labels) or "the key of your protected secrets"
     parents = ", ".join(describe_process().get("parents", ()))
     started = f" (started by: {_shorten(parents, 100)})" if parents else ""
     return f"`{_shorten(program, 120)}` in {_shorten(_describe_directory(), 80)} wants {wanted}{started}"

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
+from ...cli.intent import Intent
 from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result, Table
 from ...cli.session import Session
@@ -35,6 +36,9 @@ class Options(DryRunOptions):
         "--from", "WRITER", "only entries written by python-keyring, keytar, go-keyring or keyring-rs (repeatable)"
     )
     remove: bool = flag("--remove", help="delete each original entry after copying it")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.names))
 
 
 def run(session: Session, options: Options) -> Result[Adoptions]:

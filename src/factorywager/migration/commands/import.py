@@ -28,6 +28,7 @@ import time
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
+from ...cli.intent import Intent
 from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
@@ -76,6 +77,9 @@ class Options(DryRunOptions):
     resolve_op: bool = flag("--resolve-op", help="read 1Password references (op://…) with op, without asking")
     yes: bool = flag("--yes", "-y", help="move the detected secrets without asking")
     undo: bool = flag("--undo", help="undo the latest import of this project")
+
+    def get_intent(self) -> Intent:
+        return Intent(checks_itself=True, is_import=True, is_leaving=self.undo and self.all)
 
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns | UndoneImport]:

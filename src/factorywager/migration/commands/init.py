@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from ...cli.options import DryRunOptions, ProjectOptions, repeated
 from ...cli.project import current
@@ -42,9 +42,6 @@ if TYPE_CHECKING:
     from ...project.needs.declaration_drafts import DeclarationDrafts
     from ...project.value_files import ValueFile
     from .documents import Initialized
-
-
-_MAX_NAMES: Final = 5  # names in one note
 
 
 class Options(DryRunOptions, ProjectOptions):
@@ -170,7 +167,7 @@ def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) ->
     unshared = draft.local_settings
     if not unshared:
         return text
-    names = join_first(unshared, _MAX_NAMES)
+    names = join_first(unshared)
     return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
 
 

@@ -25,6 +25,7 @@ from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from ...cli.intent import Intent
 from ...cli.options import CommonOptions, DryRunOptions, flag, option, parse_new_name, remaining, repeated
 from ...cli.results import Result
 from ...cli.secrets.reference_warnings import warn_of_shared_entries
@@ -172,6 +173,9 @@ class Options(DryRunOptions):
         if self.blank:
             return FileTreatment.BLANK
         return FileTreatment.REPLACE if self.replace else FileTreatment.KEEP
+
+    def get_intent(self) -> Intent:
+        return Intent(checks_itself=True, is_import=True)
 
 
 COMPLETERS = {"only": lambda **_: list[str]()}  # keys in the files, not names of secrets

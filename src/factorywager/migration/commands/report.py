@@ -41,7 +41,6 @@ _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: 
 
 _UNREPORTED_SKIP_REASONS: Final = ("configuration", "empty", "not taken", "--except")
 _ALREADY_REFERENCE_PHRASES: Final = ("is already a reference", "are already references")
-_MAX_NAMES: Final = 8  # names in one note
 
 
 class MigrateReport:
@@ -350,7 +349,7 @@ def _describe_step_kind(step: MigrationStep) -> str:
 
 def format_name_list(keys: Sequence[str]) -> str:
     """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
-    return join_first(keys, _MAX_NAMES)
+    return join_first(keys)
 
 
 def _format_names_with(keys: Sequence[str], singular: str, plural: str) -> str:

@@ -21,6 +21,7 @@ import re
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final, cast
 
+from ...cli.intent import Intent
 from ...cli.options import DryRunOptions, ReadingOptions, flag, remaining
 from ...cli.project import current
 from ...cli.results import Result
@@ -59,6 +60,9 @@ class Options(DryRunOptions, ReadingOptions):
         "NAMES", "variables to set up (default: all required variables that are missing or invalid)"
     )
     optional: bool = flag("--optional", help="also prompt for optional variables")
+
+    def get_intent(self) -> Intent:
+        return Intent(checks_itself=True)
 
 
 def run(session: Session, options: Options) -> Result[SetUp]:

@@ -39,7 +39,7 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
     was_imported = _has_imported_file(root)
     was_set_up = _is_set_up(root)
     used_node_hook = was_set_up and is_node_hook_on() and has_node_package(project)
-    is_leaving = session.command == "import" and getattr(session.options, "all", False) and not files
+    is_leaving = session.intent.is_leaving and not files
     # An earlier attempt or the user may have restored the last file.
     is_leaving_root = is_leaving and project.directory == root and not session.has_named_service
     may_end_import = was_imported or is_leaving_root

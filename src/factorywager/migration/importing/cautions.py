@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from .readers import DotenvReader, RepositorySurvey
     from .reading import ImportFile
 
-_MAX_NAMES: Final = 8  # names in a line; --json has all of them
 _LASTING_KINDS: Final = ("warning", "obstacle")
 # These load a mode's file on top of .env.  With the others, the program decides, and may load it in place of .env.
 _LAYERING_LOADERS: Final = ("next", "vite", "bun", "dotenv-flow", "symfony", "ruby-dotenv")
@@ -183,7 +182,7 @@ def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
 
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
-    return join_first(list(dict.fromkeys(names)), _MAX_NAMES)
+    return join_first(list(dict.fromkeys(names)))
 
 
 def _check_turbo_version(path: str) -> list[str]:

@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from .detection.starts.record import BrokenStart
     from .readers import RepositorySurvey
 
-_MAX_LISTED: Final = 4  # names or places in a warning, so that its advice is not lost among them
 _SHOWN_DEFAULT: Final = re.compile(r"[\w.!-]{1,32}")
 _PREFERS_FILE: Final = (
     "the container will not get {names}, because CODE prefers the container's own copy of {file} to the environment "
@@ -152,4 +151,4 @@ def _format_place(path: str, top: str) -> str:
 
 
 def _join(words: Iterable[str]) -> str:
-    return join_first(list(words), _MAX_LISTED)
+    return join_first(list(words))

@@ -12,12 +12,10 @@ from typing import TYPE_CHECKING, Final
 
 from ...detection.heuristics import Appearance, is_sample_token
 from ...detection.samples import has_issued_token
-from ...errors import PlatformError
 from ...formats.classification import find_suspicion, rate_randomness
 from ...model.paths import make_relative_path
 from ...system.files.reading import decode_file_text
-from ...system.git import git_command, parse_blobs
-from ...system.processes import RunProcess
+from ...system.git import parse_blobs, read_git
 from ...system.repositories import find_worktree_root
 from .file_names import is_dotenv_example
 from .lines import index_lines
@@ -28,7 +26,6 @@ if TYPE_CHECKING:
 LIST_TREE: Final = ("ls-tree", "-r", "-z", "--full-tree")
 READ_BLOBS: Final = ("cat-file", "--batch")
 
-_MAX_OUTPUT: Final = 256 << 20  # bytes; the listing of two million files
 _MAX_EXAMPLE_SIZE: Final = 1 << 20  # bytes; nobody copies a larger one
 _MAX_SAMPLE_LENGTH: Final = 100  # characters; a longer random text may spell a word such as "mock" by chance
 _TREE_ENTRY: Final = re.compile(rb"100[0-7]{3} blob ([0-9a-f]+)\t(.*)", re.DOTALL)
@@ -74,10 +71,11 @@ def read_committed_examples(folder: str, deadline: Deadline) -> Flow[CommittedEx
     top = find_worktree_root(folder)
     if top is None:
         return CommittedExamples({})
-    blobs = parse_example_blobs((yield from _run_git(top, deadline, *LIST_TREE, "HEAD")))
+    blobs = parse_example_blobs((yield from read_git(top, deadline, *LIST_TREE, "HEAD")) or b"")
     if not blobs:
         return CommittedExamples({})
-    contents = parse_blobs((yield from _run_git(top, deadline, *READ_BLOBS, stdin=format_blob_names(blobs.values()))))
+    output = yield from read_git(top, deadline, *READ_BLOBS, stdin=format_blob_names(blobs.values()))
+    contents = parse_blobs(output or b"")
     return CommittedExamples({os.path.join(top, path): contents.get(blob, b"") for path, blob in blobs.items()})
 
 
@@ -101,15 +99,6 @@ def parse_example_blobs(listing: bytes) -> dict[str, str]:
 def format_blob_names(blobs: Iterable[str]) -> bytes:
     """The standard input of `READ_BLOBS`."""
     return "".join(f"{blob}\n" for blob in dict.fromkeys(blobs)).encode()
-
-
-def _run_git(top: str, deadline: Deadline, *arguments: str, stdin: bytes | None = None) -> Flow[bytes]:
-    try:
-        command = git_command(*arguments)._replace(directory=top)
-        finished = yield RunProcess(command, deadline, stdin_data=stdin, max_output=_MAX_OUTPUT)
-    except PlatformError:  # there is no git
-        return b""
-    return b"" if finished.status else finished.output
 
 
 def _unquote(written: str) -> str:

@@ -31,7 +31,6 @@ from .source_files import (
 if TYPE_CHECKING:
     from .layout import DotenvLayout
 
-_MAX_NAMES: Final = 8  # in a warning
 _MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
@@ -150,7 +149,7 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[s
 
 def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:
     directory = layout.table.directory
-    text = f"{format_path(path)} also sets {join_first(names, _MAX_NAMES)}"
+    text = f"{format_path(path)} also sets {join_first(names)}"
     if can_refer:
         return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
     is_for_tests = (

@@ -8,14 +8,11 @@ from collections.abc import Collection
 from contextlib import suppress
 from typing import Final
 
-from ...errors import PlatformError
-from ...flow import Deadline
 from ...model.paths import identify_path
 from ...system.files.reading import decode_file_text, read_regular_file
 from .owners import Checkout
 
 _MAX_BYTES: Final = 1 << 20  # bytes of git's config file
-_TIMEOUT: Final = 30  # seconds
 
 _REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S.*?)\s*$', re.MULTILINE)
 _FETCHED_URL: Final = re.compile(r"^\w+\t[\w-]*\t(?:.*' of )?(.+)$", re.MULTILINE)  # a line of FETCH_HEAD
@@ -91,14 +88,6 @@ def is_shallow(checkout: Checkout) -> bool:
 
 def _run_git(checkout: Checkout, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails. The variables of a hook do not choose the repository."""
-    from ...system.git import git_command
-    from ...system.processes import RunProcess
+    from ...system.git import run_git
 
-    if not checkout.git_directory:
-        return None
-    try:
-        command = git_command(*arguments, repository=checkout.git_directory)
-        finished = RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin).perform()
-    except PlatformError:
-        return None
-    return None if finished.status else finished.output
+    return run_git(None, *arguments, stdin=stdin, repository=checkout.git_directory) if checkout.git_directory else None

@@ -16,7 +16,6 @@ from ...model.ref import TEAM_KEYS_SERVICE
 from . import storage
 from .file import LineNames, TeamFileContents, decode_team_file
 
-MAX_NAMED_MEMBERS: Final = 8  # in a message
 MAIN: Final = ""  # in place of a profile, for the main file
 MARKER: Final = "profile/"  # in the main file; its value is the ID of the profile's first key
 VOUCHER: Final = "profile-file/"  # in the profile's file; its value shows that a member of the team created the file

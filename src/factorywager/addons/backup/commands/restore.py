@@ -15,6 +15,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....cli.history.versions import restore_version
+from ....cli.intent import Intent
 from ....cli.options import DryRunOptions, argument, option, optional, parse_version_number
 from ....cli.results import Result, Table
 from ....cli.secrets.hints import format_entry_command
@@ -67,6 +68,9 @@ class Options(DryRunOptions):
     key: str | None = option(
         "--key", "FILE", "file containing the age or SSH private key, or the recovery sheet's words"
     )
+
+    def get_intent(self) -> Intent:
+        return Intent(is_restore=True)
 
 
 def run(session: Session, options: Options) -> Result[RestoreResult | BackupRestored]:

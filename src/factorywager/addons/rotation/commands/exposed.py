@@ -47,7 +47,6 @@ _IDENTIFIER_ADVICE: Final = (
     "If one is not a secret, such as an account ID, make it a setting: "
     'see "After somebody leaves the team" in docs/guides/rotate.md.'
 )
-_MAX_NAMES: Final = 8
 
 
 def rotate_exposed(session: Session, options: Options, driver_options: Mapping[str, Any]) -> Result[RotationsShown]:
@@ -174,7 +173,7 @@ class _ExposedRotation:
         session.output.note(self._describe_hosts())
         self._has_named_hosts = True
         values = "the old value" if len(refs) == 1 else f"the {len(refs)} old values"
-        names = join_first([escape_text(label_secret(session, ref)) for ref in refs], _MAX_NAMES)
+        names = join_first([escape_text(label_secret(session, ref)) for ref in refs])
         session.prompts.tell(_STEPS_BEFORE_REVOKING)  # part of the question, so --quiet does not hide it
         return session.prompts.confirm(f"Revoke {values} of {names}?")
 

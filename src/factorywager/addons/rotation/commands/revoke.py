@@ -11,6 +11,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ....cli.intent import Intent
 from ....cli.options import DryRunOptions, argument, flag, option
 from ....cli.results import Result
 from ....cli.secrets.hints import format_entry_command
@@ -44,6 +45,9 @@ class Options(DryRunOptions):
         "--at", "URL", "URL of a self-hosted issuer, such as your own GitLab server", read=revoking.parse_issuer_url
     )
     yes: bool = flag("--yes", "-y", help="send the values to their issuer without asking for confirmation")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.name))
 
 
 def run(session: Session, options: Options) -> Result[Revoked]:

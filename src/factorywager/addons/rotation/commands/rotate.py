@@ -30,6 +30,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....api import database
+from ....cli.intent import Intent
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
 from ....cli.project import current
 from ....cli.results import Result
@@ -170,6 +171,9 @@ class Options(DryRunOptions, ReadingOptions):
         )
         if self.name is None and (self.driver or self.given or self.also):
             raise ArgumentValueError("--driver, --with and --also require the name of a secret")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.name), chooses_value=True, names_hosts=self.exposed)
 
 
 def _format_flag(verb: str) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, Final, cast
 
+from ....cli.intent import Intent
 from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
 from ....cli.output import write_stderr
 from ....cli.project import current
@@ -70,6 +71,9 @@ class SyncOptions(ProjectOptions, DryRunOptions):
             there=self.there,
             newer=self.newer,
         )
+
+    def get_intent(self) -> Intent:
+        return Intent(is_sync=True)
 
 
 def list_remotes(session: Session) -> Mapping[str, SyncRemote]:

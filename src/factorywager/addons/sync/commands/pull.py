@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....cli.intent import Intent
 from ....cli.options import flag
 from ....cli.results import Result
 from ....cli.session import Session
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
 class Options(TransferOptions):
     force: bool = flag("--force", help="overwrite your value even if you changed it (requires NAME)")
     prune: bool = flag("--prune", help="delete your value if the team deleted theirs (requires NAME)")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.names))
 
 
 def run(session: Session, options: Options) -> Result[TeamTransferred]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....cli.intent import Intent
 from ....cli.options import flag
 from ....cli.results import Result
 from ....cli.session import Session
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
 class Options(TransferOptions):
     force: bool = flag("--force", help="overwrite the team's value even if a teammate changed it (requires NAME)")
     prune: bool = flag("--prune", help="delete the team's value if you deleted yours (requires NAME)")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.names), chooses_value=True)
 
 
 def run(session: Session, options: Options) -> Result[TeamTransferred]:

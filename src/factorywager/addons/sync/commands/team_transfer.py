@@ -22,7 +22,7 @@ from ....project.team.file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
 from ....stores.team.file import STORE, TEAM_FILE_NAME
-from ....stores.team.profiles import MAIN, MAX_NAMED_MEMBERS, find_profile
+from ....stores.team.profiles import MAIN, find_profile
 from ..one_way import Transfer
 from ..side import ABSENT
 from ..syncer import Syncer
@@ -204,7 +204,7 @@ def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequen
     profiles = {find_profile(each.pair.team.service) for each in writes} - restricted - {MAIN}
     for file in files:
         who = "All members and CI keys" if file.profile == MAIN else f"Only the members of {file.profile}"
-        yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members, MAX_NAMED_MEMBERS)}."
+        yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members)}."
     for profile in sorted(profiles.intersection(current.project(session).profiles)):
         yield f"To limit who can read {profile}, run `fw team restrict {profile} MEMBER...`."
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from ....cli.intent import Intent
 from ....cli.options import DryRunOptions, ProjectOptions, optional
 from ....cli.results import Result
 from ....cli.session import Session
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
 
 class Options(ProjectOptions, DryRunOptions):
     pairing: str | None = optional("REMOTE", "name of the remote, if the manifest declares more than one")
+
+    def get_intent(self) -> Intent:
+        return Intent(is_sync=True)
 
 
 def run(session: Session, options: Options) -> Result[SyncUndone]:

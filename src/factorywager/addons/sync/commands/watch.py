@@ -13,6 +13,7 @@ from functools import partial
 from json import dumps
 from typing import TYPE_CHECKING, Final
 
+from ....cli.intent import Intent
 from ....cli.options import ProjectOptions, flag, option, optional
 from ....cli.results import Result
 from ....cli.session import Session
@@ -34,6 +35,9 @@ class Options(ProjectOptions):
     every: int = option(
         "--every", "DURATION", "how often to check the remote (default: 5m)", read=parse_duration_option, default=300
     )
+
+    def get_intent(self) -> Intent:
+        return Intent(is_sync=True)
 
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...intent import Intent
 from ...options import DryRunOptions, argument, optional, parse_version_number
 from ...results import Result
 from ...session import Session
@@ -22,6 +23,9 @@ class Options(DryRunOptions):
     version: int | None = optional(
         "VERSION", "version number from `fw secret history` (default: the previous version)", read=parse_version_number
     )
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=True, chooses_value=True)
 
 
 def run(session: Session, options: Options) -> Result[RestoreResult]:

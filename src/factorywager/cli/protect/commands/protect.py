@@ -37,6 +37,7 @@ from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_within_limits
 from ....system.files import lock
 from ....system.files.private import make_private_directory
+from ...intent import Intent
 from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
 from ...output import STDOUT
 from ...results import Result, Table
@@ -70,6 +71,9 @@ class Options(ConfirmedOptions, ProjectOptions):
     sheet: str | None = option("--sheet", "FILE", "unlock --rekey or --add-key with the recovery sheet in FILE")
 
     EXCLUSIVE = (("names", "project", "rekey"), ("undo", "rekey"), ("undo", "add_key"), ("undo", "passphrase_file"))
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.names), keeps_values=True)
 
 
 def run(session: Session, options: Options) -> Result[Protection]:

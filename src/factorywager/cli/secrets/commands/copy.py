@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...intent import Intent
 from ...results import Result
 from ...session import Session
 from ..naming import resolve_for_reading
@@ -21,7 +22,8 @@ if TYPE_CHECKING:
 
 
 class Options(RelocationOptions):
-    pass
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=True, chooses_value=True)
 
 
 def run(session: Session, options: Options) -> Result[RelocationResult]:

@@ -26,6 +26,7 @@ from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import Ref
 from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
+from ...intent import Intent
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
 from ...results import Result
 from ...session import Session
@@ -47,6 +48,9 @@ class Options(ConfirmedOptions, InternalOptions):
     undeclare: bool = flag(
         "--undeclare", help="also remove the variable from factorywager.toml, with or without a value"
     )
+
+    def get_intent(self) -> Intent:
+        return Intent(is_cleanup=self.all, undeclares=self.undeclare)
 
 
 def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:

@@ -21,6 +21,7 @@ from ....model.ref import describe_store, escape_text
 from ....model.storable import require_storable
 from ....stores.store import Options as StoreOptions
 from ...disk_consent import confirm_disk
+from ...intent import Intent
 from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
 from ...project.current import team_manifest
 from ...results import Result
@@ -45,6 +46,9 @@ class Options(ConfirmedOptions, InternalOptions):
         "--allow-disk",
         help="use a private temporary file on disk if no in-memory directory is available, as on Windows",
     )
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=True, chooses_value=True, overrides_team=True)
 
 
 def run(session: Session, options: Options) -> Result[Edited]:

@@ -13,6 +13,7 @@ from ....flow import Flow
 from ....model import Ref, Secret, standard_names
 from ....model.locked import LockedBuffer
 from ....model.ref import describe_store
+from ...intent import Intent
 from ...options import DryRunOptions, flag
 from ...results import Result
 from ...session import Session
@@ -31,6 +32,9 @@ class Options(DryRunOptions):
 
     force: bool = flag("--force", help="replace an existing key")
     show: bool = flag("--show", help="print the key")
+
+    def get_intent(self) -> Intent:
+        return Intent(prefers_shared_service=True)
 
 
 def run(session: Session, options: Options) -> Result[SigningKey]:

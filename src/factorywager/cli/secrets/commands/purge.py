@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
+from ...intent import Intent
 from ...options import ConfirmedOptions, argument
 from ...results import Result
 from ...session import Session
@@ -28,6 +29,9 @@ if TYPE_CHECKING:
 
 class Options(ConfirmedOptions):
     name: str = argument("NAME", "name of the secret")
+
+    def get_intent(self) -> Intent:
+        return Intent(purges=True)
 
 
 def run(session: Session, options: Options) -> Result[Purged]:

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...intent import Intent
 from ...results import Result
 from ...session import Session
 from ..naming import resolve_for_changing
@@ -26,7 +27,8 @@ if TYPE_CHECKING:
 
 
 class Options(RelocationOptions):
-    pass
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=True)
 
 
 def run(session: Session, options: Options) -> Result[RelocationResult]:

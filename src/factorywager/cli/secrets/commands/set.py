@@ -26,6 +26,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....model import Secret
+from ...intent import Intent
 from ...options import (
     ClipboardOptions,
     ConfirmedOptions,
@@ -76,6 +77,9 @@ class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
     def generates(self) -> bool:
         """Whether the value is random."""
         return self.generate or self.symbols is not None or self.words is not None
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=True, chooses_value=True, overrides_team=True)
 
 
 def run(session: Session, options: Options) -> Result[StoreResult]:

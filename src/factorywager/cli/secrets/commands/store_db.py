@@ -15,6 +15,7 @@ from ....api import database
 from ....errors import ArgumentValueError
 from ....model import Ref, Secret, standard_names
 from ....model.ref import describe_store
+from ...intent import Intent
 from ...options import ConfirmedOptions, optional
 from ...results import Result
 from ...session import Session
@@ -33,6 +34,9 @@ class Options(ConfirmedOptions):
     user: str | None = optional("USER", "user name")
     password: str | None = optional("PASSWORD", "password; - reads standard input")
     database: str | None = optional("DATABASE", "database name")
+
+    def get_intent(self) -> Intent:
+        return Intent(prefers_shared_service=True)
 
 
 def _read_credentials(session: Session, options: Options) -> database.DatabaseCredentials:

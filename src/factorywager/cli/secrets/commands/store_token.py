@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....model import standard_names
+from ...intent import Intent
 from ...options import ConfirmedOptions, optional
 from ...results import Result
 from ...session import Session
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
 
 class Options(ConfirmedOptions):
     token: str | None = optional("TOKEN", "the token; - reads standard input")
+
+    def get_intent(self) -> Intent:
+        return Intent(prefers_shared_service=True)
 
 
 def run(session: Session, options: Options) -> Result[StoreResult]:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from ....model.paths import format_path
 from ....stores.team.file import STORE
 from ....stores.team.profiles import find_profile
+from ...intent import Intent
 from ...options import DryRunOptions, argument
 from ...results import Result
 from ...secrets.naming import list_candidates
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
 class Options(DryRunOptions):
     name: str = argument("NAME", "name of the secret")
     member: str = argument("MEMBER", "the member whose value to keep")
+
+    def get_intent(self) -> Intent:
+        return Intent(names_secrets=bool(self.name))
 
 
 def run(session: Session, options: Options) -> Result[StoreResult]:

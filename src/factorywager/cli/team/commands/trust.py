@@ -11,7 +11,7 @@ It shows the differences, including who could read what you store from now on, a
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....model.plurals import join_first, join_with_and
@@ -26,8 +26,6 @@ from .list import label_team_secret
 if TYPE_CHECKING:
     from ....stores.team.trusting import RecordDifferences
     from .documents import TeamTrusted
-
-_MAX_SECRETS_SHOWN: Final = 10
 
 
 class Options(DryRunOptions):
@@ -82,7 +80,7 @@ def _describe_differences(session: Session, differences: RecordDifferences) -> I
     if differences.older_entries:
         labels = [label_team_secret(session, ref) for ref in differences.older_entries]
         yield (
-            f"You have seen newer versions of {join_first(labels, _MAX_SECRETS_SHOWN)}. "
+            f"You have seen newer versions of {join_first(labels)}. "
             "This checkout's could then be pulled and deployed in their place."
         )
 

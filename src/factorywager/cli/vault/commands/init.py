@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....errors import ArgumentValueError
 from ....stores.vault.wire import Mode
+from ...intent import Intent
 from ...options import DryRunOptions, flag, option
 from ...results import Result
 from ...session import Session
@@ -34,6 +35,9 @@ class Options(DryRunOptions):
     move_projects: bool = flag("--move-projects", help="keep your projects' secrets in a sealed vault from now on")
     undo: bool = flag("--undo", help="with --move-projects: move them back to the keyring")
     yes: bool = flag("--yes", "-y", help="with --move-projects: do not ask for confirmation")
+
+    def get_intent(self) -> Intent:
+        return Intent(checks_itself=True)
 
 
 def run(session: Session, options: Options) -> Result[VaultStatus]:
