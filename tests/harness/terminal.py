@@ -6,6 +6,7 @@ import codecs
 import fcntl
 import os
 import pty
+import re
 import select
 import struct
 import sys
@@ -63,6 +64,14 @@ class Terminal:
         first = min(found, key=lambda text: self.screen.index(text, self._seen))
         self._seen = self.screen.index(first, self._seen) + len(first)
         return first
+
+    def read_until(self, pattern: re.Pattern[str]) -> str:
+        """Return what nobody has expected yet, once it matches ``pattern`` or the program has ended."""
+        give_up = time.monotonic() + WAIT_TIMEOUT
+        while not pattern.search(self.screen, self._seen) and self._read(give_up):
+            pass
+        start, self._seen = self._seen, len(self.screen)
+        return self.screen[start:]
 
     def type(self, text: str) -> None:
         os.write(self._master, text.encode())
