@@ -257,7 +257,7 @@ IN_TEAM = {
     "member removed, in a profile": Case(
         ["fw team remove mate"],
         "fw status",
-        "API_TOKEN (local.shop/production)  leaked   a removed",
+        "API_TOKEN (production)  leaked   a removed",
         {"API_TOKEN": ROTATED, "API_TOKEN production": ROTATED},
         advice="fw rotate --exposed",
     ),
@@ -336,7 +336,7 @@ MORE_IN_TEAM = {
     "member removed, and an inherited own value": Case(
         ["fw delete API_TOKEN --profile production", "fw team remove mate"],
         "fw status",
-        "API_TOKEN (local.shop/production)  leaked   a removed",
+        "API_TOKEN (production)  leaked   a removed",
         {"API_TOKEN production": ROTATED},
     ),
     "leaked in the team file, by status": Case(

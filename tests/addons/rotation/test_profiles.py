@@ -28,7 +28,7 @@ def test_undo_does_not_pass_over_a_later_rotation(alice: Colleague) -> None:
     text = " ".join(screen.split())
     assert (status, UNDO_PRODUCTION in text, "`fw rotate API_KEY --undo`" in text) == (12, True, True)
     assert (read_value(alice, ""), read_value(alice)) == before
-    assert "value of API_KEY (local.shop/production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
+    assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
     alice.do("rotate --undo")
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
 

@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
-from factorywager.cli.secrets import after_change
+from factorywager.cli import registry
 from factorywager.cli.terminal.pasted_values import warn_of_pasted_extras
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
@@ -80,12 +80,9 @@ def test_a_copied_value_that_breaks_its_rule_is_named(ada, shop, keys):
     assert_warns(change(ada, "secret copy fw://blog/key fw://shop/key"), "will fail")
 
 
-def test_only_commands_that_check_or_just_move_values_are_exempt(monkeypatch):
-    checked = []
-    monkeypatch.setattr(after_change, "check_entries", lambda session, _: checked.append(session.command))
-    for command in ("import", "migrate", "setup", "run", "vault init", "set", "vault restore"):
-        after_change.check_changes(SimpleNamespace(command=command), {})
-    assert checked == ["set", "vault restore"]
+def test_only_commands_that_check_or_just_move_values_are_exempt():
+    exempt = [name for name in registry.NAMES if registry.load(name).Options().get_intent().checks_itself]
+    assert exempt == ["import", "migrate", "setup", "run", "agent run", "vault init"]
 
 
 def test_the_check_wipes_the_values_that_it_has_read(ada, shop):

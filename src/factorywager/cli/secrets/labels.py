@@ -12,8 +12,16 @@ if TYPE_CHECKING:
 
 
 def label_secret(session: Session, ref: Ref) -> str:
-    """A secret's name for a message.  The service is included unless it is the project's main service."""
+    """A secret's name for a message: ``API_KEY``, or outside the default profile ``API_KEY (production)``."""
     manifest = find_manifest(session)
     if manifest is None or ref.service == session.shared_service or (variable := find_variable(session, ref)) is None:
         return str(ref)
-    return variable if ref.service == manifest.service else f"{variable} ({ref.service})"
+    return variable if ref.service == manifest.service else f"{variable} ({label_service(session, ref.service)})"
+
+
+def label_service(session: Session, service: str) -> str:
+    """A service's name for a message: this folder's profile, such as ``production``, or else the service itself."""
+    manifest = find_manifest(session)
+    if manifest is None:
+        return service
+    return manifest.profiles[0] if service == manifest.service else service.removeprefix(f"{manifest.service}/")
