@@ -12,13 +12,14 @@ if TYPE_CHECKING:
     from ...model import Ref, Secret
     from ...operations import Operations
     from ...stores.store import Terms
+    from ...stores.team.advice import CheckoutAdvice
     from ...stores.team.checkout import Purpose, Readers, TeamCheckout
     from ...stores.team.store import TeamStore
 
 T = TypeVar("T")
 
 
-def find_older_entries(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, str]]:
+def find_older_entries(team: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, CheckoutAdvice]]:
     """See `TeamCheckout.find_older_entries`."""
     if not refs:
         return {}

@@ -18,7 +18,19 @@ REPLACED_VALUE: Final = "the team has replaced this value"  # in a checkout that
 UNMERGED_VALUE: Final = "the team has it only on a branch that is not merged; to use it here, share it on this branch"
 
 
-def advise_merge(branch: Branch | None, way_out: str = "run the command on that branch") -> str:
+class CheckoutAdvice(str):
+    """The sentence about an older checkout. An error shows its two parts separately.
+
+    Attributes:
+        message: what this checkout lacks.
+        hint: how to go on.
+    """
+
+    message: str
+    hint: str
+
+
+def advise_merge(branch: Branch | None, way_out: str = "run the command on that branch") -> CheckoutAdvice:
     """Return the sentence that replaces all advice to push, pull or prune.
 
     Args:
@@ -26,16 +38,26 @@ def advise_merge(branch: Branch | None, way_out: str = "run the command on that 
         way_out: for a branch that is not a main one. Nobody may have reviewed it, so merging it is never advised.
     """
     if branch is None:
-        return (
-            f"{OLDER_CHECKOUT}; run `git pull`, or merge the newer team file once it is committed "
-            "(if that change was discarded or reverted, run `fw team trust`)"
+        return _build_advice(
+            OLDER_CHECKOUT,
+            "run `git pull`, or merge the newer team file once it is committed "
+            "(if that change was discarded or reverted, run `fw team trust`)",
         )
     if branch.is_main:
-        return f"{OLDER_CHECKOUT}; run `git merge {quote_argument(branch.name)}`"
-    return f"this checkout lacks a change on the branch {branch.name}; wait until that is merged, or {way_out}"
+        return _build_advice(OLDER_CHECKOUT, f"run `git merge {quote_argument(branch.name)}`")
+    return _build_advice(
+        f"this checkout lacks a change on the branch {branch.name}", f"wait until that is merged, or {way_out}"
+    )
 
 
-def advise_team_update(branch: Branch | None) -> str:
+def _build_advice(message: str, hint: str) -> CheckoutAdvice:
+    advice = CheckoutAdvice(f"{message}; {hint}")
+    advice.message = message
+    advice.hint = hint
+    return advice
+
+
+def advise_team_update(branch: Branch | None) -> CheckoutAdvice:
     """Like `advise_merge`, for a change that is on the record of what the user has seen."""
     return advise_merge(branch, "run `fw team trust` to go on without it")
 
@@ -46,6 +68,6 @@ def locate_marks(paths: Sequence[str], marks: Collection[str], terms: Terms) -> 
     return branches
 
 
-def advise_update(path: str, mark: str, terms: Terms) -> Flow[str]:
+def advise_update(path: str, mark: str, terms: Terms) -> Flow[CheckoutAdvice]:
     """Return the advice for a file that lacks a mark."""
     return advise_team_update((yield from locate_marks([path], [mark], terms)).get(mark))

@@ -9,7 +9,7 @@ from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
-from .advice import REPLACED_VALUE, UNMERGED_VALUE, advise_team_update, advise_update
+from .advice import REPLACED_VALUE, UNMERGED_VALUE, CheckoutAdvice, advise_team_update, advise_update
 from .history import read_past_lines
 from .older import find_older_key, find_older_lines, has_line, locate_newer_lines
 from .profiles import MAIN, MARKER, OutsiderError, find_profile
@@ -55,12 +55,12 @@ class TeamCheckout:
             members = yield from self._main.open_profile(access.profile).list_members(terms)
         return Readers(access.path, sorted(members), access.profile)
 
-    def find_older_entries(self, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
+    def find_older_entries(self, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, CheckoutAdvice]]:
         """Return the advice for each entry of which this user has seen a newer line, key or place.
 
         An entry that only a newer checkout has is among them: here, it must not count as deleted.
         """
-        found: dict[Ref, str] = {}
+        found: dict[Ref, CheckoutAdvice] = {}
         for (access, profile), group in (yield from self._group_by_file(refs, terms)).items():
             is_member = yield from _is_member(access, terms)
             advice = yield from find_older_key([self._main, access] if is_member else [self._main], terms)
@@ -138,7 +138,7 @@ class TeamCheckout:
                 found.update(ref for ref in group if ref in versions and versions[ref][-1].fingerprint in exposed)
         return found
 
-    def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[str | None]:
+    def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[CheckoutAdvice | None]:
         """Return the advice if this checkout is from before a profile was restricted."""
         if profile == access.profile or profile not in (yield from access.load_record(terms)).keys:
             return None

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...flow import Flow
 from ...model import Ref
 from ..store import Terms
-from .advice import advise_team_update, advise_update, locate_marks
+from .advice import CheckoutAdvice, advise_team_update, advise_update, locate_marks
 
 if TYPE_CHECKING:
     from ...system.branches import Branch
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .seen import SeenLine
 
 
-def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None]:
+def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[CheckoutAdvice | None]:
     """Return the advice if one of these files is from before a member was removed."""
     for access in dict.fromkeys(files):
         opened = yield from access.read(terms)
@@ -28,7 +28,7 @@ def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[str | None
     return None
 
 
-def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, str]]:
+def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, CheckoutAdvice]]:
     """Return the advice for each of a file's entries whose newest seen version the file lacks."""
     return {ref: advise_team_update(each) for ref, each in (yield from locate_newer_lines(access, refs, terms)).items()}
 

@@ -11,7 +11,7 @@ from ...flow import Flow
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ..store import Terms
-from .advice import advise_update
+from .advice import CheckoutAdvice, advise_update
 from .file import TeamLine
 from .key_holders import describe_key_holders
 from .older import find_older_key, find_older_lines
@@ -69,7 +69,7 @@ class TeamStatus(NamedTuple):
     conflicts: Sequence[tuple[Ref, Sequence[str]]]
     damaged: Sequence[str] = ()
     profiles: Sequence[RestrictedProfile] = ()
-    older: str | None = None
+    older: CheckoutAdvice | None = None
     exposed_elsewhere: Mapping[Ref, str] = {}
     key_holders: Sequence[str] = ()
 
@@ -160,7 +160,9 @@ def _find_exposed_entries(
     return [ref for ref, lines in entries.items() if any(map(is_exposed, lines))]
 
 
-def _find_exposed_elsewhere(access: TeamAccess, fingerprints: Set[str], terms: Terms) -> Flow[dict[Ref, str]]:
+def _find_exposed_elsewhere(
+    access: TeamAccess, fingerprints: Set[str], terms: Terms
+) -> Flow[dict[Ref, CheckoutAdvice]]:
     if not fingerprints:
         return {}
     record = yield from access.load_record(terms)
@@ -180,7 +182,7 @@ def _list_values(opened: UnlockedTeamFile, other_profiles: Set[str]) -> dict[Ref
 
 def _advise_if_older(
     main: MainAccess, files: Sequence[TeamAccess], restricted: Set[str], terms: Terms
-) -> Flow[str | None]:
+) -> Flow[CheckoutAdvice | None]:
     advice = yield from find_older_key(files, terms)
     if advice is not None:
         return advice
