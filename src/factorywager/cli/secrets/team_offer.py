@@ -11,7 +11,6 @@ from ...errors import CanceledError, ConflictError, FactoryWagerError
 from ...model import Ref, Secret
 from ...model.paths import format_path
 from ...model.plurals import join_first
-from ...model.ref import describe_store
 from ...model.settings import is_behind_broker
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.project import preview_manifest
@@ -21,7 +20,6 @@ from ...stores.store import Options as StoreOptions
 from ...stores.team.file import STORE
 from .after_change import check_entries
 from .first_line import has_several_lines
-from .labels import label_secret
 from .moving import EntryLocation, find_entry_info
 from .naming import list_declarations
 from .team_changes import get_team_copy_updater, get_team_session
@@ -64,6 +62,7 @@ class TeamOffer:
     Attributes:
         session, ref: the user's own store, and the entry in it.
         answer: ``team`` or ``mine``; ``None`` if the user was not asked.
+        written_file: after `finish`, the team file that has got the value, as a message shows it; else ``None``.
     """
 
     def __init__(self, session: Session, updater: TeamCopyUpdater, ref: Ref, keeps: KeptPart, *, in_team: bool) -> None:
@@ -76,6 +75,12 @@ class TeamOffer:
         self._value: Secret | None = None
         self._expires: datetime | None = None
         self.answer: str | None = None
+        self.written_file: str | None = None
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the user was asked about a secret that the team did not have."""
+        return self._entry is not None and self._entry.value is None
 
     @property
     def is_team_only(self) -> bool:
@@ -108,11 +113,10 @@ class TeamOffer:
         return self.answer is not None
 
     def finish(self, result: Result[Any]) -> None:
-        """Once the value is stored, write the team's if the user wants that, and say so in the result."""
+        """Once the value is stored, write the team's if the user wants that. A failure goes into the result."""
         if self._entry is None or self._value is None:
             return
         session = self.session
-        places = format_path(self._entry.readers.path)
         try:
             if not self._in_team:
                 session.run(self._write(self._entry, self._value))
@@ -129,9 +133,7 @@ class TeamOffer:
             wipe_entries({self.ref: self._entry.value})
         if self.is_team_only:
             check_entries(get_team_session(session), {(STORE, self._entry.pair.team): False})
-        elif not self._in_team:
-            places = f"{describe_store(session.store)} and in {places}"
-        result.notes = (f"Stored {label_secret(session, self.ref)} in {places}. Commit the file.", *result.notes[1:])
+        self.written_file = format_path(self._entry.readers.path)
 
     def _ask(self, value: Secret | None, *, is_declared: bool) -> bool:
         session = self.session
@@ -144,12 +146,12 @@ class TeamOffer:
         profile = self._updater.manifest.profiles[-1]
         if profile != DEFAULT_PROFILE:  # FACTORYWAGER_PROFILE may have selected it
             session.output.note(f"This value is for the profile {profile}.")
-        people = f"for the team ({join_first(entry.readers.members)})"
-        # Where nothing is replaced, Enter keeps the value, as it does without a team.
-        is_new = entry.value is None
-        question = f"Add {entry.pair.name} {people}? [y/n/Mine]" if is_new else f"Replace it {people}? [y/N/mine]"
+        action = f"Add {entry.pair.name}" if entry.value is None else "Change it"
+        question = f"{action} for the team ({join_first(entry.readers.members)})? [y/n/mine]"
         with suppress(CanceledError):  # end-of-file
-            chosen = session.prompts.choose_answer(question, tuple(_ANSWERS), default="mine" if is_new else "no")
+            chosen = ""
+            while not chosen:  # no answer is right for everybody, so Enter asks again
+                chosen = session.prompts.choose_answer(question, tuple(_ANSWERS), default="")
             self.answer = _ANSWERS[chosen]
         if self.answer is None:
             raise session.operations.error(CanceledError, "nothing was changed", self.ref)
