@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import random
 import shutil
-import sys
 
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.middleware.audit import anchors, switching, verified_segments, walking, writing
+from factorywager.middleware.audit import anchors, switching, writing
 from factorywager.middleware.audit.format.checking import RecordPosition, check_segment
 from factorywager.middleware.audit.format.ratchet import advance_to, first_step, next_step
 from factorywager.middleware.audit.format.record import (
@@ -78,58 +76,13 @@ def test_every_flipped_bit_is_found() -> None:
         assert checked(bytes(flipped))[0][2] == number, f"bit {place}"
 
 
-def test_what_was_whole_is_only_compared(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A change is found all the same, and so is a forged memory of an earlier check."""
+def test_each_check_reads_every_segment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)
-    first_verdict = verdict()
-    assert first_verdict.faults == []
-    seen: list[int] = []
-    monkeypatch.setattr(
-        verified_segments, "check_segment", lambda data, *rest: seen.append(len(data)) or check_segment(data, *rest)
-    )
-    assert verdict().records == first_verdict.records
-    assert not any(seen)
-    write(1)
-    assert verdict().records > first_verdict.records
-    assert sum(seen) < 1_000
-    old = (directory / "00000002.jsonl").read_bytes()
-    (directory / "00000002.jsonl").write_bytes(old.replace(b'"end":"ok"', b'"end":"no"', 1))
-    assert [fault.where for fault in verdict().faults] == ["00000002.jsonl"]
-    (directory / "00000002.jsonl").write_bytes(old)
-    assert verdict().faults == []
-    memory = directory / "checked"
-    memory.write_bytes(memory.read_bytes().replace(b"00000002", b"00000003"))
-    seen.clear()
-    assert verdict().faults == []
-    assert sum(seen) == sum(path.stat().st_size for path in directory.glob("*.jsonl"))
-
-
-def refused() -> int:
-    """fork(2) of a system that allows no further process."""
-    raise BlockingIOError
-
-
-def test_a_large_log_is_checked_by_several_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
-    directory = turned_on()
-    write(40)
-    monkeypatch.setattr(walking, "_PARALLEL_THRESHOLD", 0)
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(3), raising=False)
-    again: list[int] = []
-    monkeypatch.setattr(
-        verified_segments, "check_segment", lambda data, *rest: again.append(len(data)) or check_segment(data, *rest)
-    )
+    (directory / "checked").write_bytes(b"the cache of 1.6.0")
     found = verdict()
     assert (found.faults, found.end) == ([], state().step.number)
-    assert sys.platform != "linux" or not again, "what the others found whole is not checked again"
-    (directory / "checked").unlink()
-    with monkeypatch.context() as busy:
-        busy.setattr(os, "fork", refused)
-        assert verdict().faults == []
-    assert again, "one process checks all"
-    (directory / "checked").unlink()
     third = directory / "00000003.jsonl"
     whole = third.read_bytes()
     third.write_bytes(whole.replace(b'"end":"ok"', b'"end":"no"', 1))

@@ -11,7 +11,6 @@ may reject an operation, so rejections are recorded too. Without a log, the rest
 `switching`    turns the log on and off, and keeps its initial seed in a store
 `reading`      `LogReader` reads the records and decrypts their names
 `summaries`    `summarize_log` tells who used which secret when; `summary_files` is its cache
-`walking`      `check_segments` checks the segments in order, or in parallel for a large log
 `verifying`    finds missing and modified records, and compares the log with its anchors
 `anchors`      copies of the log's end position, kept outside its files
 =============  ======================================================================================

@@ -15,7 +15,7 @@ from .format.tree import MerkleTree
 from .log import AuditLog
 from .segments import COMPRESSED_SUFFIX, Segment, list_segments
 from .summary_files import remove_orphans
-from .walking import check_segments
+from .verifying import check_segments
 from .writing import FILE_ERRORS
 
 _LEVEL: Final = 6  # of zlib; codes and encrypted names leave it half of the bytes at best

@@ -28,23 +28,15 @@ class Segment(NamedTuple):
         """Whether it is compressed; the one that is written never is."""
         return self.name.endswith(COMPRESSED_SUFFIX)
 
-    @property
-    def size(self) -> int:
-        """Of its file, in bytes; 0 if the file cannot be found."""
-        try:
-            return os.lstat(self.path).st_size
-        except OSError:  # reading it raises the reason
-            return 0
-
     def data(self) -> bytes:
         """Its lines.
 
         Raises:
             StoreError: it cannot be read.
         """
-        return decompress_segment(self.raw()) if self.is_compressed else self.raw()
+        return _decompress_segment(self._read_file()) if self.is_compressed else self._read_file()
 
-    def raw(self) -> bytes:
+    def _read_file(self) -> bytes:
         """The bytes of its file; none if it has been pruned since it was found.
 
         Raises:
@@ -95,7 +87,7 @@ def find_record_mac(directory: str, number: int) -> bytes | None:
     return None
 
 
-def decompress_segment(raw: bytes) -> bytes:
+def _decompress_segment(raw: bytes) -> bytes:
     """The lines of a compressed segment; none of a damaged one, whose records are missing then."""
     import gzip
     import zlib

@@ -14,14 +14,17 @@ from ...flow import Flow
 from ...model.ref import describe_store
 from . import anchors
 from .anchors import LogAnchor
-from .format.checking import CheckedSegment
+from .format.checking import CheckedSegment, RecordPosition, check_segment
+from .format.ratchet import first_step
 from .format.record import INITIAL_MAC, MAC_SLICE, LogRecord, draft_record, peek_number
 from .log import AuditLog
-from .segments import COMPRESSED_SUFFIX
+from .segments import COMPRESSED_SUFFIX, Segment, list_segments
 from .switching import read_seed
-from .walking import check_segments
+from .writing import read_log_state
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from .. import BaseOperations
     from .format.state import LogState
 
@@ -119,6 +122,17 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
             else:
                 stored_anchors.append(StoredAnchor(by, anchor))
     return _verify_segments(directory, seed, stored_anchors)._replace(unavailable_anchors=unavailable)
+
+
+def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:
+    """Check the segments in order, starting from the log's first seed."""
+    position = RecordPosition(first_step(seed), INITIAL_MAC)
+    for segment in list_segments(directory):
+        data = segment.data()
+        state = read_log_state(directory)  # after the data, so that no record there has a higher number
+        checked = check_segment(data, position, 0 if state is None else state.step.number)
+        yield segment, checked
+        position = checked.end_position
 
 
 def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
