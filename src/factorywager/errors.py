@@ -63,6 +63,8 @@ class FactoryWagerError(Exception):
     exit_status: ClassVar[int] = 1
     is_protected = False  # see `LockedError`; also true if the prompt for a protected secret failed
     is_about_project = False  # whether it concerns the whole project, so that no store or secret is added to its text
+    needs_trust = False  # whether its hint is to run `fw allow`, to which a command adds its profile and folder
+    variable: str | None = None  # a name that this folder's project lacks, and that an app below it may have
 
     def __init__(
         self,
@@ -166,6 +168,7 @@ class NotFoundError(StoreError, LookupError):
 
     code = "ERR_SECRETS_NOT_FOUND"
     exit_status = 3
+    consequence: str | None = None  # if the secret itself is missing, the end of the sentence that says so
 
 
 class AccessError(StoreError):
@@ -315,6 +318,18 @@ class UnrevokedError(StoreError):
 
 
 E = TypeVar("E", bound=Exception)
+
+
+def make_untrusted_error(message: str) -> AccessDeniedError:
+    """Return the error for what a project may do only after `fw allow`."""
+    error = AccessDeniedError(message, hint=format_trust_hint("fw allow"))
+    error.needs_trust = True
+    return error
+
+
+def format_trust_hint(command: str) -> str:
+    """Return the hint to allow a project with this command."""
+    return f"review the manifest, then run `{command}`"
 
 
 def again(error: E) -> E:

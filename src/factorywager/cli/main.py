@@ -170,16 +170,19 @@ def run_command_line(
 
 def _adapt_error(session: Session, error: FactoryWagerError, argv: Sequence[str]) -> None:
     """Make the library's error use the names and options that the user typed."""
-    if error.hint is not None and session.options.profile:  # each profile is trusted separately
-        error.hint = error.hint.replace("`fw allow`", f"`fw allow{session.profile_option}`")
+    if error.needs_trust:  # each profile is trusted separately
+        from ..errors import format_trust_hint
+
+        error.hint = format_trust_hint(f"fw allow{session.profile_option}")
     if error.service is not None and error.name is not None:
         from ..model import Ref
         from .secrets.error_wording import reword_error
 
         reword_error(session, error, Ref(error.service, error.name))
-    from .secrets.app_variables import point_to_apps
+    if error.variable is not None:
+        from .secrets.app_variables import point_to_apps
 
-    point_to_apps(session, error, argv)
+        point_to_apps(session, error, error.variable, argv)
 
 
 def _adapt_warning(session: Session, text: str) -> str:

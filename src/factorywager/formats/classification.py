@@ -175,6 +175,9 @@ _SPACE: Final = string.whitespace  # ASCII's, as in the patterns of `detection.t
 _SWITCHES: Final = ("true", "false", "yes", "no", "on", "off")
 PLACEHOLDER: Final = "a placeholder"  # `Judgement.exclusion_reason` of one
 CONFIGURATION: Final = "configuration"  # and of a setting
+PUBLIC: Final = "public"
+PUBLIC_ON_WEB: Final = "public: it becomes part of web pages"
+_EMPTY: Final = "empty"
 
 
 class Suspicion(NamedTuple):
@@ -249,7 +252,7 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
     """
     text = value.strip(_SPACE)
     if not text:
-        return Judgement(None, "empty")
+        return Judgement(None, _EMPTY)
     what = describe_indirect_value(text)
     if what is not None:
         return Judgement(None, what, must_stay=True)
@@ -270,7 +273,7 @@ def is_literal_value(key: str, value: str) -> bool:
     .. versionadded:: 1.4
     """
     judgement = judge_value(key, value)
-    return not judgement.must_stay and judgement.exclusion_reason not in ("empty", PLACEHOLDER)
+    return not judgement.must_stay and judgement.exclusion_reason not in (_EMPTY, PLACEHOLDER)
 
 
 def rate_randomness(value: str) -> Appearance:
@@ -295,9 +298,9 @@ def _judge_by_content(key: str, text: str, token: TokenKind | None) -> Judgement
     if suspicion is not None:
         return Judgement(suspicion)
     if is_public_name(key):
-        return Judgement(None, "public: it becomes part of web pages")
+        return Judgement(None, PUBLIC_ON_WEB)
     if _PUBLIC_VALUE.fullmatch(text):
-        return Judgement(None, "public")
+        return Judgement(None, PUBLIC)
     return (
         Judgement(None, "made of a variable", must_stay=True)
         if _substitutes_secret(text)

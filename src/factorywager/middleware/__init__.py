@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from ..model.partial_values import PartialValues
     from ..stores.abilities import Watch
 
-NOT_FOUND: Final = "secret not found"  # the start of the message of `missing`
 
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
@@ -167,7 +166,9 @@ class BaseOperations:
 
         .. versionadded:: 1.4
         """
-        return self.error(NotFoundError, f"{NOT_FOUND}{consequence}", ref, hint=format_list_hint(self.name, ref))
+        error = self.error(NotFoundError, f"secret not found{consequence}", ref, hint=format_list_hint(self.name, ref))
+        error.consequence = consequence
+        return error
 
     def text(self, ref: tuple[str, str], secret: Secret) -> str:
         """The value of an entry as text; the secret is wiped.

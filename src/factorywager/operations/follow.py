@@ -45,7 +45,10 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
     else:
         previous = yield from operations.get_version(ref, version)
         if previous is None:
-            raise operations.missing(ref, f", or it has no version {version}")
+            from ..stores.abilities import no_version
+
+            is_stored = yield from operations.exists(ref)
+            raise no_version(operations.name, ref, version) if is_stored else operations.missing(ref)
         value = previous
     return value if field is None else select_field(operations, ref, value, field)
 

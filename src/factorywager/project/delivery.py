@@ -107,9 +107,11 @@ def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
     """
     for name in names:
         if name not in manifest.declarations:
-            raise ArgumentValueError(
+            error = ArgumentValueError(
                 f"{name} is not declared in the manifest", hint=_suggest_choices(name, manifest.declarations)
             )
+            error.variable = name
+            raise error
 
 
 def _suggest_choices(name: str, known: Iterable[str]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 
-from ..errors import AccessDeniedError, FactoryWagerError
+from ..errors import FactoryWagerError, make_untrusted_error
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from .manifest.compiled import Declaration
@@ -106,10 +106,9 @@ def reject_untrusted(outcome: ValueOutcome) -> ValueOutcome:
     """Return the failure for a dangerous variable, which only an allowed project may set."""
     if outcome.value is not None:
         outcome.value.wipe()
-    error = AccessDeniedError(
+    error = make_untrusted_error(
         f"this project is not allowed to set {outcome.name}, which can make commands run other code or send "
-        f"credentials elsewhere",
-        hint="review the manifest, then run `fw allow`",
+        f"credentials elsewhere"
     )
     return ValueOutcome(
         outcome.declaration, ValueStatus.FAILED, tried=outcome.tried, problem=error.message, error=error

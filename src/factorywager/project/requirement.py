@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
+from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, format_trust_hint, warn
 from ..model.paths import format_path, identify_path, make_relative_path
 from ..model.ref import describe_store
 from .location import get_current_directory
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from .resolver import Resolver
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
-_NOT_FOUND_REASONS = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
 _MAX_NAMES_IN_HINT = 10  # names in a hint; `setup` finds them all without
 _EXPIRY_WARNING_SECONDS = 14 * 86_400  # seconds before a token expires
 _DOTENV_FILE = ".env"
@@ -95,8 +94,9 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
         error = _copy_with_message(cause, text)
-        if error.hint is not None:  # each app and profile is trusted separately
-            error.hint = error.hint.replace("`fw allow`", f"`{format_project_command(resolver, 'allow')}`")
+        if error.needs_trust:  # each app and profile is trusted separately
+            error.hint = format_trust_hint(format_project_command(resolver, "allow"))
+            error.needs_trust = False
         raise error from cause
     if missing or groups:
         explain = format_project_command(resolver, "project explain", "NAME")
@@ -187,10 +187,8 @@ def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
 
 def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:
     """Why the search found no usable value; see `describe_problem`."""
-    places = (
-        [describe_place(each.source) for each in outcome.tried if each.why in _NOT_FOUND_REASONS] if with_places else []
-    )
-    reasons = [str(each) for each in outcome.tried if each.why not in _NOT_FOUND_REASONS]
+    places = [describe_place(each.source) for each in outcome.tried if each.is_plain_miss] if with_places else []
+    reasons = [str(each) for each in outcome.tried if not each.is_plain_miss]
     return "; ".join(filter(None, [f"not found in {' or '.join(places)}" if places else "", *reasons, outcome.problem]))
 
 

@@ -11,7 +11,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..errors import AccessDeniedError, CorruptError, UnavailableError
+from ..errors import CorruptError, UnavailableError, format_trust_hint, make_untrusted_error
 from ..model.digests import sha256
 from ..model.home import state_directory
 from ..model.json_reading import read
@@ -162,12 +162,12 @@ class Trust:
                 reason += " (each app and profile is trusted separately)"
             elif self._read_digests(project):  # 1.5.0 and earlier did not record the scopes
                 reason = "the manifest has changed since you trusted it, or you trusted another app or profile"
-            command = f"fw allow --profile {profile}" if profile else "fw allow"
             where = f" on the branch {project.branch}" if project.branch else ""
-            raise AccessDeniedError(
-                f"{describe_scope(project)}: {reason}, so {consequence}",
-                hint=f"review the manifest{where}, then run `{command}`",
-            )
+            error = make_untrusted_error(f"{describe_scope(project)}{where}: {reason}, so {consequence}")
+            if profile:
+                error.hint = format_trust_hint(f"fw allow --profile {profile}")
+                error.needs_trust = False
+            raise error
 
     def _read_digests(self, project: Project) -> list[str]:
         return self._read_list(project, "digests")

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ..errors import AccessDeniedError, PlatformError
+from ..errors import PlatformError, make_untrusted_error
 from ..flow import Deadline, Flow
 from ..model.settings import PREFIX
 
@@ -58,10 +58,7 @@ class ProjectCommandRunner:
         from .processes import Command, RunProcess, find_program
 
         if not self._allowed():
-            raise AccessDeniedError(
-                "this project is not allowed to run commands yet",
-                hint="review the commands in factorywager.toml, then run `fw allow`",
-            )
+            raise make_untrusted_error("this project is not allowed to run commands yet")
         program = argv[0]
         if os.path.basename(program) == program:
             program = find_program(program, self._environment)

@@ -10,7 +10,7 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError
+from ...errors import make_untrusted_error
 from ...model.digests import sha256
 from ...model.home import state_directory
 from ...project.location import PYPROJECT, get_current_directory, is_within
@@ -44,9 +44,8 @@ def check_manifests(project: Project) -> None:
     if project.branch:  # a sandbox can commit to that branch unnoticed
         Trust().require(project, f"the broker does not use the manifest of {project.branch}")
     if state_directory() and _was_changed(project) and not Trust().is_allowed(project):
-        raise AccessDeniedError(
-            f"{project.root}: the manifest has changed since a sandbox could write to it, so the command was not run",
-            hint="review the manifest, then run `fw allow`",
+        raise make_untrusted_error(
+            f"{project.root}: the manifest has changed since a sandbox could write to it, so the command was not run"
         )
 
 

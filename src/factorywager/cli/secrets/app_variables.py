@@ -23,20 +23,15 @@ if TYPE_CHECKING:
     from ..session import Session
 
 _MAX_APPS: Final = 3  # named in one message
-_UNKNOWN_NAME: Final = re.compile(r"no secret named ([\w-]+) in project |(\w+) (?:is not declared|has its own value)")
 _PLAIN_WORD: Final = re.compile(r"-{0,2}\w[\w,.-]*")  # not a URL, a path or KEY=VALUE, which may hold a password
 
 
-def point_to_apps(session: Session, error: FactoryWagerError, words: Sequence[str]) -> None:
-    """If the error is that a name is unknown here, and apps declare it, advise the same command in their folders.
+def point_to_apps(session: Session, error: FactoryWagerError, name: str, words: Sequence[str]) -> None:
+    """If apps declare the name that is unknown here, advise the same command in their folders.
 
     Args:
         words: the command line after ``fw``. It is repeated with all of its options, such as ``--dry-run``.
     """
-    found = _UNKNOWN_NAME.match(error.message)
-    if found is None:
-        return
-    name = found[1] or found[2]
     apps = _list_owners(session, name)
     if not apps:
         return

@@ -1,21 +1,24 @@
-"""Hints for a secret that a command did not find: it may be in another service, or have a similar name."""
+"""Hints for a secret that a command did not find: it may be in another source or service, or be misspelt."""
 
 from __future__ import annotations
 
 import os
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...model import Ref
 from ...model.home import records_directory
 from ...model.paths import identify_path
-from ...model.ref import format_ref_arguments, variable_to_entry_name
+from ...model.ref import describe_store, format_ref_arguments, variable_to_entry_name
 from ...model.settings import DEFAULT_SERVICE
+from ...model.shell import quote_argument
+from ...model.suggestions import suggest_name
 from ...project.location import get_current_directory
 from ...stores.default_store import VAULT
 from ...stores.registry import list_other_local_stores
-from .naming import LOCAL_STORES, open_for_hints
+from .naming import LOCAL_STORES, find_manifest, open_for_hints, select_writable_service
+from .remaining_values import find_used_place
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,30 +28,67 @@ if TYPE_CHECKING:
     from ..session import Session
 
 
-def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
-    """Give the error a better hint, if there is one, without a prompt."""
-    if error.service is None or error.service not in session.services:
-        return
-    legacy_service = find_legacy_service(session)
-    if error.name is None or session.store not in LOCAL_STORES:
-        error.hint = error.hint if legacy_service is None else format_service_hint(legacy_service)
-    elif (
-        legacy_service is not None and (similar := _find_similar_name(session, legacy_service, error.name)) is not None
-    ):
-        error.hint = format_service_hint(legacy_service) + (
-            f" and use the name {similar}" if similar != error.name else ""
-        )
-    elif (similar := _find_similar_name(session, error.service, error.name)) == error.name:
-        return  # a previous version is missing, or a part of the value
-    elif similar == variable_to_entry_name(error.name) or (similar and _find_elsewhere(session, error.name) is None):
-        error.hint = f"did you mean {similar}? {error.hint or ''}".rstrip()
-    elif (elsewhere := _find_elsewhere(session, error.name)) is not None:
-        error.hint = f"did you mean {format_ref_arguments(elsewhere)}?"
-    elif (
-        foreign := next((each for each in list_foreign_entries(session) if each.name == error.name), None)
-    ) is not None:
-        entry = format_ref_arguments(Ref(foreign.service, foreign.name))
-        error.hint = f"{foreign.writer} has an entry with this name; run `fw secret adopt {entry}` to copy it"
+_SIMILARITY_CUTOFF: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
+
+
+def advise_not_found(session: Session, ref: Ref) -> str:
+    """Return the hint for a secret that the command's own services lack. It never prompts."""
+    service = session.options.service
+    options = session.profile_option if service is None else f" --service {quote_argument(service)}"
+    return (
+        _advise_source(session, ref)
+        or advise_legacy_service(session)
+        or _advise_other_service(session, ref)
+        or _advise_spelling(session, ref)
+        or f"run `fw list{options}{session.store_option}` to see the stored secrets"
+    )
+
+
+def _advise_source(session: Session, ref: Ref) -> str | None:
+    """The hint for a variable that `run` takes from another source or profile."""
+    place = find_used_place(session, ref.name)
+    if place is None or place.kind == "env":
+        return None
+    if place.operations is None or place.ref is None:
+        return f"`fw run` takes its value from {place.description}"
+    if (store := place.operations.name) != session.store:
+        return f"its value is in {describe_store(store)}; add `--store {store}`"
+    if select_writable_service(session, place.ref.service) == place.ref.service:
+        return None
+    profile = place.resolver.manifest.find_profile(place.ref.service)
+    return f"its value is inherited from another profile; to use that one, pass `--profile {profile}`"
+
+
+def advise_legacy_service(session: Session) -> str | None:
+    """Name the service of this folder's latest migration, which an earlier version made, if no service was named."""
+    if session.has_named_service or session.shared_service is not None:
+        return None
+    with suppress(FactoryWagerError):
+        if os.path.isdir(records_directory("migrations", session.store)) and (name := _find_migrated_service(session)):
+            return f"this project's secrets are in another service; add `--service {name}`"
+    return None
+
+
+def _advise_other_service(session: Session, ref: Ref) -> str | None:
+    """Name the shared entry of this name, else the only one there is; it may be typed as ``SERVICE/NAME``."""
+    found = [
+        each
+        for each in list_refs_for_hints(session)
+        if ref.name in (str(each), each.name) or variable_to_entry_name(ref.name) == each.name
+    ]
+    chosen = [each for each in found if each.service == session.shared_service] or found
+    return f"did you mean {format_ref_arguments(chosen[0])}?" if len(chosen) == 1 else None
+
+
+def _advise_spelling(session: Session, ref: Ref) -> str | None:
+    """Name the variable or the secret whose name is nearly the same."""
+    manifest = find_manifest(session)
+    stored = [each.name for each in list_refs_for_hints(session) if each.service in session.services]
+    names = [*stored, *(manifest.declarations if manifest else ())]
+    by_entry_name = {variable_to_entry_name(name): name for name in names}
+    wanted = variable_to_entry_name(ref.name)
+    closest = suggest_name(wanted, by_entry_name, cutoff=_SIMILARITY_CUTOFF)
+    return None if closest is None or closest == wanted else f"did you mean {by_entry_name[closest]}?"
 
 
 def mention_project_in_vault(session: Session, error: NotFoundError) -> None:
@@ -67,16 +107,6 @@ def mention_project_in_vault(session: Session, error: NotFoundError) -> None:
             )
 
 
-def find_legacy_service(session: Session) -> str | None:
-    """The service of this folder's latest migration, which an earlier version made, if no service was named."""
-    if session.has_named_service or session.shared_service is not None:
-        return None
-    with suppress(FactoryWagerError):
-        if os.path.isdir(records_directory("migrations", session.store)):
-            return _find_migrated_service(session)
-    return None
-
-
 def list_foreign_entries(session: Session) -> Sequence[Foreign]:
     """The entries of other programs in this run's service, as far as they are known without a prompt."""
     with suppress(FactoryWagerError):
@@ -84,21 +114,16 @@ def list_foreign_entries(session: Session) -> Sequence[Foreign]:
     return ()
 
 
-def list_refs_for_hints(session: Session) -> Sequence[Ref] | None:
-    """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
+def list_refs_for_hints(session: Session) -> Sequence[Ref]:
+    """All secrets of a local store; none if listing them would be slow, need a prompt, or fail."""
     return session.get_cached(_list_all)
 
 
-def _list_all(session: Session) -> Sequence[Ref] | None:
+def _list_all(session: Session) -> Sequence[Ref]:
     with suppress(FactoryWagerError):
         if session.store in LOCAL_STORES:
             return [Ref(info.service, info.name) for info in session.run(open_for_hints(session).list())]
-    return None
-
-
-def format_service_hint(legacy_service: str) -> str:
-    """Return the hint that the project's secrets are in the given service."""
-    return f"this project's secrets are in another service; add `--service {legacy_service}`"
+    return ()
 
 
 def _find_migrated_service(session: Session) -> str | None:
@@ -109,25 +134,3 @@ def _find_migrated_service(session: Session) -> str | None:
     folder = identify_path(get_current_directory())
     earlier = find_migrated_service(folder, session.run(read_journals(operations)))
     return None if earlier == DEFAULT_SERVICE else earlier
-
-
-def _find_elsewhere(session: Session, name: str) -> Ref | None:
-    """The shared entry of this name, else the only one there is; it may be ``SERVICE/NAME``, as messages have it."""
-    found = [
-        ref
-        for ref in list_refs_for_hints(session) or ()
-        if name in (str(ref), ref.name) or variable_to_entry_name(name) == ref.name
-    ]
-    common = [ref for ref in found if ref.service == session.shared_service]
-    return next(iter(common), found[0] if len(found) == 1 else None)
-
-
-def _find_similar_name(session: Session, service: str, name: str) -> str | None:
-    """An entry that `migrate` would have made of the variable ``name``, or one whose name is nearly the same."""
-    from ...model.standard_names import name_for_variable
-    from ...model.suggestions import suggest_name
-
-    names = [ref.name for ref in list_refs_for_hints(session) or () if ref.service == service]
-    wanted = name_for_variable(service, name)
-    same = [each for each in (name, wanted) if each in names]
-    return same[0] if same else suggest_name(wanted, names, cutoff=0.75)

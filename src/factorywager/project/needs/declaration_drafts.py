@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from ...detection.names import classify_name
-from ...formats.classification import PLACEHOLDER, is_public_name, judge_value
+from ...formats.classification import CONFIGURATION, PLACEHOLDER, PUBLIC, PUBLIC_ON_WEB, is_public_name, judge_value
 from ...formats.dotenv import find_commented_references
 from ...formats.found import FoundValue
 from ...formats.names import may_be_secret
@@ -157,10 +157,10 @@ class DeclarationDrafts:
         if judgement.must_stay and "{{" in found.value and classify_name(name, "") is not True:
             # Loaders pass {{…}} on as text.
             without_template = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))
-            judgement = without_template if without_template.exclusion_reason == "configuration" else judgement
+            judgement = without_template if without_template.exclusion_reason == CONFIGURATION else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
-        elif judgement.exclusion_reason == "configuration" or judgement.exclusion_reason.startswith("public"):
+        elif judgement.exclusion_reason in (CONFIGURATION, PUBLIC, PUBLIC_ON_WEB):
             draft.is_secret.append(False)
         draft.is_replaced |= judgement.must_stay and not example
         if not example and found.value and judgement.exclusion_reason != PLACEHOLDER and not judgement.must_stay:

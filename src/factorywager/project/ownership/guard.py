@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import AccessDeniedError
+from ...errors import AccessDeniedError, format_trust_hint
 from ...model.operation import Verb
 from ...model.ref import DEMO_SERVICE
 from ...model.settings import DEFAULT_SERVICE, Settings
@@ -178,7 +178,7 @@ class ServiceGuard:
                 return
         raise AccessDeniedError(
             f"the manifest names the service {service}, which is outside this project",
-            hint=f"review the manifest, then run `{self._format_allow_command()}`",
+            hint=format_trust_hint(self._format_allow_command()),
         )
 
     def _format_allow_command(self) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 
-from ...errors import AccessDeniedError, FactoryWagerError, NotFoundError
+from ...errors import AccessDeniedError, FactoryWagerError, NotFoundError, make_untrusted_error
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
@@ -50,9 +50,8 @@ def read_references(
                 f"the service {service} is reserved for FactoryWager's own data"
             )
         elif not may_reach(reference.ref):
-            results.failures[reference] = AccessDeniedError(
-                f"the reference to {reference.ref} points outside this project",
-                hint="review the manifest and the variables, then run `fw allow`",
+            results.failures[reference] = make_untrusted_error(
+                f"the reference to {reference.ref} points outside this project"
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)

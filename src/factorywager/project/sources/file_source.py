@@ -5,13 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from ...errors import AccessDeniedError, CorruptError, FactoryWagerError, LockedError, NotFoundError
+from ...errors import (
+    CorruptError,
+    FactoryWagerError,
+    LockedError,
+    NotFoundError,
+    make_untrusted_error,
+)
 from ...flow import Deadline, Flow, Work
 from ...model import Secret
 from ...model.paths import identify_path
 from ..location import is_within
 from ..manifest.compiled import Declaration
-from .source import SourceAnswer
+from .source import NO_FILE, SourceAnswer
 
 _MAX_BYTES: Final = 1 << 24  # bytes
 _ENCRYPTED_VALUE_HINT: Final = (
@@ -58,7 +64,7 @@ class FileSource:
         try:
             raw = yield Work(lambda: self._read_bytes(deadline), deadline)
         except NotFoundError:
-            return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "does not exist"))
+            return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), NO_FILE))
         path = self._path
         if raw.startswith(AGE_HEADERS):
             raw = yield from self._decrypt(deadline)
@@ -82,10 +88,7 @@ class FileSource:
 
         real = identify_path(self._path)
         if not is_within(real, identify_path(self._root)) and not self._allowed():
-            raise AccessDeniedError(
-                f"{self._path} is outside the project",
-                hint="review the manifest, then run `fw allow`",
-            )
+            raise make_untrusted_error(f"{self._path} is outside the project")
         return read_user_file(real, FileKind("a source file", _MAX_BYTES), deadline).raw
 
     def _decrypt(self, deadline: Deadline) -> Flow[bytes]:

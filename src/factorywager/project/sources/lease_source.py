@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 
-from ...errors import AccessDeniedError
+from ...errors import make_untrusted_error
 from ...flow import Deadline, Flow
 from ...model import Secret
 from ..manifest.compiled import Declaration
@@ -50,9 +50,7 @@ class LeaseSource:
             yield from ()
             return SourceAnswer({}, {}, {each.variable: "is only available to `fw run`" for each in wanted})
         if not self._allowed():
-            raise AccessDeniedError(
-                "this project is not allowed to request leases", hint="review the manifest, then run `fw allow`"
-            )
+            raise make_untrusted_error("this project is not allowed to request leases")
         values = yield from self._leases.obtain(self._lease, deadline, self._auth)
         names = {each.variable: each.name_in_source(self.name) or _choose_part(each, values) for each in wanted}
         missing = f"provides only {', '.join(values)}"

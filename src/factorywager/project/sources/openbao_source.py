@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, NotFoundError
+from ...errors import ArgumentValueError, NotFoundError, make_untrusted_error
 from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.settings import Settings
@@ -39,10 +39,7 @@ def open_openbao_source(
     """
     address, auth = source_keys.get("address"), source_keys.get("auth", {})
     if (address or auth) and not allowed():
-        raise AccessDeniedError(
-            "this project is not allowed to set a server address or credentials",
-            hint="review the manifest, then run `fw allow`",
-        )
+        raise make_untrusted_error("this project is not allowed to set a server address or credentials")
     for key in auth:
         if key not in _AUTH_KEYS:
             raise ArgumentValueError(

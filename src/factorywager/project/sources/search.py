@@ -9,9 +9,7 @@ from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
 from ..manifest.compiled import ChainItem, Declaration
-from .source import Source, SourceAnswer, SourceAttempt
-
-_NO_VALUE = "has no value"
+from .source import NO_VALUE, Source, SourceAnswer, SourceAttempt
 
 
 class ChainLookup:
@@ -60,7 +58,7 @@ class ChainLookup:
         if self.value is not None:
             self.place, self.source = place, source
         else:
-            self.tried.append(SourceAttempt(place, answer.reasons.get(name, _NO_VALUE)))
+            self.tried.append(SourceAttempt(place, answer.reasons.get(name, NO_VALUE)))
 
     def continue_with(self, later: ChainLookup) -> None:
         """Take the result of a further search for the same variable."""

@@ -18,6 +18,10 @@ from ..manifest.compiled import Declaration
 
 ONLY_INHERITED: Final = "has only an inherited value"  # see `team_precedence`
 
+NO_VALUE = "has no value"
+NO_FILE = "does not exist"
+_NOT_SET = "is not set"
+
 
 class SourceAnswer(NamedTuple):
     """A source's answer, by variable.
@@ -45,6 +49,11 @@ class SourceAttempt(NamedTuple):
 
     source: str
     why: str
+
+    @property
+    def is_plain_miss(self) -> bool:
+        """Whether the reason adds nothing to "not found"."""
+        return self.why in (NO_VALUE, _NOT_SET, NO_FILE)
 
     def __str__(self) -> str:
         return f"{self.source} {self.why}"
@@ -114,7 +123,7 @@ class EnvironmentSource:
         for declaration in wanted:
             text = self._environment.get(self.get_variable(declaration))
             if text is None:
-                reasons[declaration.variable] = "is not set"
+                reasons[declaration.variable] = _NOT_SET
                 continue
             try:
                 values[declaration.variable] = Secret(text)
@@ -139,7 +148,7 @@ class AbsentSource:
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         yield from ()
-        return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), "does not exist"))
+        return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), NO_FILE))
 
 
 class FailedSource:

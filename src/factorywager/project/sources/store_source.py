@@ -13,6 +13,7 @@ from ...errors import (
     FactoryWagerError,
     LockedError,
     NotFoundError,
+    make_untrusted_error,
     warn,
 )
 from ...flow import Deadline, Flow
@@ -212,9 +213,7 @@ class StoreSource:
         service = foreign_entry if reference is None else reference.ref.service
         reject_reserved_service(operations, service)
         if not self._may_reach(None if reference is None else service):
-            failures[declaration.variable] = AccessDeniedError(
-                f"{foreign_entry} is outside this project", hint="review the manifest, then run `fw allow`"
-            )
+            failures[declaration.variable] = make_untrusted_error(f"{foreign_entry} is outside this project")
             return
         if reference is not None:
             with suppress(NotFoundError):

@@ -84,9 +84,10 @@ class FileErrors(NamedTuple):
 
         for each in (path, os.path.dirname(path)):  # the second, if it cannot be looked into
             try:
-                check_owner_and_mode(os.lstat(each), each, self)
+                found = os.lstat(each)
+                check_owner_and_mode(found, each, self)
             except AccessDeniedError as denied:
-                return denied if "is owned by" in denied.message else None
+                return None if found.st_uid == os.geteuid() else denied
             except OSError:
                 continue
             return None

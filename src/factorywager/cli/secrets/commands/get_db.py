@@ -36,9 +36,9 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
             database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
     except NotFoundError as error:
-        from ..not_found_hints import improve_not_found_hint
+        from ..not_found_hints import advise_legacy_service
 
-        improve_not_found_hint(session, error)
+        error.hint = advise_legacy_service(session) or error.hint
         raise
     if options.url:
         url = found.url()

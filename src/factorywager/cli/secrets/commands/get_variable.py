@@ -138,7 +138,9 @@ def _find_undeclared(session: Session, name: str) -> EntryValue | None:
         members = naming.list_apps_declaring(session, variable)
         if len(members) > 1:
             folders = ", ".join(format_path(each.directory) for each in members)
-            raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
+            error = NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
+            error.variable = variable
+            raise error
         for member in members:
             with closing(current.create_resolver(session, member)) as resolver:
                 if (declaration := member.manifest.declarations[variable]).delivery != "never":

@@ -117,20 +117,20 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
     matching = f" matching {options.pattern}" if options.pattern else ""
     scope = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
+    scope = scope if inventory is None else "this project"
     notes = [] if rows else [f"No secrets{matching} in {scope} (store: {session.store})."]
     notes += _describe_inherited(session, options, rows)
     if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
         from ..not_found_hints import (
-            find_legacy_service,
-            format_service_hint,
+            advise_legacy_service,
             list_foreign_entries,
             list_refs_for_hints,
         )
 
-        if (legacy_service := find_legacy_service(session)) is not None:
-            notes.append(format_sentence(format_service_hint(legacy_service)))
+        if (advice := advise_legacy_service(session)) is not None:
+            notes.append(format_sentence(advice))
         elif not options.all_writers and list_foreign_entries(session):
             notes.append(
                 "Other applications have entries in this service; "
