@@ -10,11 +10,12 @@ from ..errors import FactoryWagerError
 from ..model.home import user_home
 from ..model.paths import identify_path
 from ..model.settings import has_broker_address
+from ..project.dotenv.grouping import group_warnings
 from ..project.location import get_current_directory
 from ..system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
     from ..cli.output import Output
     from ..project.project import Project
@@ -30,9 +31,7 @@ def warn_of_no_values(output: Output, project: Project | None) -> None:
         return
     text = _explain_no_values(project)
     has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _DOTENV_FILES))
-    if (is_started_at_terminal() and not has_file) or is_new_notice(
-        f"{get_current_directory()}: {text}", mark_seen=True
-    ):
+    if (is_started_at_terminal() and not has_file) or _is_new_here(text):
         (output.note if has_broker_address() else output.warning)(text)
 
 
@@ -76,16 +75,29 @@ def _explain_no_values(project: Project | None) -> str:
     return f"no factorywager.toml found in {directory}, so {consequence}; {advice}"
 
 
+def print_warnings(
+    output: Output, warnings: Iterable[str] = (), advice: Iterable[str] = (), notices: Iterable[str] = ()
+) -> None:
+    """Print one warning for each cause.
+
+    Args:
+        warnings: are always printed.
+        advice: is printed each time for a person who types `run`, and once per directory for a program.
+        notices: are printed once per directory.
+    """
+    if not is_started_at_terminal():
+        advice = filter(_is_new_here, advice)
+    for text in group_warnings([*warnings, *filter(_is_new_here, notices), *advice]):
+        output.warning(text)
+
+
 def warn_once(output: Output, text: str) -> None:
     """Warn a person who types `run` each time, and a program that starts others through it once per directory."""
-    if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
-        output.warning(text)
+    print_warnings(output, advice=[text])
 
 
-def mention_once(output: Output, text: str) -> None:
-    """Warn once per directory, of something that may well stay as it is."""
-    if is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
-        output.warning(text)
+def _is_new_here(text: str) -> bool:
+    return is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True)
 
 
 def is_started_at_terminal() -> bool:

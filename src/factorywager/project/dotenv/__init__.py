@@ -17,6 +17,8 @@
     settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
     hiding.py     the line, or the lack of one, that keeps a stored value from the program
+    compose.py    whether a command involves make, a shell script or Compose
+    grouping.py   one warning for each cause
     linking.py    plans the edits that give a stored secret its line; rewriting.py makes their text
     relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets

@@ -1,4 +1,4 @@
-"""Decide whether a command depends on Compose's ``env_file`` for a variable, which the environment cannot override."""
+"""Decide whether a command involves make, a shell script or Compose, whose file the environment cannot override."""
 
 from __future__ import annotations
 
@@ -8,19 +8,36 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...model.paths import get_current_directory
-from .modes import find_scripts
+from .modes import add_lifecycle_scripts, find_scripts
 from .source_files import remove_comments
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
+    from .loaders import DotenvLoader
+
+_SCRIPT_LOADERS: Final = ("make", "shell")
+_CONTAINER_PROGRAMS: Final = ("docker", "docker-compose", "podman", "podman-compose")
+_CONTAINER_LOADERS: Final = ("compose-env-file", "docker-env-file")
 
 # These run the app itself.  A shell, a script or a task runner such as make may start Compose.
 _APP_PROGRAM: Final = (
     r"(?:python[\d.]*|py|manage\.py|django-admin|flask|fastapi|uvicorn|gunicorn|celery|alembic|pytest|node|nodemon|tsx"
-    r"|deno|bun|next|vite|jest|vitest|prisma|php|ruby|rails|rspec|go|cargo|java|printenv)(?:\.exe)?"
+    r"|deno|bun|next|vite|jest|vitest|prisma|php|ruby|rails|rspec|go|cargo|java|printenv|env|echo|true"
+    r"|tsc|ts-node|nest|nuxt|astro|webpack|react-scripts|mocha|eslint|prettier)(?:\.exe)?"
 )
 _LAUNCHER: Final = r"\A\s*(?:(?:(?:uv|poetry|pipenv|pdm) run|bundle exec|npx|env|\w+=\S*)\s+)*"
 _RUNS_SCRIPT: Final = r"(?:npm|pnpm|yarn)\b"
+_STARTS_OTHERS: Final = r"docker|podman|compose|\bmake\b|\.sh\b|node --run\b|\$\(|`"
+
+
+def list_involved_loaders(layout: DotenvLayout, argv: Sequence[str]) -> list[DotenvLoader]:
+    """Return the loaders that a command may run. The app's own always count."""
+    skipped: Sequence[str] = ()
+    if not may_use_env_file(layout, argv):
+        skipped = _SCRIPT_LOADERS + _CONTAINER_LOADERS
+    elif argv and os.path.basename(argv[0]) in _CONTAINER_PROGRAMS:
+        skipped = _SCRIPT_LOADERS
+    return [loader for loader in layout.loaders if loader.name not in skipped]
 
 
 def may_use_env_file(layout: DotenvLayout, argv: Sequence[str]) -> bool:
@@ -28,8 +45,8 @@ def may_use_env_file(layout: DotenvLayout, argv: Sequence[str]) -> bool:
     if not argv or all(loader.name.startswith("compose") for loader in layout.loaders):
         return True
     command = " ".join([os.path.basename(argv[0]), *argv[1:]])
-    scripts = find_scripts(argv, get_current_directory())
-    if re.search("docker|podman|compose", " ".join([command, *scripts])):
+    scripts = find_scripts(add_lifecycle_scripts(argv), get_current_directory())
+    if re.search(_STARTS_OTHERS, " ".join([command, *scripts])):
         return True
     commands = [part for script in scripts for part in re.split(r"[;&|]+", script)] or [command]
     commands = [each for each in commands if not (scripts and re.match(_RUNS_SCRIPT, each.strip()))]

@@ -337,8 +337,10 @@ class DotenvDelivery:
             self.router.warn_of_ignored_inputs(layout, name, template_inputs)
 
         is_stored = name not in self._names_from_files
-        is_required = resolver.manifest.declarations[name].required
-        return self.router.can_set_directly(layout, name, value, is_stored=is_stored, is_required=is_required)
+        declaration = resolver.manifest.declarations[name]
+        return self.router.can_set_directly(
+            layout, name, value, is_stored=is_stored, is_required=declaration.required, is_secret=declaration.secret
+        )
 
     def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
         """Return whether the caller's value of a declared variable wins over the stored one."""
@@ -479,14 +481,10 @@ class DotenvDelivery:
             if warning:
                 self._request.warn(warning)
 
-        wanted_names = filter(is_wanted, unlinked_names)
-        hiding_lines = yield from find_hidden_values(resolver, wanted_names, kinds=["sample", "unlinked"])
-        for line in hiding_lines:
-            self._mention(line.warning)
-
-        wanted_names = filter(is_wanted, commented_out_names)
-        hiding_lines = yield from find_hidden_values(resolver, wanted_names, kinds=["disabled"])
-        for line in hiding_lines:
+        argv = self._request.argv
+        lines = yield from find_hidden_values(resolver, filter(is_wanted, unlinked_names), ["sample", "unlinked"], argv)
+        lines += yield from find_hidden_values(resolver, filter(is_wanted, commented_out_names), ["disabled"])
+        for line in lines:
             self._request.warn(line.warning)
 
     def _deliver_file(

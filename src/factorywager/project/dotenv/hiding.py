@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path
+from ...model.plurals import join_first
 from ..location import get_current_directory, is_within
+from .compose import list_involved_loaders
+from .grouping import VariableWarning
 from .lines import index_lines
 from .loaders import TURBO
 from .values import is_sample, list_used_variables
@@ -33,36 +36,32 @@ class HidingLine(NamedTuple):
     variable: str
     kind: HidingKind
     file: DotenvFile
-    warning: str
+    warning: VariableWarning
 
 
-def find_hiding_line(resolver: Resolver, variable: str) -> HidingLine | None:
-    """Return what would hide a stored value of this variable, if anything.  Reads no store."""
+def find_hiding_line(resolver: Resolver, variable: str, argv: Sequence[str] = ()) -> HidingLine | None:
+    """Return what would hide a stored value of this variable from a command, by default from any.  Reads no store."""
     layout = resolver.dotenv.layout_by_variable.get(variable) if resolver.manifest.dotenvs else None
     if layout is None:
         return None
     disabling = resolver.dotenv.find_disabling_file(variable)
     if disabling is not None:
-        warning = (
-            f"{variable} is commented out in {disabling.format_location(variable)}, so `fw run` does not pass the "
-            "stored value; remove one # to use it again"
-        )
-        return HidingLine(variable, "disabled", disabling, warning)
+        return _describe_disabled(disabling, variable)
     overriding = resolver.dotenv.find_overriding_file(variable) or _find_local_override(layout, variable)
     if overriding is not None:
         return _describe_override(resolver, layout, overriding, variable)
-    return _find_missing_reference(resolver, layout, variable)
+    return _find_missing_reference(resolver, layout, variable, argv)
 
 
 def find_hidden_values(
-    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None = None
+    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None = None, argv: Sequence[str] = ()
 ) -> Flow[list[HidingLine]]:
     """Return the hiding lines of those variables that have a stored value.  No value is read.
 
     Args:
         kinds: only lines of these kinds.
     """
-    candidates = {line.variable: None for line in _list_hiding_lines(resolver, names, kinds)}
+    candidates = {line.variable: None for line in _list_hiding_lines(resolver, names, kinds, argv)}
     if not candidates:
         return []
     from ..inventory import take_inventory
@@ -70,7 +69,7 @@ def find_hidden_values(
     inventory = yield from take_inventory(resolver, candidates, everywhere=False)
     stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
     # Look again: the inventory has told the layouts which variables have an entry in the selected profile.
-    return _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds)
+    return _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds, argv)
 
 
 def describe_broken_uses(layout: DotenvLayout, variable: str) -> str | None:
@@ -89,9 +88,9 @@ def describe_broken_uses(layout: DotenvLayout, variable: str) -> str | None:
 
 
 def _list_hiding_lines(
-    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None
+    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None, argv: Sequence[str]
 ) -> list[HidingLine]:
-    lines = (find_hiding_line(resolver, name) for name in names)
+    lines = (find_hiding_line(resolver, name, argv) for name in names)
     return [line for line in lines if line is not None and (kinds is None or line.kind in kinds)]
 
 
@@ -106,28 +105,46 @@ def _find_local_override(layout: DotenvLayout, variable: str) -> DotenvFile | No
     return None
 
 
+def _describe_disabled(file: DotenvFile, variable: str) -> HidingLine:
+    def describe(names: Sequence[str]) -> str:
+        return (
+            f"{_state_fact(names, 'commented out', file)}, so `fw run` does not pass the stored value; "
+            "remove one # to use it again"
+        )
+
+    return HidingLine(variable, "disabled", file, VariableWarning(variable, describe))
+
+
 def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFile, variable: str) -> HidingLine:
     line = file.lines[variable]
     is_primary = file is layout.find_primary_file(variable)
     has_sample = is_primary and is_sample(layout, line) and not list_used_variables(line.text)
     is_editable = is_primary and is_within(file.real_path, layout.search_root)
-    setup = _advise_command(resolver, layout, "setup", variable)
-    if has_sample and is_editable:
-        fix = setup
-    elif is_editable and any(loader.ignores_environment for loader in layout.loaders):
-        fix = f"remove that line and {setup}"
-    else:
-        fix = "remove that line"
-    state = "set" if line.text.strip("'\"") else "empty"
-    fact = f"{variable} is {state} in {file.format_location(variable)}"
-    warning = f"{fact}, so `fw run` does not pass the stored value; {fix} to use it"
     is_inherited = variable in layout.entry_profiles and resolver.dotenv.replaces_inherited_entry(variable)
-    if has_sample and is_editable and is_inherited:
-        warning = f"{fact}, and the profile {file.mode} has no stored value of its own; {setup} to enter one"
-    return HidingLine(variable, "sample" if has_sample else "typed", file, warning)
+    state = "set" if line.text.strip("'\"") else "empty"
+
+    def describe(names: Sequence[str]) -> str:
+        setup = _advise_command(resolver, layout, "setup", *names)
+        if has_sample and is_editable:
+            fact = _state_fact(names, state if len(names) == 1 else "empty or samples", file)
+            if is_inherited:
+                return f"{fact}, and the profile {file.mode} has no stored value of its own; {setup} to enter one"
+            return f"{fact}, so `fw run` does not pass the stored value; {_advise_setup(resolver, layout, names)}"
+        fix = "remove that line"
+        if is_editable and any(loader.ignores_environment for loader in layout.loaders):
+            fix += f" and {setup}"
+        return f"{_state_fact(names, state, file)}, so `fw run` does not pass the stored value; {fix} to use it"
+
+    return HidingLine(variable, "sample" if has_sample else "typed", file, VariableWarning(variable, describe))
 
 
-def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: str) -> HidingLine | None:
+def _state_fact(names: Sequence[str], state: str, file: DotenvFile) -> str:
+    return f"{join_first(names)} {'is' if len(names) == 1 else 'are'} {state} in {file.format_location(*names)}"
+
+
+def _find_missing_reference(
+    resolver: Resolver, layout: DotenvLayout, variable: str, argv: Sequence[str]
+) -> HidingLine | None:
     """The file that lacks a reference, if a reader gets a value in no other way."""
     if layout.is_set_by_profile(variable):  # see `profiles.report_undelivered`
         return None
@@ -138,7 +155,7 @@ def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: 
     has_sample = any(not line.refers_to_store for line in lines)
     readers = [
         loader.title
-        for loader in layout.loaders
+        for loader in list_involved_loaders(layout, argv)
         if loader.ignores_environment or (loader.overrides and has_sample)
         if loader.expands or loader.preloadable
     ]
@@ -146,16 +163,23 @@ def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: 
         readers.append("Turborepo")
     if not readers or not resolver.manifest.declarations[variable].allows_delivery("run"):
         return None
-    if any(line.refers_to_store for line in lines):  # the loader came after the comment
-        fix = _advise_command(resolver, layout, "import")
-    else:
-        fix = _advise_command(resolver, layout, "setup", *([variable] if layout.is_set_up else []))
+    has_comment = any(line.refers_to_store for line in lines)  # the loader came after the comment
     file = layout.find_primary_file(variable) or files[0]
-    warning = (
-        f"{format_path(file.path)} has no reference to {variable}, so {readers[0]} does not get the stored value; "
-        f"{fix} to add one"
-    )
-    return HidingLine(variable, "unlinked", file, warning)
+    subject = f"{' and '.join(readers)} {'does' if len(readers) == 1 else 'do'}"
+
+    def describe(names: Sequence[str]) -> str:
+        fix = _advise_command(resolver, layout, "import") if has_comment else _advise_setup(resolver, layout, names)
+        return f"{subject} not get {join_first(names)} from {format_path(file.path)}; {fix}"
+
+    return HidingLine(variable, "unlinked", file, VariableWarning(variable, describe))
+
+
+def _advise_setup(resolver: Resolver, layout: DotenvLayout, names: Sequence[str]) -> str:
+    """`setup` replaces every sample in a copy of the example, and elsewhere only those that it is given."""
+    from .linking import is_fresh
+
+    is_copy = all(is_fresh(file) for file in layout.list_profile_files() or layout.imported)
+    return _advise_command(resolver, layout, "setup", *(() if is_copy else names))
 
 
 def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str, *names: str) -> str:

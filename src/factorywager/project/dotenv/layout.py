@@ -63,8 +63,11 @@ class DotenvFile(NamedTuple):
         """The variables that have no line but one that the user has commented out; see `list_disabled`."""
         return {name: at for name, at in list_disabled(self.text).items() if name not in self.lines}
 
-    def format_location(self, name: str) -> str:
-        """Where a variable's line or disabled line is: ``.env:3``."""
+    def format_location(self, *names: str) -> str:
+        """Where a variable's line or disabled line is: ``.env:3``. For several, it is the file."""
+        if len(names) != 1:
+            return format_path(self.path)
+        name = names[0]
         offset = self.lines[name].span[0] if name in self.lines else self.disabled[name]
         return f"{format_path(self.path)}:{len((self.text[:offset] + '.').splitlines())}"
 

@@ -75,6 +75,11 @@ def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[
     return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")
 
 
+def add_lifecycle_scripts(argv: Sequence[str]) -> list[str]:
+    """The words of a command, and the names of the scripts that npm runs before and after them, for `find_scripts`."""
+    return [*argv, *(hook + word for word in argv for hook in ("pre", "post"))]
+
+
 def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
     """The scripts that a package manager runs for these words, and the scripts that those run."""
     if not argv or argv[0] not in _PACKAGE_MANAGERS:

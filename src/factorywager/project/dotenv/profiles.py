@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from .file_names import parse_mode
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from ..resolver import Resolver
     from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
+
+_NOT_DELIVERED: Final = "your app does not get the profile's"
 
 
 def find_own_entries(resolver: Resolver, names: Iterable[str]) -> Flow[None]:
@@ -57,12 +59,12 @@ def report_undelivered(
         is_member: whether the layout is that of an app below, whose settings `run` does not pass.
     """
     names = dict.fromkeys([*(name for file in layout.selected for name in file.lines), *layout.entry_profiles])
-    lost: dict[str, list[str]] = {}  # by problem
+    lost: dict[tuple[str, str], list[str]] = {}  # by problem
     left_to_loader: dict[str, list[str]] = {}  # by file
     for name in names:
         if not is_wanted(name) or not layout.is_set_by_profile(name):
             continue
-        problem = next(_list_problems(layout, name, delivered.get(name), request.argv, is_member=is_member), None)
+        problem = _find_problem(layout, name, delivered.get(name), request.argv, is_member=is_member)
         if problem is None:
             continue
         primary = layout.find_primary_file(name)
@@ -70,8 +72,8 @@ def report_undelivered(
             lost.setdefault(problem, []).append(name)
         else:
             left_to_loader.setdefault(format_path(primary.path), []).append(name)
-    for problem, variables in lost.items():
-        request.warn(f"your app does not get the profile's {', '.join(variables)}: {problem}")
+    for (before, after), variables in lost.items():
+        request.warn(f"{before} {', '.join(variables)}{after}")
     for path, variables in left_to_loader.items():
         if request.mention is not None:
             request.mention(f"your app gets {', '.join(variables)} from {path} only if it loads that file")
@@ -90,42 +92,52 @@ def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
     return has_line or is_part or bool(layout.find_rivals(name, primary))
 
 
-def _list_problems(
+def _find_problem(
     layout: DotenvLayout, name: str, value: str | None, argv: Sequence[str], *, is_member: bool
-) -> Iterator[str]:
-    """Why a program does not get a profile's value, as clauses with advice."""
-    from .settings import is_restricted
-
+) -> tuple[str, str] | None:
+    """Why a program does not get a profile's value: the words of a warning before and after the variables."""
     base = layout.find_base_file(name)
-    base_line = None if base is None else base.lines[name]
+    base_line = layout.find_base_line(name)
     line = layout.find_line(name)
     is_written = line is not None and line.form == "value" and not layout.is_overridden_by_entry(name)
     if is_written and line is not None and base_line is not None and base_line.text == line.text:
-        return  # the loader reads the same line, and its parts are reported by themselves
-    if value is None and is_written and is_restricted(name):
-        yield "`fw run` takes no variable from a file that can make commands run other code; set it in your shell"
-    elif value is None and is_written and is_member:
-        yield f"run the command in {format_path(layout.table.directory)}"
-    elif value is None and is_written:
-        yield "dotenv loaders differ on such a line; write each part as ${NAME}, and define it further up"
-    if value is None or (base_line is not None and base_line.form == "reference"):
-        return
-    has_value = base_line is not None and base_line.form == "value"
+        return None  # the loader reads the same line, and its parts are reported by themselves
+    if value is None:
+        return (_NOT_DELIVERED, f": {_explain_withheld(layout, name, is_member=is_member)}") if is_written else None
+    base_form = None if base_line is None else base_line.form
+    if base_form == "reference":
+        return None
     where = ".env" if base is None else format_path(base.path)
-    if has_value and is_expanded_again(layout.loaders, value):
-        yield f"your dotenv loader would expand its $, because {where} sets it too; remove that line"
+    if base_form == "value" and is_expanded_again(layout.loaders, value):
+        return _NOT_DELIVERED, f": your dotenv loader would expand its $, because {where} sets it too; remove that line"
+    profile = layout.profiles[-1]
     for loader in layout.loaders:
-        if loader.name == "compose-env-file":
-            from .compose import is_passed_by_compose, may_use_env_file
+        if not (loader.ignores_environment or (loader.overrides and base_form == "value")):
+            continue
+        from .compose import is_passed_by_compose, list_involved_loaders
 
-            if may_use_env_file(layout, argv) and not is_passed_by_compose(layout, name):
-                yield (
-                    f"{loader.title} reads only {where}; list each one, without a value, in the service's `environment`"
-                )
-        elif loader.ignores_environment and is_written and loader.name != "wrangler":  # the app's own code calls these
-            yield f"{loader.title} reads only {where}; read each one from the environment instead"
-        elif loader.ignores_environment:
-            export = f"fw export --secrets --profile {layout.profiles[-1]} --format dotenv -o FILE"
-            yield f"{loader.title} reads only {where}; point it at the file that `{export}` writes"
-        elif loader.overrides and has_value:
-            yield f"{loader.title} prefers {where}; load that file without overriding the environment"
+        if loader not in list_involved_loaders(layout, argv):
+            continue
+        if loader.name == "compose-env-file":
+            if is_passed_by_compose(layout, name):
+                continue
+            fix = "list each one, without a value, in the service's `environment`"
+        elif loader.overrides:
+            fix = "load that file without overriding the environment"
+        elif is_written and loader.name != "wrangler":  # the app's own code calls these
+            fix = "read each one from the environment instead"
+        else:
+            fix = f"point it at the file that `fw export --secrets --profile {profile} --format dotenv -o FILE` writes"
+        return f"{loader.title} takes", f" from {where}, not from {profile}; {fix}"
+    return None
+
+
+def _explain_withheld(layout: DotenvLayout, name: str, *, is_member: bool) -> str:
+    """Why `run` does not pass the value on a profile's line, with advice."""
+    from .settings import is_restricted
+
+    if is_restricted(name):
+        return "`fw run` takes no variable from a file that can make commands run other code; set it in your shell"
+    if is_member:
+        return f"run the command in {format_path(layout.table.directory)}"
+    return "dotenv loaders differ on such a line; write each part as ${NAME}, and define it further up"

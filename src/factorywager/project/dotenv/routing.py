@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
 from ...model.paths import format_path
+from ...model.plurals import join_first
 from .file_names import LOCAL_SUFFIX
 from .forms import choose_form, find_reference_obstacle, is_store_first
+from .grouping import VariableWarning
 from .loaders import UNKNOWN
 from .values import collect_dependencies, has_1password_reference, is_sample, list_used_variables, unquote_template
 
@@ -74,20 +76,28 @@ class VariableRouter:
         return not layout.is_unread(file) or self.is_loaded(layout, file)
 
     def can_set_directly(
-        self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool, is_required: bool = True
+        self,
+        layout: DotenvLayout,
+        name: str,
+        value: str,
+        *,
+        is_stored: bool,
+        is_required: bool = True,
+        is_secret: bool = True,
     ) -> bool:
         """Return whether to set the variable directly, given that the caller has not set it.
 
         Args:
             is_stored: whether the value is from the store, and not from the variable's line.
             is_required: if not, it may be declared for the sake of another profile, and its line is still a setting.
+            is_secret: if not, its value belongs in the file.
 
         Raises:
             ConflictError: a loader would alter the stored value that replaces a sample.
         """
         primary = layout.find_primary_file(name)
         if layout.is_set_by_profile(name):
-            if primary is not None and not is_stored:
+            if primary is not None and is_secret and not is_stored:
                 self._mention_plaintext(layout, primary, primary.lines[name], value)
             return True
         if primary is None:
@@ -104,7 +114,7 @@ class VariableRouter:
                 "which a dotenv loader may take for the value; put the # back"
             )
         elif line.form == "value" and not is_stored:
-            if is_required or not _is_setting(layout, name, value):
+            if is_secret and (is_required or not _is_setting(layout, name, value)):
                 self._mention_plaintext(layout, primary, line, value)
             return self._can_set_from_line(layout, line) or (not is_required and self.allows_setting(layout, name))
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
@@ -112,11 +122,6 @@ class VariableRouter:
                 f"{_format_path(primary)} has a placeholder value for {name}, "
                 "so your dotenv loader would expand the $ in the stored value",
                 hint="run `fw setup` to update the file",
-            )
-        elif line.form == "value" and line.text.strip("'\"") and self._is_development(layout):
-            self._mention(
-                f"{name} has only a sample in {primary.format_location(name)}, so the command gets the stored value; "
-                f"use `fw run --except {name}` to keep the sample"
             )
         return self._allows_override(layout, name, primary)
 
@@ -335,10 +340,15 @@ class VariableRouter:
     def _mention_plaintext(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> None:
         if _is_built(line) or is_sample(layout, line) or choose_form(layout, primary, line.name, value).form == "value":
             return
-        self._mention(
-            f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
-            f"`fw import {_format_path(primary)}` to store it, or remove that line if it is outdated"
-        )
+        path = _format_path(primary)
+
+        def describe(names: Sequence[str]) -> str:
+            return (
+                f"using the plaintext value of {join_first(names)} in {path}, not a stored one; "
+                f"run `fw import {path}` to store it"
+            )
+
+        self._mention(VariableWarning(line.name, describe))
 
 
 def _advise_copy(path: str) -> str | None:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from ...model.paths import format_path
-from .modes import find_scripts
+from .modes import add_lifecycle_scripts, find_scripts
 from .source_files import should_search_folder
 
 _RUNNER: Final = (
@@ -20,7 +20,7 @@ _RUNS_AT_ROOT: Final = r"[;&|]|//#|--include-workspace-root|-iwr"
 
 def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     """The packages that a command may start, as relative paths; none if it may run something at the root too."""
-    scripts = find_scripts([*argv, *(hook + word for word in argv for hook in ("pre", "post"))], root)
+    scripts = find_scripts(add_lifecycle_scripts(argv), root)
     if not (_is_runner(" ".join(argv)) or (len(scripts) == 1 and _is_runner(scripts[0]))):
         return set()
     packages = set()

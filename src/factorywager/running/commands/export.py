@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -33,6 +33,7 @@ from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...model.msys import build_msys_exclusions
 from ...project.delivery_record import EXTENDED_VARIABLES, STEP_PREFIX, describe_step
+from ...project.dotenv.grouping import group_warnings
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import reveal_and_wipe
 from ..export_environment import list_callers_settings, list_earlier_variables
@@ -125,7 +126,8 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
     if _sets_environment(options):
         earlier = list_earlier_variables(resolver, selection, with_secrets=options.secrets)
         earlier = [name for name in earlier if name not in options.besides]
-    delivery = _begin_delivery(session, options, selection, earlier)
+    dotenv_warnings: list[str] = []
+    delivery = _begin_delivery(options, selection, earlier, dotenv_warnings.append)
     chosen = _resolve_declared(session, options, selection, delivery)
     is_login = any(each.name == options.format for each in logins.EXPORTS)  # these hold only URLs
     if delivery is None and (options.only or not is_login):
@@ -151,6 +153,8 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
     values = reveal_and_wipe({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
         values = _deliver_imported(session, selection, delivery, values, kept, secret, notes)
+        for warning in group_warnings(dotenv_warnings):
+            session.output.warning(warning)
     values = {name: value for name, value in values.items() if name not in kept}
     if not (notes or values):
         notes.append(explain_empty_export(manifest))
@@ -264,7 +268,7 @@ def explain_empty_export(manifest: Manifest) -> str:
 
 
 def _begin_delivery(
-    session: Session, options: Options, selection: VariableSelection, earlier: Collection[str]
+    options: Options, selection: VariableSelection, earlier: Collection[str], warn: Callable[[str], None]
 ) -> DotenvDelivery | None:
     """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
     resolver, only = selection.resolver, options.only
@@ -279,9 +283,9 @@ def _begin_delivery(
     # A job cannot unset a variable, so its loader cannot decide on one that an earlier step has set.
     requested = (*only, *earlier) if options.format == _GITHUB else only
     request = DeliveryRequest(
-        resolver.environment, session.output.warning, requested=requested, may_deliver=may_deliver, callers_first=False
+        resolver.environment, warn, requested=requested, may_deliver=may_deliver, callers_first=False
     )
-    return DotenvDelivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
+    return DotenvDelivery(resolver, request._replace(advise=warn, mention=warn, may_edit=True))
 
 
 def _resolve_declared(

@@ -29,7 +29,6 @@ from __future__ import annotations
 
 import os
 from contextlib import closing
-from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...cli.options import CommonOptions, argument, flag
@@ -42,6 +41,7 @@ from ...model.msys import build_msys_exclusions
 from ...model.paths import format_path, identify_path
 from ...model.settings import HOOK_STATE, OFFLINE, PROFILE, SOURCE_SETTINGS, is_behind_broker
 from ...model.wsl import build_wslenv
+from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.modes import MODE_NAMES
 from ..exports.hooks import HOOKS, WatchedFiles, build_hook_script
 
@@ -69,6 +69,7 @@ def run(session: Session, options: Options) -> Result[HookScript]:
     if options.update or options.unload:
         text, notes = _update_with_node_option(session, options.shell, loads=not options.unload)
         text += HOOKS[options.shell].end
+        notes = group_warnings(notes)
     else:
         text, notes = build_hook_script(options.shell, locate_program(), _SELECTING_VARIABLES, quiet=options.quiet), []
     return Result(
@@ -299,13 +300,14 @@ def _mention_new_worktree(session: Session, project: Project) -> None:
     from ...project.location import MANIFEST_NAME
     from ...project.requirement import find_in_main_work_tree
     from ...project.trust import Trust
-    from ..run_notes import mention_once
+    from ..run_notes import print_warnings
 
     if Trust().has_record(project) or is_behind_broker():
         return
     main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
     if main and Trust().is_shell_allowed(project._replace(root=identify_path(os.path.dirname(main)))):
-        mention_once(session.output, "the hook loads nothing in this worktree until you run `fw allow --shell` in it")
+        text = "the hook loads nothing in this worktree until you run `fw allow --shell` in it"
+        print_warnings(session.output, notices=[text])
 
 
 def _declares_for_shell(session: Session, project: Project) -> bool:
@@ -363,20 +365,22 @@ def _resolve_shell_values(
         texts = reveal_and_wipe({name: each for name, each in deliverable.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
-            from ..run_notes import mention_once
+            from ..run_notes import print_warnings
 
             may_deliver = make_name_filter(manifest, found, (), (), is_scoped=False)
             request = DeliveryRequest(
                 own_variables, notes.append, level=level, may_deliver=may_deliver, callers_first=False, is_hook=True
             )
-            mention = partial(mention_once, session.output)
-            delivery = DotenvDelivery(resolver, request._replace(advise=notes.append, mention=mention, may_edit=True))
+            notices: list[str] = []
+            request = request._replace(advise=notes.append, mention=notices.append, may_edit=True)
+            delivery = DotenvDelivery(resolver, request)
             found = delivery.relax_requirements(found)
             session.run(delivery.compute_variables(texts))
             kept = {name: users[name] for name in resolver.list_settings() if name in users}
             settings = delivery.read_settings(texts, kept) if level == "run" else {}
             texts = delivery.variables | {name: text for name, text in settings.items() if is_safe_at_prompt(name)}
             protected += delivery.protected
+            print_warnings(session.output, notices=notices)
             notes += _report_untrusted_members(session) if level == "run" else []
         values = {name: text for name, text in texts.items() if not select_reserved(shell, [name])}
         resolver.require(found)

@@ -122,15 +122,10 @@ def _build_request(options: Options) -> RunRequest:
 
 
 def _print_plan_warnings(session: Session, plan: RunPlan) -> None:
-    for warning in plan.warnings:
-        session.output.warning(warning)
-    if plan.advice or plan.one_time_notices:
-        from ..run_notes import mention_once, warn_once
+    if plan.warnings or plan.advice or plan.one_time_notices:
+        from ..run_notes import print_warnings
 
-        for text in plan.one_time_notices:
-            mention_once(session.output, text)
-        for text in plan.advice:
-            warn_once(session.output, text)
+        print_warnings(session.output, plan.warnings, plan.advice, plan.one_time_notices)
     if plan.is_empty:
         from ..run_notes import warn_of_no_values
 

@@ -1,0 +1,39 @@
+"""Print one warning for each cause, while ``--json`` keeps one for each variable."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+
+class VariableWarning(str):
+    """The text of a warning about one variable, which `group_warnings` can merge with others of the same cause.
+
+    Attributes:
+        describe: words the warning for any number of variables. Warnings have the same cause if they read the same
+            without a variable.
+    """
+
+    __slots__ = ("describe", "variable")
+    variable: str
+    describe: Callable[[Sequence[str]], str]
+
+    def __new__(cls, variable: str, describe: Callable[[Sequence[str]], str]) -> VariableWarning:
+        warning = super().__new__(cls, describe([variable]))
+        warning.variable = variable
+        warning.describe = describe
+        return warning
+
+
+def group_warnings(warnings: Iterable[str]) -> list[str]:
+    """Return the texts to print, in order, with the variables of each cause in one."""
+    text_by_cause: dict[str, str] = {}
+    names_by_cause: dict[str, list[str]] = {}
+    for warning in dict.fromkeys(warnings):
+        if isinstance(warning, VariableWarning):
+            cause = warning.describe([])
+            names = names_by_cause.setdefault(cause, [])
+            names.append(warning.variable)
+            text_by_cause[cause] = warning.describe(names)
+        else:
+            text_by_cause[warning] = warning
+    return list(text_by_cause.values())
