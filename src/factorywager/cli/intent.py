@@ -19,6 +19,8 @@ class Intent(NamedTuple):
         is_sync: it exchanges values with a remote, and reports on that itself.
         is_cleanup: it deletes a whole service, so nothing advises deleting the other copies.
         keeps_values: it changes only how the values are stored.
+        names_files: its result names the dotenv files that get a line, so no note does.
+        is_move: the values of deleted entries are under other names now.
         names_hosts: it lists the hosts itself, and knows when a push is wrong.
         purges: a deletion includes the previous versions.
         undeclares: the variable leaves the manifest, so no profile gets its value any more.
@@ -35,6 +37,8 @@ class Intent(NamedTuple):
     is_sync: bool = False
     is_cleanup: bool = False
     keeps_values: bool = False
+    names_files: bool = False
+    is_move: bool = False
     names_hosts: bool = False
     purges: bool = False
     undeclares: bool = False

@@ -15,16 +15,14 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 from ..errors import (
     ArgumentValueError,
     CanceledError,
-    ConflictError,
-    CorruptError,
     FactoryWagerError,
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
 from ..model.paths import get_current_directory
-from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, describe_store, escape_text, is_reserved, validate_name
+from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, is_reserved, validate_name
 from ..model.settings import SERVICE, Settings, is_behind_broker, is_sandboxed
-from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
+from .options import CommonOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -78,6 +76,7 @@ class Session(ABC):
         new_services: the services of projects that this run is creating, whose manifests may not exist yet.
         guards: one for each project that this run has loaded.
         typed_services: the services of the references that the user has typed, which no guard covers.
+        linked_files: the dotenv files in which this run has pointed a line at a stored value, as messages show them.
     """
 
     middleware: Sequence[Middleware] = ()
@@ -89,6 +88,7 @@ class Session(ABC):
         self.new_services: set[str] = set()
         self.guards: list[ServiceGuard] = []
         self.typed_services: set[str] = set()
+        self.linked_files: list[str] = []
         self.options = options
         self.output = output
         self.settings = Settings.current(
@@ -347,6 +347,11 @@ class Session(ABC):
         """Whether the user can be prompted: prompts are allowed, and stdin and stderr are terminals."""
         return self.interactive and os.isatty(0) and os.isatty(2)
 
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether ``--yes`` was given. A command then does at a terminal what it does in a script."""
+        return bool(getattr(self.options, "yes", False))
+
     def disable_prompts(self) -> None:
         """Show no prompt from now on: the terminal is another program's."""
         from ..system.terminal.prompts import Prompts
@@ -365,13 +370,13 @@ class Session(ABC):
             CanceledError: the answer was not yes.
             ArgumentValueError: the entry is the key of a vault, and there is no terminal to ask at.
         """
-        if isinstance(self.options, ConfirmedOptions) and self.options.yes:
+        if self.is_confirmed:
             return
         protected_data = _KEY_SERVICES.get(ref.service)
         key = f"This may be the only key to {protected_data}. " if protected_data else ""
         if self.can_prompt_at_terminal:
             if not self.dry_run and not self.prompts.confirm(f"{key}{question}"):
-                raise self.operations.error(CanceledError, "nothing was changed", ref)
+                raise CanceledError("nothing was changed")
         elif key:
             raise self.operations.error(
                 ArgumentValueError,
@@ -383,28 +388,6 @@ class Session(ABC):
     def may_confirm(self, ref: Ref) -> bool:
         """Whether `confirm` would do anything."""
         return self.can_prompt_at_terminal or ref.service in _KEY_SERVICES
-
-    def confirm_replacing(self, values: Mapping[Ref, Secret]) -> None:
-        """Ask once, as `confirm` does, if any of these entries has a different value now."""
-        other = [
-            ref for ref, value in values.items() if self.may_confirm(ref) and self._has_different_value(ref, value)
-        ]
-        if other:
-            have = "already has a different value" if len(other) == 1 else "already have different values"
-            names = escape_text(", ".join(self._label_secret(ref) for ref in other))
-            self.confirm(other[0], f"{names} {have} in {describe_store(self.store)}. Replace?")
-
-    def _has_different_value(self, ref: Ref, value: Secret) -> bool:
-        try:
-            current_value = self.run(self.operations.stored().get(ref))
-        except (ConflictError, CorruptError):
-            return True  # it cannot be compared, and would be lost all the same
-        if current_value is None:
-            return False
-        try:
-            return current_value != value
-        finally:
-            current_value.wipe()
 
     def ref_to_write(self, name: str) -> Ref:
         """The entry that `ref` returns, after `check_writable`."""

@@ -29,22 +29,27 @@ class DeclarationRemoval(NamedTuple):
     layout: DotenvLayout | None
     keys: Mapping[str, Any]
 
-    def apply(self, session: Session) -> list[str]:
-        """Write the manifest and the dotenv files, and return the notes about them."""
+    def list_files(self) -> list[str]:
+        """Return the files that `apply` changes, for a message."""
+        lines = [(file, file.lines.get(self.variable)) for file in (self.layout.imported if self.layout else ())]
+        linked = [format_path(file.path) for file, line in lines if line is not None and line.refers_to_store]
+        return [format_path(self.change.path), *linked]
+
+    def apply(self, session: Session) -> str:
+        """Write the manifest and the dotenv files, and return a note about that."""
         from ...project.manifest_file import lock_project_files
         from ...project.permission_keeping import keep_permission
-        from .unlinking import remove_links
+        from .unlinking import describe_removal, remove_links
 
         name = self.variable
         with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
             change = plan_removal(session, name, hint="try again").change  # another command may have come first
             change.write(dry_run=True)
             # The lines go first: only a variable that is still declared can be removed again after a kill.
-            notes = [] if self.layout is None else remove_links(session, self.layout, name, every_profile=True)
+            files = [] if self.layout is None else remove_links(session, self.layout, name, every_profile=True)
             with keep_permission(name, session.settings.profiles):
                 change.write(dry_run=session.dry_run)
-        removed = "Would remove" if session.dry_run else "Removed"
-        return [f"{removed} {name} from {format_path(change.path)}.", *notes]
+        return describe_removal(session, name, [format_path(change.path), *files])
 
 
 def require_only_in(session: Session, variable: str, profiles: Sequence[str]) -> str:

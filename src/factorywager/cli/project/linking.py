@@ -60,7 +60,9 @@ def link_variables(
             for change, _ in changes:
                 change.write()
         for change, names in changes:
-            session.output.note(f"Updated {format_path(change.path)} to use the stored {join_first(names)}.")
+            session.linked_files.append(format_path(change.path))
+            if not session.intent.names_files:
+                session.output.note(f"Updated {format_path(change.path)} to use the stored {join_first(names)}.")
             if GUARD.encode() in (change.after or b"") and GUARD.encode() not in (change.before or b""):
                 session.output.note(f"A Compose file has a default for a secret, so {GUARD_EFFECT}.")
             has_linked = True
@@ -96,7 +98,7 @@ def _has_link(resolver: Resolver, name: str) -> bool:
 
 def _confirm_replacing(session: Session, line: HidingLine) -> bool:
     """Ask whether to replace a line.  ``--yes`` is about the store, so it only suppresses the question."""
-    if line.kind == "unlinked" or not session.can_prompt_at_terminal or getattr(session.options, "yes", False):
+    if line.kind == "unlinked" or not session.can_prompt_at_terminal or session.is_confirmed:
         return False
     location = line.file.format_location(line.variable)
     if line.kind == "typed":

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...model.paths import format_path
+from ...model.plurals import join_with_and
 from ...project.dotenv.linking import plan_edit
 from ...project.dotenv.rewriting import remove_link, rename_link
 from ...project.dotenv.values import list_used_variables
@@ -18,13 +19,17 @@ if TYPE_CHECKING:
 
 
 def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:
-    """Remove a variable's lines from the selected profile's files, and return a note for each file."""
+    """Remove a variable's lines from the selected profile's files, and return those that had one, for a message."""
     files = layout.imported if every_profile else layout.list_profile_files()
     edited = [
         file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
     ]
-    verb = "Would remove" if session.dry_run else "Removed"
-    return [f"{verb} the line of {variable} from {format_path(file.path)}." for file in edited]
+    return [format_path(file.path) for file in edited]
+
+
+def describe_removal(session: Session, variable: str, files: Sequence[str]) -> str:
+    """Say that a variable was taken out of these files."""
+    return f"{'Would remove' if session.dry_run else 'Removed'} {variable} from {join_with_and(files)}."
 
 
 def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str]) -> None:

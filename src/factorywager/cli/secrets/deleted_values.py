@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError
-from ...model.paths import format_path
 from ...model.ref import variable_to_entry_name
 from ...model.settings import Settings
 from ...project.inventory import take_inventory
 from ..project import current
-from ..project.declaration_removal import plan_removal
 from . import naming
 from .hints import get_hint_builder
 from .remaining_values import (
     advise_removal,
-    has_any_value,
     is_place_of,
     make_reported_entries,
     make_reported_variables,
@@ -65,7 +61,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             remaining = [place for place in possible if place.error is None]
             layout = resolver.dotenv.layout_by_variable.get(name)
             if not remaining and project.manifest.requires(project.manifest.declarations[name]):
-                _handle_required(session, name, ref)
+                _warn_of_required(session, name, ref)
             elif all(_is_inherited(project, place) for place in possible):
                 _unlink(session, layout, name)  # without a value, a reference would give the app an empty one
 
@@ -86,10 +82,10 @@ def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref])
 
 def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
     if layout is not None:
-        from ..project.unlinking import remove_links
+        from ..project.unlinking import describe_removal, remove_links
 
-        for note in remove_links(session, layout, name):
-            session.output.note(note)
+        if files := remove_links(session, layout, name):
+            session.output.note(describe_removal(session, name, files))
 
 
 def _warn_of_remaining_value(
@@ -106,7 +102,7 @@ def _warn_of_remaining_value(
         if place.ref is not None and place.ref in team_advice and _is_in_team(place):
             advice = team_advice[place.ref]
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
-        session.output.warning(f"{name} still has a value at {where}{inherited}; {advice}")
+        session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
 
 
 def _advise_pruning(session: Session, places: Sequence[ValueLocation]) -> Mapping[Ref, str]:
@@ -128,27 +124,9 @@ def _is_inherited(project: Project, place: ValueLocation) -> bool:
     return place.ref is not None and project.manifest.select_service(place.ref.service) != place.ref.service
 
 
-def _handle_required(session: Session, name: str, ref: Ref) -> None:
+def _warn_of_required(session: Session, name: str, ref: Ref) -> None:
     is_here = naming.find_declared_variable(session, ref) == name
-    if is_here and _offer_undeclaring(session, name):
-        return
     store = Settings.current().store if session.store == "team" else None  # the user's own copy must go too
     command = get_hint_builder(session).format_command("delete", name, "--undeclare", store=store)
     advice = f"run `{command}`" if is_here else "remove its declaration"
     session.output.warning(f"the manifest still requires {name}; if you no longer need it, {advice}")
-
-
-def _offer_undeclaring(session: Session, name: str) -> bool:
-    """At a terminal, offer to remove a variable that has no value anywhere, and return whether it was removed."""
-    may_ask = session.command == "delete" and session.can_prompt_at_terminal and not session.dry_run
-    if not may_ask or getattr(session.options, "yes", False) or has_any_value(session, name):
-        return False
-    with suppress(ConflictError):  # the warning's command explains it
-        removal = plan_removal(session, name, hint="")
-        if session.prompts.confirm(
-            f"`fw run` requires {name}. Also remove it from {format_path(removal.change.path)}?"
-        ):
-            for note in removal.apply(session):
-                session.output.note(note)
-            return True
-    return False

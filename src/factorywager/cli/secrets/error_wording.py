@@ -43,6 +43,8 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
         has_own_hint = error.hint != format_list_hint(session.store, ref)
         if ref.service in session.services and not has_own_hint:
             error.hint = advise_not_found(session, ref)
+    if error.variable is not None and session.settings.named_store is None:
+        error.store = None
     subject = (
         f"named {name}" if identify_token(ref.name) is None else "with that name (which looks like a secret value)"
     )

@@ -16,19 +16,17 @@ if TYPE_CHECKING:
     from ..session import Session
 
 
-def warn_of_referring_files(
-    session: Session, *refs: Ref, purging: bool = False, instead: str | None = None, includes_imported: bool = True
-) -> None:
+def warn_of_referring_files(session: Session, *refs: Ref, instead: str | None = None) -> None:
     """Warn of each file in which a migration has put a reference to an entry that is about to be removed.
 
+    The project's imported files are not named: `after_change` keeps their lines right.
+
     Args:
-        purging: whether the copies that could restore the value are removed too.
         instead: the reference that the files need from now on, if the entry has another name then.
-        includes_imported: whether to name the project's dotenv files too, whose lines follow the manifest.
     """
     with suppress(UnavailableError):  # without a home directory
         if refs and os.path.isdir(f"{default_vault_directory()}{os.sep}migrations"):
-            _warn(session, refs, purging=purging, instead=instead, includes_imported=includes_imported)
+            _warn(session, refs, instead)
 
 
 def warn_of_shared_entries(session: Session, refs: Collection[Ref], excluded: Container[str]) -> None:
@@ -49,9 +47,7 @@ def warn_of_shared_entries(session: Session, refs: Collection[Ref], excluded: Co
                 )
 
 
-def _warn(
-    session: Session, refs: Collection[Ref], *, purging: bool, instead: str | None, includes_imported: bool
-) -> None:
+def _warn(session: Session, refs: Collection[Ref], instead: str | None) -> None:
     from ...project.migrated.file_references import find_file_references
 
     try:
@@ -59,24 +55,13 @@ def _warn(
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
         session.output.warning(f"could not check whether any files refer to {', '.join(map(str, refs))}: {error}")
         return
-    from ...model.shell import quote_argument
-
-    store = "" if session.options.store is None else f" --store {quote_argument(session.options.store)}"
     references = [(ref, file, run) for ref, files in found.items() for file, run in files]
     for ref, file, run in references:
-        is_imported = _is_imported(session, file)
-        if is_imported and not includes_imported:
+        if _is_imported(session, file):
             continue
-        if instead is not None:
-            session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
-            continue
-        if is_imported:
-            advice = f"to restore the file, undo its import with `fw import --undo{store}`"
-        else:
-            advice = (
-                f"to restore the file, undo the whole migration with `fw secret migrate --undo --run {run[-8:]}{store}`"
-            )
-        session.output.warning(f"{file} refers to {ref}; {advice}{' (not possible after a purge)' if purging else ''}")
+        undo = f"fw secret migrate --undo --run {run[-8:]}{session.store_option}"
+        advice = f"change the reference to {instead}" if instead else f"to restore the file, first run `{undo}`"
+        session.output.warning(f"{file} refers to {ref}; {advice}")
 
 
 def _is_imported(session: Session, file: str) -> bool:

@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...model.paths import format_path
+from ...model.ref import describe_store
 from ..project import current
 from . import naming
+from .labels import label_service
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -31,8 +33,8 @@ def warn_of_other_entry(session: Session, name: str, removed: Ref) -> None:
         session.output.warning(f"could not check whether {name} has a value elsewhere: {error.message}")
         return
     if ref is not None:
-        where = f"{ref} (store: {session.store}){', which all projects share' if ref in shared else ''}"
-        session.output.warning(f"{name} still has a value at {where}; {_advise_deleting(session, session.store, ref)}")
+        where = f"{describe_place(session, session.store, ref)}{', which all projects share' if ref in shared else ''}"
+        session.output.warning(f"{name} still has a value in {where}; {_advise_deleting(session, session.store, ref)}")
 
 
 def warn_of_hiding_line(session: Session, ref: Ref) -> None:
@@ -59,12 +61,13 @@ def find_used_place(session: Session, name: str) -> ValueLocation | None:
     return next((place for place in inventory.places if place.is_used and place.error is None), None)
 
 
-def has_any_value(session: Session, variable: str) -> bool:
-    """Whether any profile, source or app of the project has a value of a variable, or may have one."""
+def is_only_value(session: Session, variable: str, ref: Ref) -> bool:
+    """Whether no other profile, source or app of the project has a value of a variable, or may have one."""
     from ...project.inventory import take_inventory
 
     with closing(session.run(take_inventory(current.resolver(session), [variable]))) as inventory:
-        return any(place.kind != "env" for place in inventory.places)
+        places = [place for place in inventory.places if place.kind != "env"]
+    return bool(places) and all(is_place_of(session, place, ref) for place in places)
 
 
 def make_reported_entries(_: Session) -> set[tuple[str, Ref]]:
@@ -87,7 +90,15 @@ def advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
     if place.operations is None or place.ref is None:
         where = format_path(place.description) if place.kind == "dotenv" else place.description
         return where, "change or remove it there"
-    return f"{place.ref} (store: {place.operations.name})", _advise_deleting(session, place.operations.name, place.ref)
+    return describe_place(session, place.operations.name, place.ref), _advise_deleting(
+        session, place.operations.name, place.ref
+    )
+
+
+def describe_place(session: Session, store: str, ref: Ref) -> str:
+    """An entry's place in a sentence: ``the vault (production)``. Its name is added if that is not a variable's."""
+    where = label_service(session, ref.service) if naming.list_declarations(session, ref) else ref
+    return f"{'the team file' if store == 'team' else describe_store(store)} ({where})"
 
 
 def _advise_deleting(session: Session, store: str, ref: Ref) -> str:

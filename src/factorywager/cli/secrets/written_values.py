@@ -139,9 +139,7 @@ def _find_problem(
     if used is None:
         explain = format_project_command(resolver, "project explain", name)
         return f"`fw run` does not read {ref} here; run `{explain}` to see where it looks"
-    is_moved_too = session.command == "rename" and (session.store, used.ref) in session.get_cached(
-        make_reported_entries
-    )
+    is_moved_too = session.intent.is_move and (session.store, used.ref) in session.get_cached(make_reported_entries)
     if used.error is None and not (is_moved_too or is_place_of(session, used, ref)):
         where, advice = advise_removal(session, used)
         return f"`fw run` still takes {name} from {where}; {advice}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongError
@@ -29,8 +30,13 @@ _CONVERSION_WARNING = (
 )
 
 
-def read_secret(session: Session, argument: str | None, question: str) -> Secret:
+def read_secret(
+    session: Session, argument: str | None, question: str, check: Callable[[Secret], None] = lambda _: None
+) -> Secret:
     """The value for an entry: ``argument``; stdin for ``-``, or if stdin is not a terminal; else a hidden prompt.
+
+    Args:
+        check: may reject the value, before any warning that takes it for a secret.
 
     Raises:
         ArgumentValueError: it is empty, holds a NUL, or is not UTF-8 text.
@@ -41,11 +47,13 @@ def read_secret(session: Session, argument: str | None, question: str) -> Secret
     from ...model.storable import require_storable  # credential helpers import this module and do not need it
 
     if argument is not None and argument != "-":
+        raw = Secret(argument)
+        check(raw)
         session.output.warning(_ARGUMENT_WARNING)
         if os.name == "nt" and "MSYSTEM" in os.environ and argument.lstrip("+")[1:3] == ":/":
             session.output.warning(_CONVERSION_WARNING)
-        raw = Secret(argument)
-    elif os.isatty(_STDIN):
+        return require_storable(raw)
+    if os.isatty(_STDIN):
         try:
             raw = session.prompts.secret(question)
         except InteractionNotAllowedError as error:
@@ -53,6 +61,7 @@ def read_secret(session: Session, argument: str | None, question: str) -> Secret
             raise
     else:
         raw = Secret.adopt(read_stdin(Deadline(session.options.timeout)))
+    check(raw)
     return require_storable(raw)
 
 

@@ -38,7 +38,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
         places = [each for each in inventory.places if each.resolver.project.directory == project.directory]
         remaining = [(each.operations.name, each.ref) for each in places if each.operations and each.ref]
         advice = list(dict.fromkeys(_describe_values(session, places)))
-    notes = removal.apply(session)
+    note = removal.apply(session)
     return Result(
         lambda: {
             "name": options.name,
@@ -46,7 +46,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
             "remaining": [{"store": store, "service": ref.service, "name": ref.name} for store, ref in remaining],
             "dry_run": options.dry_run,
         },
-        note=[*notes, *(advice or ["It has no stored value."])],
+        note=[note, *(advice or ["It has no stored value."])],
     )
 
 

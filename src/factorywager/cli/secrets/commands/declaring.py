@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ....errors import FactoryWagerError
-from ....model.paths import identify_path
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model.paths import format_path, identify_path
 from ....model.ref import looks_like_variable, variable_to_entry_name
 from ....model.standard_names import variable_for_name
+from ....model.suggestions import suggest_name
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.manifest_file import find_nearest_manifest, lock_project_files
 from ....project.permission_keeping import keep_permission
 from ...output import format_sentence
 from ...project import current
-from ..hints import format_command
-from ..naming import find_declaration, find_project, is_typed_as_variable
+from ..hints import format_command, get_hint_builder
+from ..naming import find_declaration, find_project, find_variable, is_typed_as_variable
 
 if TYPE_CHECKING:
     from ....model import Ref, Secret
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
     from ....project.project import Project
     from ...session import Session
     from ..team_offer import TeamOffer
+
+# One letter more, less or wrong in a name of nine letters or more. API_KEY and APP_KEY are below it.
+_TYPO_SIMILARITY: Final = 0.88
 
 
 class PendingDeclaration(NamedTuple):
@@ -37,7 +41,6 @@ class PendingDeclaration(NamedTuple):
         setting: the line that sets the variable, such as ``.env:3``, if it is a setting and stays one.
         has_line: whether an imported file has a line for the variable.
         is_shared: whether the user wants the team to get the value too.
-        is_declined: whether the user has answered that it is not to be declared.
     """
 
     variable: str
@@ -47,27 +50,16 @@ class PendingDeclaration(NamedTuple):
     setting: str | None = None
     has_line: bool = False
     is_shared: bool = False
-    is_declined: bool = False
 
     @classmethod
-    def plan(
-        cls,
-        session: Session,
-        name: str,
-        ref: Ref,
-        value: Secret | None = None,
-        offer: TeamOffer | None = None,
-        *,
-        asks: bool = True,
-    ) -> PendingDeclaration | None:
+    def plan(cls, session: Session, name: str, ref: Ref, value: Secret | None = None) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
-        At a terminal the user is asked. A script declares a name such as ``API_KEY`` or ``TF_VAR_key``, unless it names
-        the service too, and any name for which a dotenv file has an empty or sample line.
+        A name such as ``API_KEY`` or ``TF_VAR_key`` is declared, unless the user names the service too, and so is any
+        name for which a dotenv file has an empty or sample line.
 
         Args:
             value: the one that the user has entered; any other is taken for a secret.
-            offer: asks its question instead, if the value can be shared.
         """
         project = find_project(session, ref.service)
         is_plain = session.in_project and not name.startswith("fw://")
@@ -79,40 +71,53 @@ class PendingDeclaration(NamedTuple):
         if not (is_typed_as_variable(typed) or looks_like_variable(variable)):
             return None
         found = _find_line(session, project, variable)
-        has_sample = found is not None and _is_sample(*found, variable)
-        if found is not None and not has_sample and _is_setting(project, found[1], variable, value):
+        may_be_setting = found is not None and not (
+            project.manifest.has_selected_profile or _is_sample(*found, variable)
+        )
+        if found is not None and may_be_setting and _is_setting(found[1], variable, value):
             return cls(variable, ref, None, setting=found[1].format_location(variable))
         if not is_plain and found is None:
             return cls(variable, ref, None) if typed.isupper() and project.manifest.dotenvs else None
-        pending = cls(variable, ref, project, _draft_keys(project, variable, ref), has_line=found is not None)
         is_variable = found is not None or looks_like_variable(name) or (name[0].isupper() and "_" in name)
-        return pending._decide(session, offer, is_variable=is_variable) if asks else pending
+        keys = _draft_keys(project, variable, ref)
+        return cls(variable, ref, project if is_variable else None, keys, has_line=found is not None)
 
-    def _decide(self, session: Session, offer: TeamOffer | None, *, is_variable: bool) -> PendingDeclaration:
-        """Ask at a terminal; elsewhere, declare what is clearly a variable."""
-        if not session.can_prompt_at_terminal or session.dry_run:
-            return self if is_variable else self._replace(project=None)
-        assert self.project is not None
+    def confirm(self, session: Session, offer: TeamOffer | None) -> PendingDeclaration:
+        """At a terminal, ask about a likely typo, and whether the value is for the team.
+
+        Raises:
+            CanceledError: the answer was no.
+        """
+        if self.project is None:
+            return self
+        similar = suggest_name(self.variable, self.project.manifest.declarations, cutoff=_TYPO_SIMILARITY)
+        if similar is not None and not self.has_line:
+            session.confirm(self.ref, f"{similar} exists. Add {self.variable} too?")
         if offer is not None and offer.ask_for_new_variable(self.project, self.variable, self.keys):
             return self._replace(is_shared=offer.answer == "team")
-        question = f"Add {self.variable} to the manifest for `fw run`? [Y/n]"
-        answer = session.prompts.choose_answer(question, ("yes", "no"), default="yes")
-        return self if answer == "yes" else self._replace(project=None, is_declined=True)
+        return self
 
     def apply(self, session: Session) -> list[str]:
-        """Declare the variable, and return the notes.  The value is stored, so a read-only manifest is no error."""
+        """Declare the variable, and return the notes about that."""
+        path, advice = self.declare(session)
+        optional = " as optional" if self.keys.get("required") is False else ""
+        note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable}{optional} in {path}."
+        return advice if path is None else [note, *advice]
+
+    def declare(self, session: Session) -> tuple[str | None, list[str]]:
+        """Declare the variable. Return the manifest that has got it, if any, and what is left for the user to do.
+
+        The value is stored, so a read-only manifest is no error.
+        """
         by_hand = f"run `fw project add {self.variable}` so that `fw run` passes it to your app"
         if self.setting is not None:
             session.output.warning(
                 f"{self.variable} is a setting in {self.setting}, so `fw run` does not pass the stored value; "
                 "edit that line to change it"
             )
-            return []
-        if self.is_declined:
-            command = format_command(session, "set", self.variable)  # `project add` would leave an empty line as it is
-            return [f"Your app will not get it from `fw run`. To change that, run `{command}` again and answer yes."]
+            return None, []
         if self.project is None:
-            return [format_sentence(by_hand)]
+            return None, [format_sentence(by_hand)]
         try:
             with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
                 # Read now: the value's prompt may have waited for long.
@@ -121,12 +126,9 @@ class PendingDeclaration(NamedTuple):
                     file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
         except FactoryWagerError as error:
             session.output.warning(f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}")
-            return []
-        optional = " as optional" if self.keys.get("required") is False else ""
-        note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable}{optional} in {file.display_path}."
-        if self.is_shared:
-            return [f"{note} Commit it too."]
-        return [note] if optional else [note, *self._advise_sharing(session)]
+            return None, []
+        is_needed = not self.is_shared and self.keys.get("required") is not False
+        return file.display_path, self._advise_sharing(session) if is_needed else []
 
     def _advise_sharing(self, session: Session) -> list[str]:
         """In a team project, the note that a new variable has a value only on this machine."""
@@ -140,6 +142,37 @@ class PendingDeclaration(NamedTuple):
         if obstacle is not None:
             advice = f"It cannot be shared from here: {obstacle}."
         return [f"Only you have this value, so `fw run` will fail for your teammates. {advice}"]
+
+
+def reject_setting(session: Session, name: str, ref: Ref, value: Secret) -> None:
+    """At a terminal, reject a value for a plain setting. A script stores it, as in earlier releases.
+
+    Raises:
+        ArgumentValueError: a file of the selected profile has the variable's value, and it is no secret.
+    """
+    project = find_project(session, ref.service)
+    if project is None or session.is_confirmed or not session.can_prompt_at_terminal:
+        return
+    variable = find_variable(session, ref) or name
+    declaration = project.manifest.declarations.get(variable)
+    if not project.manifest.dotenvs or (declaration is not None and declaration.secret):
+        return
+    from ....detection.placeholders import is_placeholder
+
+    with closing(current.create_resolver(session, project)) as resolver:
+        file = next((each for each in resolver.dotenv.layouts[-1].list_profile_files() if variable in each.lines), None)
+    if file is None:
+        return
+    line = file.lines[variable]
+    text = line.text.strip("'\"`")
+    if line.refers_to_store or not text or is_placeholder(text):
+        return
+    if declaration is not None or _is_setting(file, variable, value):
+        command = get_hint_builder(session).format_store_command("import", format_path(file.path), "--only", variable)
+        raise ArgumentValueError(
+            f"{variable} is a setting, not a secret; edit {file.format_location(variable)}",
+            hint=f"to make it a secret, run `{command}`",
+        )
 
 
 def _draft_keys(project: Project, variable: str, ref: Ref) -> dict[str, Any]:
@@ -168,9 +201,9 @@ def _is_sample(layout: DotenvLayout, file: DotenvFile, variable: str) -> bool:
     return file.lines[variable].refers_to_store or is_sample(layout, file.lines[variable])
 
 
-def _is_setting(project: Project, file: DotenvFile, variable: str, value: Secret | None) -> bool:
-    """Whether `import` would leave both the line's value and the new one.  A profile may override any line."""
-    if value is None or project.manifest.profiles[-1] != DEFAULT_PROFILE:
+def _is_setting(file: DotenvFile, variable: str, value: Secret | None) -> bool:
+    """Whether `import` would leave both the line's value and the new one."""
+    if value is None:
         return False
     from ....formats.classification import find_suspicion
 

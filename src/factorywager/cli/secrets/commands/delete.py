@@ -1,8 +1,7 @@
 """Delete a secret and its previous versions.
 
 At a terminal you are asked to confirm, unless you pass `--yes`. Scripts are never asked. The command fails if the
-secret does not exist, and warns about files in which `fw import` or `fw secret migrate` wrote a reference to the
-secret.
+secret does not exist, and warns about files in which `fw secret migrate` wrote a reference to the secret.
 
 In the keyring and the vault, `fw secret restore` cannot bring a deleted secret back. The undo data of imports and
 rotations is kept, and some remote stores keep deleted secrets for a while; `fw secret purge` removes those too.
@@ -11,8 +10,8 @@ In a project, only the project's own secrets are deleted; use `--service` for an
 still find a value, for example in the service shared by all projects, a warning says where.
 
 `--undeclare` also removes the variable and its broker rules from factorywager.toml, and its line from `.env`, so that
-`fw run` no longer requires it. At a terminal, you are offered this when you delete the last value of a required
-variable.
+`fw run` no longer requires it. At a terminal, that also happens when you delete the last value of a required variable,
+and the question names those files.
 
 `fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
 `--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
@@ -20,11 +19,12 @@ variable.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
 from ....model import Ref
-from ....model.plurals import format_count
+from ....model.plurals import format_count, join_with_and
 from ....model.ref import describe_store, escape_text
 from ...intent import Intent
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
@@ -60,10 +60,15 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     ref = resolve_for_changing(session, options.name)
     removal = _plan_declaration_removal(session, options.name) if options.undeclare else None
-    warn_of_referring_files(session, ref, includes_imported=removal is None and not session.settings.profiles)
+    warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
-    if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
-        session.confirm(ref, f"Delete {escape_text(label)} from {describe_store(session.store)}?")
+    is_asked = session.may_confirm(ref) and not options.yes and session.run(session.operations.exists(ref))
+    if is_asked and removal is None:
+        removal = _plan_removal_with_last_value(session, options.name, ref)
+        options.undeclare = removal is not None
+    places = join_with_and([describe_store(session.store), *(() if removal is None else removal.list_files())])
+    if is_asked:
+        session.confirm(ref, escape_text(f"Delete {label} from {places}?"))
     deleted = session.run(session.operations.delete(ref))
     if not (deleted or options.missing_ok or options.undeclare):
         session.changes.entries.clear()  # the error says where the value is
@@ -87,10 +92,28 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     if removal is not None:
         session.finish_changes()  # while the manifest still says where the variable's other values are
         try:
-            result.notes = (*result.notes, *removal.apply(session))
+            result.notes = (*result.notes, removal.apply(session))
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
+            return result
+    if is_asked and not options.dry_run:  # the question has named the places
+        result.notes = (f"Deleted {label}.",)
     return result
+
+
+def _plan_removal_with_last_value(session: Session, name: str, ref: Ref) -> DeclarationRemoval | None:
+    """Prepare the removal of a required variable whose only value is in this entry, or `run` would fail."""
+    declaration = find_named_declaration(session, name)
+    if declaration is None or session.store_override is not None:  # the usual store may have a value
+        return None
+    from ...project import current
+    from ...project.declaration_removal import plan_removal
+    from ..remaining_values import is_only_value
+
+    if current.project(session).manifest.requires(declaration) and is_only_value(session, declaration.variable, ref):
+        with suppress(ConflictError):  # a warning gives the command that explains it
+            return plan_removal(session, declaration.variable, hint="")
+    return None
 
 
 def _plan_declaration_removal(session: Session, name: str) -> DeclarationRemoval:

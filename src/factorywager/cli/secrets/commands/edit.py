@@ -34,6 +34,7 @@ from ..moving import EntryLocation, find_entry_info
 from ..naming import is_fixed_name, resolve_for_changing, resolve_for_storing
 from ..remaining_values import warn_of_other_entry
 from .declaring import PendingDeclaration
+from .storing import finish_storing
 
 if TYPE_CHECKING:
     from ..team_offer import TeamOffer
@@ -48,7 +49,7 @@ class Options(ConfirmedOptions, InternalOptions):
     )
 
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=True, chooses_value=True, overrides_team=True)
+        return Intent(names_secrets=True, chooses_value=True, overrides_team=True, names_files=True)
 
 
 def run(session: Session, options: Options) -> Result[Edited]:
@@ -133,8 +134,6 @@ class _Edit:
         session = self._session
         options = self._options
         ref = self._ref
-        label = label_secret(session, ref)
-        verb = options.past_or_would(outcome, "store" if outcome == "stored" else "delete").capitalize()
         result: Result[Edited] = Result(
             lambda: {
                 "service": ref.service,
@@ -143,21 +142,23 @@ class _Edit:
                 "outcome": "unchanged" if options.dry_run else outcome,
                 "dry_run": options.dry_run,
             },
-            note=f"{label} is unchanged."
-            if outcome == "unchanged"
-            else f"{verb} {label} in {describe_store(session.store)}.",
         )
-        if self._pending is not None and outcome == "stored":
-            result.notes = (*result.notes, *self._pending.apply(session))
-        if self._offer is not None and outcome == "stored":
-            self._offer.finish(result)
+        label = label_secret(session, ref)
+        if outcome == "stored":
+            finish_storing(session, options, ref, result, self._offer, self._pending)
+        elif outcome == "unchanged":
+            result.notes = (f"{label} is unchanged.",)
+        else:
+            verb = options.past_or_would("deleted", "delete").capitalize()
+            result.notes = (f"{verb} {label} from {describe_store(session.store)}.",)
         return result
 
     def _ask_questions(self, text: bytes) -> None:
         value = require_storable(Secret(text))
         offer = self._offer
         if self._may_declare:
-            self._pending = PendingDeclaration.plan(self._session, self._options.name, self._ref, offer=offer)
+            pending = PendingDeclaration.plan(self._session, self._options.name, self._ref)
+            self._pending = pending and pending.confirm(self._session, offer)
             self._may_declare = False
         if offer is not None and offer.ask(value) and offer.answer == "mine" and self._session is not offer.session:
             self._session = offer.session  # the text came from the team file, but goes to the user's store

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ...documents import StoreResult
     from ...session import Session
     from ..team_offer import TeamOffer
+    from .declaring import PendingDeclaration
     from .set import Options
 
 _LENGTHS: Final = range(8, 4097)  # characters; systems that take fewer than 8 are better given a value by hand
@@ -40,7 +41,9 @@ _DEFAULT_LENGTH: Final = 32  # characters
 _DEFAULT_RECIPE: Final = {"kind": "password", "length": _DEFAULT_LENGTH}
 
 
-def store_generated(session: Session, options: Options, ref: Ref, offer: TeamOffer | None) -> Result[StoreResult]:
+def store_generated(
+    session: Session, options: Options, ref: Ref, offer: TeamOffer | None, pending: PendingDeclaration | None
+) -> Result[StoreResult]:
     """Generate a value and store it; then copy or print it, if that is wanted.
 
     Raises:
@@ -62,7 +65,7 @@ def store_generated(session: Session, options: Options, ref: Ref, offer: TeamOff
     copy = Secret(value.bytes)
     try:
         value, note = _keep_other_lines(session, options, ref, value)
-        result = store_value(session, options, ref, value, options.expires, offer)
+        result = store_value(session, options, ref, value, options.expires, offer, pending)
         if note is not None:
             result.notes = (*result.notes, note)
         if options.uses_clipboard and not options.dry_run:

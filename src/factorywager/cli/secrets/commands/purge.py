@@ -36,7 +36,7 @@ class Options(ConfirmedOptions):
 
 def run(session: Session, options: Options) -> Result[Purged]:
     ref = resolve_for_changing(session, options.name)
-    warn_of_referring_files(session, ref, purging=True)
+    warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref):
         session.confirm(

@@ -11,7 +11,7 @@ from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
 from ....model import Ref, Secret
 from ....model.plurals import join_with_and
-from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable, variable_to_entry_name
+from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_within_limits
@@ -107,7 +107,9 @@ def relocate_secret(
         if is_move:
             _require_persistent_store(session, new)
         variable = find_declared_variable(session, source) if is_move else None
-        pending = _plan_declaration(session, options.target, old, new, is_move=True, asks=False) if variable else None
+        pending = (
+            _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True) if variable else None
+        )
         new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
         moves, kept = RenamePlan()
         is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
@@ -326,22 +328,28 @@ def _confirm_losses(
 
 
 def _plan_declaration(
-    session: Session, target: str | None, old: EntryLocation, new: EntryLocation, *, is_move: bool, asks: bool = True
+    session: Session,
+    target: str | None,
+    old: EntryLocation,
+    new: EntryLocation,
+    *,
+    is_move: bool,
+    is_renamed: bool = False,
 ) -> PendingDeclaration | None:
     """A target in capitals is a variable, if the source is one or the project has dotenv files.
 
-    Without a line in those files, a script's target may be a spare such as ``API_TOKEN_OLD``, which the script deletes
-    later. So a copy is not declared, and a renamed variable is optional.
+    Without a line in those files, the target may be a spare such as ``API_TOKEN_OLD``, which is deleted later. So a copy
+    is not declared, and a variable that a script renames is optional.
     """
     if target is None or not target.isupper() or new.operations is not old.operations:
         return None
     project = find_project(session, new.ref.service)
     if project is None or not (project.manifest.dotenvs or list_declarations(session, old.ref)):
         return None
-    pending = PendingDeclaration.plan(session, target, new.ref, asks=asks)
-    if pending is not None and not asks:  # a renamed variable is required where the old one was
+    pending = PendingDeclaration.plan(session, target, new.ref)
+    if pending is not None and is_renamed:  # a renamed variable is required where the old one was
         pending = pending._replace(keys={key: each for key, each in pending.keys.items() if key != "required"})
-    if pending is None or pending.has_line or session.can_prompt_at_terminal:
+    if pending is None or pending.has_line or (is_move and session.can_prompt_at_terminal):
         return pending
     if is_move and list_declarations(session, old.ref):
         return pending._replace(keys={**pending.keys, "required": False})
@@ -352,7 +360,7 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
     """Name the files that still read a moved entry, and its declarations unless they are renamed too."""
     is_same_store = new.operations.name == old.operations.name
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
-    warn_of_referring_files(session, old.ref, instead=reference, includes_imported=False)
+    warn_of_referring_files(session, old.ref, instead=reference)
     if is_renamed or (project := find_project(session, old.ref.service)) is None:
         return
     manifest = project.manifest
@@ -363,22 +371,9 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
         services = manifest.services_of(declaration.variable)
         is_searched = new.ref.service in services and is_same_store
         key = f'name = "{new.ref.name}"' if is_searched else f'from = "{reference}"'
-        variable = declaration.variable
-        advice = f"add {key} to its declaration"
-        renamed = new.ref.name.upper().replace("-", "_")
-        is_free = (
-            looks_like_variable(renamed)
-            and variable_to_entry_name(renamed) == new.ref.name
-            and renamed not in manifest.declarations
+        session.output.warning(
+            f"the manifest still reads {declaration.variable} from the old location; add {key} to its declaration"
         )
-        if (
-            is_searched
-            and is_free
-            and declaration.entry == variable_to_entry_name(variable)
-            and "name" not in declaration.table
-        ):
-            advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
-        session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
 
 
 def _describe_location(location: EntryLocation) -> EntryPlace:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 class Options(RelocationOptions):
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=True)
+        return Intent(names_secrets=True, is_move=True)
 
 
 def run(session: Session, options: Options) -> Result[RelocationResult]:

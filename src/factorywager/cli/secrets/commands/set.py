@@ -1,7 +1,8 @@
 """Store a secret.
 
-Omit VALUE to type or paste the value at a hidden prompt, or to pipe it in (one trailing newline is removed). At a
-terminal you are asked before a different value is replaced, unless you pass `--yes`.
+Omit VALUE to type or paste the value at a hidden prompt, or to pipe it in (one trailing newline is removed). The vault
+and the keyring keep the previous value for `fw secret restore`. In any other store, you are asked at a terminal before
+a different value is replaced, unless you pass `--yes`.
 
 `--generate` creates a random value, and VALUE is then its length, for example `fw set NAME --generate 24`. The
 manifest can define the format. Add `--show` to print the new value, or `--copy` to copy it to the clipboard. If
@@ -9,9 +10,10 @@ the secret is a password followed by fields such as `login:` or by an `otpauth:/
 is replaced. Use `--lines` to choose.
 
 In a project, NAME can be a variable such as API_TOKEN, which `fw run` then passes to your app. A new variable is added
-to factorywager.toml; at a terminal you are asked first. In `.env`, its empty, sample or missing line becomes a link to
-the stored value. If `fw run` would still pass another value, a warning says why. Use `--service` to store the secret
-elsewhere, for example in the service shared by all projects (`com.factorywager.cli`).
+to factorywager.toml, and in `.env` its empty, sample or missing line becomes a link to the stored value. If `fw run`
+would still pass another value, a warning says why. A plain setting such as PORT is changed in `.env`, so at a terminal
+it is an error here. Use `--service` to store the secret elsewhere, for example in the service shared by all projects
+(`com.factorywager.cli`).
 
 With a team file, you are asked whether the value is for the team: `y` writes it to the team file, and to your copy if
 you have one, and `mine` changes only your store. With `--yes`, `--quiet` or `--json`, or without a terminal, only your
@@ -50,6 +52,7 @@ if TYPE_CHECKING:
     from ....model import Ref
     from ...documents import StoreResult
     from ..team_offer import TeamOffer
+    from .declaring import PendingDeclaration
 
 
 class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
@@ -79,7 +82,7 @@ class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
         return self.generate or self.symbols is not None or self.words is not None
 
     def get_intent(self) -> Intent:
-        return Intent(names_secrets=True, chooses_value=True, overrides_team=True)
+        return Intent(names_secrets=True, chooses_value=True, overrides_team=True, names_files=True)
 
 
 def run(session: Session, options: Options) -> Result[StoreResult]:
@@ -87,11 +90,14 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     if find_project(session, ref.service) is None:
         return _store_or_generate(session, options, ref, options.value)
     from ..app_variables import confirm_root_value
-    from .declaring import PendingDeclaration
+    from .declaring import PendingDeclaration, reject_setting
 
     confirm_root_value(session, options.name, ref)
-    # the hidden prompt comes first, so that no secret is pasted where it is visible
-    value = options.value if _may_generate(options) else read_value(session, options.value, ref)
+    entered = None
+    if not _may_generate(options):  # the hidden prompt comes first, so that no secret is pasted where it is visible
+        entered = read_value(
+            session, options.value, ref, lambda value: reject_setting(session, options.name, ref, value)
+        )
     offer = None
     if session.can_prompt_at_terminal and team_manifest(session) is not None:
         from ..team_offer import open_team_offer
@@ -99,13 +105,8 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
         offer = open_team_offer(
             session, ref, "other lines" if options.generates and options.lines != "all" else "nothing"
         )
-    pending = PendingDeclaration.plan(session, options.name, ref, value if isinstance(value, Secret) else None, offer)
-    result = _store_or_generate(session, options, ref, value, offer)
-    if pending is not None:
-        result.notes = (*result.notes, *pending.apply(session))
-    if offer is not None:
-        offer.finish(result)
-    return result
+    pending = PendingDeclaration.plan(session, options.name, ref, entered)
+    return _store_or_generate(session, options, ref, entered, offer, pending and pending.confirm(session, offer))
 
 
 def _may_generate(options: Options) -> bool:
@@ -113,10 +114,15 @@ def _may_generate(options: Options) -> bool:
 
 
 def _store_or_generate(
-    session: Session, options: Options, ref: Ref, value: str | Secret | None, offer: TeamOffer | None = None
+    session: Session,
+    options: Options,
+    ref: Ref,
+    value: str | Secret | None,
+    offer: TeamOffer | None = None,
+    pending: PendingDeclaration | None = None,
 ) -> Result[StoreResult]:
     if _may_generate(options):
         from .generated import store_generated
 
-        return store_generated(session, options, ref, offer)
-    return store_value(session, options, ref, value, options.expires, offer)
+        return store_generated(session, options, ref, offer, pending)
+    return store_value(session, options, ref, value, options.expires, offer, pending)

@@ -21,6 +21,7 @@ from ...results import Result
 from ...session import Session
 from ...terminal.secret_input import read_secret
 from .shortcuts import DATABASE_NAMES, choose_service_to_write
+from .storing import confirm_replacing
 
 if TYPE_CHECKING:
     from .documents import StoredMany
@@ -68,7 +69,7 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
 def run(session: Session, options: Options) -> Result[StoredMany]:
     credentials = _read_credentials(session, options)
     service = choose_service_to_write(session, DATABASE_NAMES)
-    session.confirm_replacing({Ref(service, key): value for key, value in credentials.values().items()})
+    confirm_replacing(session, {Ref(service, key): value for key, value in credentials.values().items()})
     session.run(database.store(session.operations, service, credentials))
     names = list(standard_names.DATABASE_ENTRIES)
     return Result(

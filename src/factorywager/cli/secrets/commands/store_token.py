@@ -1,7 +1,6 @@
 """Store an API token as the secret `tier-api-token`.
 
-Omit TOKEN to type it at a hidden prompt or to pipe it in. At a terminal you are asked before a different token is
-replaced, unless you pass `--yes`.
+Omit TOKEN to type it at a hidden prompt or to pipe it in. A different token is replaced as with `fw set`.
 """
 
 from __future__ import annotations

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Literal
 
+from ....errors import ConflictError, CorruptError
 from ....model import Secret
-from ....model.ref import describe_store
+from ....model.plurals import join_with_and
+from ....model.ref import describe_store, escape_text, is_reserved
+from ....stores.provider import is_system_keyring
 from ....stores.store import Options as StoreOptions
 from ...options import ConfirmedOptions
 from ...results import Result
@@ -16,16 +19,21 @@ from ..labels import label_secret
 from ..naming import find_project, find_variable
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
     from datetime import datetime
 
     from ....model import Ref
     from ...documents import StoreResult
     from ..team_offer import TeamOffer
+    from .declaring import PendingDeclaration
 
 
-def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
+def read_value(
+    session: Session, given: str | None, ref: Ref, check: Callable[[Secret], None] = lambda _: None
+) -> Secret:
+    """Return the value for an entry; see `read_secret` for the arguments."""
     name = find_variable(session, ref) or ref.name
-    value = read_secret(session, given, f"Value for {name}")
+    value = read_secret(session, given, f"Value for {name}", check)
     if given in (None, "-") and os.isatty(0):
         from ...terminal.pasted_values import warn_of_pasted_extras
 
@@ -40,6 +48,7 @@ def store_value(
     given: str | Secret | None,
     expires: datetime | None = None,
     offer: TeamOffer | None = None,
+    pending: PendingDeclaration | None = None,
 ) -> Result[StoreResult]:
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else read_value(session, given, ref)
@@ -48,19 +57,101 @@ def store_value(
         from ..declaration_rules import warn_of_invalid_value
 
         warn_of_invalid_value(session, ref, value)
-    if offer is None or not offer.ask(value, expires):
-        session.confirm_replacing({ref: value})
+    is_answered = offer is not None and offer.ask(value, expires)
+    is_undoable = not is_answered and _confirm_unless_undoable(session, ref, value)
     operations = session.operations.declared() if session.in_project or has_manifest else session.operations
     if offer is None or not offer.is_team_only:
         session.run(operations.set(ref, value, StoreOptions(expires=expires)))
-    return Result(
+    result: Result[StoreResult] = Result(
         lambda: {
             "service": ref.service,
             "name": ref.name,
             "store": session.store,
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
-        },
-        note=f"{options.past_or_would('stored', 'store').capitalize()} {label_secret(session, ref)} in "
-        f"{describe_store(session.store)}.",
+        }
     )
+    finish_storing(session, options, ref, result, offer, pending, is_undoable=is_undoable)
+    return result
+
+
+def finish_storing(
+    session: Session,
+    options: ConfirmedOptions,
+    ref: Ref,
+    result: Result[Any],
+    offer: TeamOffer | None,
+    pending: PendingDeclaration | None,
+    *,
+    is_undoable: bool = False,
+) -> None:
+    """Declare and share a stored value, give it its dotenv line, and put the outcome into the result's notes.
+
+    Args:
+        is_undoable: whether it has replaced a value that the store keeps, without a question.
+    """
+    manifest, advice = (None, []) if pending is None else pending.declare(session)
+    if offer is not None:
+        offer.finish(result)
+    session.finish_changes()
+    label, store = label_secret(session, ref), describe_store(session.store)
+    if offer is not None and offer.answer is not None:
+        outcome = _describe_team_outcome(label, offer, manifest)
+    elif manifest is not None:
+        places = join_with_and([store, manifest, *session.linked_files])
+        outcome = f"{options.past_or_would('added', 'add').capitalize()} {label} to {places}."
+    elif is_undoable:
+        from ..hints import format_entry_command
+
+        outcome = f"Changed {label}. To undo: {format_entry_command(session, 'secret restore', ref)}"
+    else:
+        linked = f", and updated {join_with_and(session.linked_files)}" if session.linked_files else ""
+        outcome = f"{options.past_or_would('stored', 'store').capitalize()} {label} in {store}{linked}."
+    result.notes = (outcome, *advice)
+
+
+def _describe_team_outcome(label: str, offer: TeamOffer, manifest: str | None) -> str:
+    done = f"{'Added' if offer.is_new else 'Changed'} {label}"
+    if offer.written_file is None:
+        return f"{done} for you only."
+    files = [offer.written_file] if manifest is None else [offer.written_file, manifest]
+    return f"{done} for the team. Commit {join_with_and(files)}."
+
+
+def confirm_replacing(session: Session, values: Mapping[Ref, Secret]) -> None:
+    """Ask once, as `Session.confirm` does, if any of these entries has a different value now."""
+    other = [
+        ref for ref, value in values.items() if session.may_confirm(ref) and _compare(session, ref, value) != "same"
+    ]
+    if other:
+        _ask_to_replace(session, other)
+
+
+def _confirm_unless_undoable(session: Session, ref: Ref, value: Secret) -> bool:
+    """Ask before a value is lost. Return whether there is one that `fw secret restore` can bring back instead."""
+    if not session.may_confirm(ref) or (current := _compare(session, ref, value)) == "same":
+        return False
+    has_history = is_system_keyring(session.store) and session.settings.history is not False
+    if current == "different" and (has_history or session.store == "vault") and not is_reserved(ref.service):
+        return not session.dry_run
+    _ask_to_replace(session, [ref])
+    return False
+
+
+def _ask_to_replace(session: Session, refs: Sequence[Ref]) -> None:
+    names = escape_text(", ".join(label_secret(session, ref) for ref in refs))
+    session.confirm(refs[0], f"Replace {names} in {describe_store(session.store)}?")
+
+
+def _compare(session: Session, ref: Ref, value: Secret) -> Literal["same", "different", "damaged"]:
+    """How an entry's current value compares with a new one. A missing entry loses nothing, so it counts as the same."""
+    try:
+        current = session.run(session.operations.stored().get(ref))
+    except (ConflictError, CorruptError):
+        return "damaged"
+    if current is None:
+        return "same"
+    try:
+        return "same" if current == value else "different"
+    finally:
+        current.wipe()
