@@ -61,7 +61,7 @@ def link_variables(
                 change.write()
         for change, names in changes:
             session.linked_files.append(format_path(change.path))
-            if not session.intent.names_files:
+            if not (session.intent.names_files or replaces_samples):
                 session.output.note(f"Updated {format_path(change.path)} to use the stored {join_first(names)}.")
             if GUARD.encode() in (change.after or b"") and GUARD.encode() not in (change.before or b""):
                 session.output.note(f"A Compose file has a default for a secret, so {GUARD_EFFECT}.")
@@ -82,8 +82,11 @@ def _relink_base_files(session: Session, resolver: Resolver, names: Collection[s
             if not any(layout.find_rivals(name, file) for name, file in comments.items()):
                 continue
             values = reveal_and_wipe(session.run(base.resolve_all(list(comments), unlock=False)))
-            for change, relinked in plan_references(layout, {name: values.get(name, "") for name in comments}):
-                change.write()
+            with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
+                changes = list(plan_references(layout, {name: values.get(name, "") for name in comments}))
+                for change, _ in changes:
+                    change.write()
+            for change, relinked in changes:
                 session.output.note(
                     f"Updated {format_path(change.path)}, so that your dotenv loader chooses the value of "
                     f"{join_first(relinked)}. A command without a loader needs `fw run --only NAME`."

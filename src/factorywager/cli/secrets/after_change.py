@@ -143,6 +143,7 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
     """In a monorepo, name the apps' lines that win over the shared values."""
     if not project.manifest.members:
         return
+    from ...project.dotenv.grouping import group_warnings
     from ...project.dotenv.hiding import find_hidden_values
 
     with closing(current.create_resolver(session, project)) as resolver:
@@ -150,8 +151,9 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
             with closing(member):
                 own = set(member.manifest.dotenvs[-1].variables)
                 shared = [name for name in variables if name not in own]
-                for line in session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared))):
-                    session.output.warning(line.warning)
+                hiding = session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared)))
+                for warning in group_warnings(line.warning for line in hiding):
+                    session.output.warning(warning)
                 for name in shared:
                     _warn_of_app_sample(session, member, name)
 

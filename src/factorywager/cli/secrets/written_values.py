@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...model.paths import format_path
+from ...project.dotenv.grouping import group_warnings
 from ...project.hints import HintBuilder, format_project_command
 from ...project.inventory import take_inventory
 from ...project.manifest.conversion import accepts_any_text, is_delivered_as_stored
@@ -59,7 +59,7 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
                 name: _find_problem(session, resolver, inventory.list_places(name), name, ref, outcomes.get(name))
                 for name, ref in variables.items()
             }
-            for problem in filter(None, problems.values()):
+            for problem in group_warnings(filter(None, problems.values())):
                 session.output.warning(problem)
             if manifest.dotenvs:
                 _try_delivery(session, resolver, {name: outcomes[name] for name in needed if not problems[name]})
@@ -203,6 +203,8 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
     error = session.run(try_delivery(resolver, outcomes, warnings))
     if error is not None:
         session.output.warning(f"`fw run` will fail, because {error.message}; {error.hint}")
-    for warning in warnings:
-        if not outcomes.keys().isdisjoint(re.findall(r"\w+", warning)):
-            session.output.warning(warning)
+    unrelated: list[str] = []
+    if warnings:
+        session.run(try_delivery(resolver, {}, unrelated))
+    for warning in group_warnings(each for each in warnings if each not in unrelated):
+        session.output.warning(warning)
