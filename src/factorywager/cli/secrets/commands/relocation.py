@@ -338,8 +338,8 @@ def _plan_declaration(
 ) -> PendingDeclaration | None:
     """A target in capitals is a variable, if the source is one or the project has dotenv files.
 
-    Without a line in those files, the target may be a spare such as ``API_TOKEN_OLD``, which is deleted later. So a copy
-    is not declared, and a variable that a script renames is optional.
+    Without a line in those files, the target may be a spare such as ``API_TOKEN_OLD``, which is deleted later. So a
+    copy is not declared, and a variable that a script renames is optional.
     """
     if target is None or not target.isupper() or new.operations is not old.operations:
         return None
