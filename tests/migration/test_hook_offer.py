@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import sys
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
+from factorywager.cli.intent import Intent
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
 from factorywager.migration.commands.undo_hooks import remove_unneeded_hooks
@@ -61,6 +63,11 @@ def shop(command: CommandLine) -> CommandLine:
 def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
     monkeypatch.chdir(tmp_path)
     return Checkout(tmp_path)
+
+
+def forget_checkouts() -> None:
+    """Make the project's folder a new one, as a clone is."""
+    shutil.rmtree(Path.home() / ".local/state/factorywager/folders")
 
 
 def turn_on(shop: CommandLine, states: str) -> None:
@@ -118,6 +125,7 @@ def test_start_command_lacks_fw_run_only_if_a_hook_serves_it(shop: CommandLine, 
 @pytest.mark.parametrize("options", ["", "--store vault", "--profile default", "--dry-run"])
 def test_setup_offers_no_hook_that_would_lack_its_options(shop: CommandLine, options: str) -> None:
     import_files(shop, _ENV | _NODE)
+    forget_checkouts()
     done = shop("setup", *options.split())
     assert (done.status, "fw integrate" in done.err) == (0, not options)
 
@@ -127,6 +135,7 @@ def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -
     with (shop.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
     shop("set", "TLS_KEY", stdin=OTHER.encode())
+    forget_checkouts()
     done = shop("setup")
     assert (done.status, "fw integrate" in done.err) == (0, False)
 
@@ -144,11 +153,6 @@ def test_agents_setup_does_not_put_a_hook_back(shop: CommandLine) -> None:
     import_files(shop, _ENV | _PYTHON)
     turn_on(shop, "emptied-python")
     assert ["hook" in shop("setup", env=env).err for env in ({BROKER_ENV: "1"}, {})] == [False, True]
-
-
-def test_script_that_reads_the_file_is_named_with_the_hook_on(shop: CommandLine) -> None:
-    turn_on(shop, "node")
-    assert re.search("hook.*start.sh", import_files(shop, _ENV | _NODE | {"start.sh": "source .env\n"}))
 
 
 def test_values_that_only_run_delivers_are_found_in_apps_too(checkout: Checkout) -> None:
@@ -310,7 +314,7 @@ def test_undo_turns_the_python_hook_off_only_if_the_import_ends(
             (root / "factorywager.toml").unlink()
         return Mock(failure="failure" in facts or None, status="status" in facts, notes=[])
 
-    session = Mock(dry_run="dry-run" in facts, has_named_service="service" in facts, options=Mock(all="all" in facts))
-    session.command = "migrate" if "migrate" in facts else "import"
+    session = Mock(dry_run="dry-run" in facts, has_named_service="service" in facts)
+    session.intent = Intent(is_leaving="all" in facts and "migrate" not in facts)
     remove_unneeded_hooks(session, [".env"] * ("file" in facts), undo)
     assert bool(list_python_hooks(str(root))) == stays

@@ -199,7 +199,7 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
     file.chmod(0o640)
     (fw.directory / ".mcp.json").symlink_to(file.name)
     original, before = file.read_bytes(), observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key")
-    assert "Would move 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
+    assert "would end like this:\nMoved 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
     assert file.read_bytes() == original
     done = fw("import", ".mcp.json", "--yes", "--json")
     assert [each["outcome"] for each in json.loads(done.out)["entries"]] == ["migrated"] * 6
@@ -219,7 +219,7 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
 def test_a_wrapped_server_is_extended_and_a_new_value_needs_force(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
     before = observe_servers(fw, file)
-    assert b"2 secrets stay in plaintext" in fw("import", ".mcp.json", "--only", "TOKEN").out
+    assert b"Left 2 secrets in plaintext" in fw("import", ".mcp.json", "--only", "TOKEN").out
     assert fw("import", ".mcp.json").status == 0
     assert (observe_servers(fw, file), file.read_text().count('"run"')) == (before, 1)
     file.write_text(file.read_text().replace("fw://local.project.mcp/claude.a.token", OTHER))
@@ -235,7 +235,7 @@ def test_what_stays_is_named_with_status_20(fw: CommandLine) -> None:
     file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
     done = fw("import", ".mcp.json")
     said = " ".join(done.err.split())
-    assert (done.status, b"2 secrets stay in plaintext" in done.out) == (20, True)
+    assert (done.status, b"Left 2 secrets in plaintext" in done.out) == (20, True)
     assert "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
     assert "line 1 stays in .mcp.json: a comment" in said
     assert not any(value in said for value in (TOKEN, OTHER, UUID))

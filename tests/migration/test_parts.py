@@ -74,7 +74,8 @@ def test_a_folder_without_programs_belongs_to_the_project(repository: CommandLin
     folder = repository.directory / "settings"
     folder.mkdir()
     (folder / ".env").write_text("MAIL_TOKEN=made-up-1234567\n")
-    assert b"Wrote ../factorywager.toml" in _within(repository, "settings")("import").out
+    assert _within(repository, "settings")("import").status == 0
+    assert not (repository.directory / "settings/factorywager.toml").exists()
     assert repository("run", "--", "printenv", "MAIL_TOKEN").out == b"made-up-1234567\n"
 
 

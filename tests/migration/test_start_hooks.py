@@ -143,8 +143,8 @@ def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
     assert not list(user.home.rglob("start.cjs"))
     if not answer:
         write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
-        assert "fw integrate node" in shell.type("fw import", [MOVE]).text
-        assert "fw integrate node" in shell.type("fw setup").text
+        assert "integrate" not in shell.type("fw import", [MOVE]).text
+        assert "integrate" not in shell.type("fw setup").text
 
 
 @pytest.mark.long
@@ -172,10 +172,10 @@ def test_nothing_is_offered_without_an_environment_or_to_an_agent(user):
     write(user, ENV, PYTHON)
     assert "integrate" not in user.do("import")
     create_environment(user)
-    assert "fw integrate python" in user.fw("setup").err
+    shutil.rmtree(user.home / ".local/state/factorywager/folders")  # as in a new clone
     done = user.fw("agent run -- fw setup")
-    assert "Nothing to set up" in done.err
-    assert "integrate" not in done.err
+    assert (done.status, "integrate" in done.err) == (0, False)
+    assert "fw integrate python" in user.fw("setup").err
 
 
 @pytest.mark.long
@@ -354,31 +354,14 @@ def test_the_hook_ends_the_warning_about_a_python_editor(user):
 
 
 @pytest.mark.long
-def test_every_step_names_the_scripts_that_load_the_file(user):
-    write(user, ENV, PYTHON, SHELL_READERS)
-    create_environment(user)
-    imported = user.do("import")
-    assert find_start(imported) == "fw run -- make dev"
-    assert STILL_NEEDED in imported
-    assert STILL_NEEDED in user.fw("setup").err
-    assert not any(STILL_NEEDED in warning for warning in list_warnings(user))
-    for runtime in ("python", "node"):
-        done = user.fw(f"integrate {runtime}")
-        assert (done.status, STILL_NEEDED in done.err) == (0, True)
-    assert list_warnings(user)[-1].endswith(STILL_NEEDED)
-    write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
-    assert STILL_NEEDED in user.fw("import").err
-    assert STILL_NEEDED not in user.fw("integrate python --undo").err
-
-
-@pytest.mark.long
 @pytest.mark.smoke
-def test_those_scripts_are_named_once_before_the_question(user, shell):
+def test_scripts_that_load_the_file_are_named_once_if_a_hook_is_turned_on(user, shell):
     write(user, ENV, PYTHON, SHELL_READERS)
     create_environment(user)
     text = " ".join(shell.type("fw import", [MOVE, YES]).text.split())
     assert text.count(STILL_NEEDED) == 1
-    assert text.index(STILL_NEEDED) < text.index("[y/N]")
+    assert text.index("[y/N]") < text.index(STILL_NEEDED)
+    assert find_start(shell.type("fw import --undo && fw import --yes").text) == "fw run -- make dev"
 
 
 @pytest.mark.long

@@ -84,7 +84,7 @@ def test_only_a_waiting_line_sets_the_project_up(ann, text, options, is_set_up):
 def test_a_dry_run_and_an_undo_leave_nothing(ann, undo):
     commit_shop(ann, make_app())
     before = read_files(ann)
-    assert "Would write factorywager.toml" in ann.do("import --dry-run")
+    assert "Dry run: nothing was changed." in ann.do("import --dry-run")
     assert read_files(ann) == before
     ann.do("import")
     ann.do(f"import {undo}")

@@ -268,7 +268,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     )
     remarks = [*_remarks(document.text, lines)]
     if document.has_bom and not document.text[: last.span[0] if last.span else 0].count("\n"):
-        remarks.append("Node reads the file's byte-order mark as part of this name")
+        remarks.append(DialectRemark("Node reads the file's byte-order mark as part of this name"))
     others = tuple(line.value for line in lines if line.value != last.value)
     found = FoundValue(
         last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, overridden_values=others
@@ -310,6 +310,12 @@ def _parse_written(written: str) -> str | None:
 # --- where other tools read something else ----------------------------------------------------
 
 
+class DialectRemark(str):
+    """A remark about a line that dotenv loaders read in different ways."""
+
+    __slots__ = ()
+
+
 def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     last = lines[-1]
     alike = all(line.value == last.value for line in lines)
@@ -321,15 +327,15 @@ def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     if last.span is not None:
         begin, end = last.span
         if text[begin : begin + 1] == "`" and _LINE_BREAK.search(text, begin, end):
-            yield (
+            yield DialectRemark(
                 "only Node, Bun and npm's dotenv accept backtick quotes; "
                 "python-dotenv and docker compose cannot read this value"
             )
             return
-        yield from _describe_dialects(text[begin:end])
-        yield from _describe_whitespace(text, begin, end)
+        yield from map(DialectRemark, _describe_dialects(text[begin:end]))
+        yield from map(DialectRemark, _describe_whitespace(text, begin, end))
         if begin == end and text.startswith("#", end):
-            yield "docker compose reads the trailing comment as the value"
+            yield DialectRemark("docker compose reads the trailing comment as the value")
 
 
 def _describe_whitespace(text: str, begin: int, end: int) -> Iterator[str]:

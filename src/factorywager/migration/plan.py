@@ -22,6 +22,7 @@ from ..project.manifest_file import ManifestChange
 from ..project.migrated.file_records import FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
+from ..stores.store import LostValueError
 from .selection import ChosenValue
 
 if TYPE_CHECKING:
@@ -182,7 +183,7 @@ def make_plan(
     stored = yield from operations.stored().get_readable(service, list(names))
     lost, stored.unreadable = stored.unreadable, {}
     for error in lost.values():
-        if not error.message.startswith("the value was lost"):  # any other damage may be repairable
+        if not isinstance(error, LostValueError):  # any other damage may be repairable
             raise error
     protected = {name for name, stored in stored.items() if is_protected(stored)}
     for name in protected if operations.unlocker.keys else ():

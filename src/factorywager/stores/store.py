@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar
 
-from ..errors import ArgumentTypeError, ArgumentValueError
+from ..errors import ArgumentTypeError, ArgumentValueError, CorruptError
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
 from ..model.named_tuple import NamedTuple
@@ -26,6 +26,10 @@ if TYPE_CHECKING:
     from datetime import datetime
 
 T = TypeVar("T")
+
+
+class LostValueError(CorruptError):
+    """An entry exists without its value, so overwriting it loses nothing."""
 
 
 class Terms(NamedTuple):

@@ -78,7 +78,7 @@ def test_it_shows_each_command_and_what_that_prints(command: CommandLine) -> Non
     assert len(lines) <= 60
     assert max(map(len, lines)) <= 80
     assert [line[4:] for line in lines if line.startswith("  $ ")] == [scene.command for scene in demo._SCENES]
-    assert any(line.startswith(f"  Moved {len(ENTRIES)} secrets to the vault") for line in lines)
+    assert any(line.startswith(f"  Moved {len(ENTRIES)} secrets") for line in lines)
     for line in (
         "  API_TOKEN=made-up-token-4f1c09",  # before
         "  API_TOKEN = made-up-to…",  # what the program got

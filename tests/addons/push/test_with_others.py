@@ -50,7 +50,7 @@ def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
 
 def test_import_points_to_push(empty):
     said = " ".join(empty.import_files().split())
-    assert "fw push (see the Deploy guide) Do not upload .env.production to a host." in said
+    assert "Deploy with `fw push`. Do not upload .env.production." in said
     assert "use fw push instead, as the Deploy guide explains." in (empty.root / ".env.production").read_text()
 
 

@@ -20,8 +20,7 @@ def test_blank_secrets_are_named_and_not_counted_as_settings(command):
     }
     output = import_files(command, files)
     assert "(1 setting will stay)" in output
-    assert "Empty or only a placeholder in .env: STRIPE_KEY, MAIL_PASSWORD, AUTH_SECRET\n" in output
-    assert "Fill in a secret:    fw set NAME\n" in output
+    assert "Fill in a secret:    fw set STRIPE_KEY  (also MAIL_PASSWORD, AUTH_SECRET)\n" in output
     assert command("set", "AUTH_SECRET", stdin=OTHER.encode()).status == 0
     assert run_env(command)["AUTH_SECRET"] == OTHER
 
@@ -33,9 +32,8 @@ def test_a_blank_secret_is_filled_in_for_its_own_profile(command):
         ".env.production": f"API_TOKEN={OTHER}\nSTRIPE_KEY=\n",
     }
     output = import_files(command, files, *files)
-    assert [line for line in output.splitlines() if line.startswith(("Empty", "Fill"))] == [
-        "Empty or only a placeholder in .env.production: STRIPE_KEY",
-        "Fill in a secret:    fw set NAME --profile production",
+    assert [line for line in output.splitlines() if line.startswith("Fill")] == [
+        "Fill in a secret:    fw set STRIPE_KEY --profile production",
     ]
 
 

@@ -188,10 +188,10 @@ def test_force_says_what_it_replaces_and_which_checkout_shares_it(tmp_path) -> N
     assert "Replaced the stored value of API_KEY" in done.out.decode()
 
 
-def test_only_a_loader_that_was_found_is_called_checked(command: CommandLine) -> None:
-    assert "Checked" not in import_files(command, DOTENV)
-    text = f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"
-    assert "Checked the values for Next.js." in import_files(command, {**NEXT, ".env": text})
+@pytest.mark.parametrize("script", ["", "grep API_KEY .env\n"])
+def test_the_values_are_called_checked_only_without_a_warning(command: CommandLine, script: str) -> None:
+    output = import_files(command, {**DOTENV, "start.sh": script})
+    assert ("gets the same values" in output, "warning:" in output) == (not script, bool(script))
 
 
 def test_the_file_explains_itself_once(command: CommandLine) -> None:

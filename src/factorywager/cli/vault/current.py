@@ -19,7 +19,7 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
     mode, file = vault.access.keys.pin.default_mode().value, session.settings.vault_passphrase_file
     openers = {"passphrase": "your passphrase file", "sealed": "a key in the keyring"}
     opener = openers.get(mode, "a key file")
-    session.output.note(f"Created a vault in {path}, protected by {opener} (run `fw store rekey` to change this).")
+    session.output.note(f"Created a vault in {path}, protected by {opener}.")
     if file and mode == "passphrase":
         from .passphrases import make_passphrase_reader
 

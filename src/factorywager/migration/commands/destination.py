@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...cli.project import current
-from ...errors import ArgumentValueError, NotFoundError
+from ...errors import NotFoundError
 from ...formats import dotenv
 from ...model.paths import format_path, identify_path
 from ...project import folder_services
@@ -177,12 +177,7 @@ def _load_project(session: Session, folder: str, profile: str | None) -> Project
     if profile is not None:
         session.settings = session.settings.under(profile=profile)
     with suppress(NotFoundError):
-        try:
-            return current.load_project(session, session.settings.profiles, folder)
-        except ArgumentValueError as error:
-            if profile is not None and "profile" in error.message and profile in error.message:
-                error.hint = f'add `[profiles.{profile}]` with `inherits = ["default"]` to factorywager.toml'
-            raise
+        return current.load_project(session, session.settings.profiles, folder)
     return None
 
 

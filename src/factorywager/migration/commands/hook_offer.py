@@ -27,7 +27,6 @@ from ...project.start_hooks.python_hooks import find_environment, is_environment
 from ...project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
 from ..hook_fit import (
     describe_overwritten_options,
-    describe_shell_readers,
     find_start_runtime,
     find_unloadable,
     list_app_folders,
@@ -45,11 +44,7 @@ _INTEGRATE: Final = "integrate"
 
 
 class HookOffer:
-    """The hooks that fit the current directory's project. Until `examine_project` finds any, it offers nothing.
-
-    Attributes:
-        caveat: a clause about the Makefiles and scripts that these hooks do not serve.
-    """
+    """The hooks that fit the current directory's project. Until `examine_project` finds any, it offers nothing."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -57,7 +52,6 @@ class HookOffer:
         self._fits_node = False
         self._environments: list[str] = []
         self._is_every_loader_covered = False
-        self.caveat: str | None = None
 
     def examine_project(self, folder: str) -> None:
         """Find the hooks that would give this folder's programs their secrets."""
@@ -77,7 +71,6 @@ class HookOffer:
                 if session.run(find_unloadable(resolver)):
                     return
             list_python_hooks(project.root)  # raises if a record is damaged
-            self.caveat = describe_shell_readers(project)
             self._project = project
             self._fits_node = fits_node
             self._environments = list(dict.fromkeys(usable))
@@ -93,8 +86,7 @@ class HookOffer:
     def ask_user(self) -> None:
         """Ask about each hook that fits and is off, and turn on those that the user wants."""
         confirm = self._session.prompts.confirm
-        self.warn_of_caveat()
-        self._session.output.note(TESTS_NOTICE)
+        offered = self.format_command()
         with suppress(FactoryWagerError, KeyboardInterrupt):  # no answer means no
             for environment in self._list_unhooked():
                 place = escape_text(format_path(environment))
@@ -103,11 +95,8 @@ class HookOffer:
             question = "Let Node get the secrets without `fw run`, in all your checkouts?"
             if self._needs_node_hook() and confirm(question):
                 integrate_runtime(self._session, NODE)
-
-    def warn_of_caveat(self) -> None:
-        """Name the Makefiles and scripts that still need `fw run`."""
-        if self.caveat is not None:
-            self._session.output.warning(self.caveat)
+        if self.format_command() != offered:
+            self._session.output.note(TESTS_NOTICE)
 
     def warn_of_scripts(self) -> None:
         """Name the scripts that the Node hook cannot reach, if it is on."""
@@ -156,17 +145,15 @@ def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str |
             for hook in list_python_hooks(project.root) if _can_integrate() else ():
                 if is_environment(hook.environment) and not hook.has_files:
                     integrate_runtime(session, PYTHON, hook.environment)
-    if session.dry_run or session.options.json:
+    if session.dry_run or session.options.json or not is_first:
         return ()
     offer = HookOffer(session)
     offer.examine_project(project.directory)
-    if is_first and offer.has_question:
+    if offer.has_question:
         offer.ask_user()
-    command = offer.format_command()
-    if command is None:
-        return ()
-    note = f"To start your programs without `fw run`, run `{command}`."
-    return note if offer.caveat is None else f"{note} But {offer.caveat}."
+    elif command := offer.format_command():
+        return f"To start your programs without `fw run`, run `{command}`."
+    return ()
 
 
 def integrate_runtime(session: Session, runtime: str, *places: str) -> None:

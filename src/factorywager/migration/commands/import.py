@@ -44,7 +44,7 @@ from ...project import value_files
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.start_hooks.checkouts import is_in_own_checkout
 from ...system.files.reading import STDIN
-from ..importing.batch import ImportBatch, plan_batch, run_batch
+from ..importing.batch import ImportBatch, plan_batch, verify_batch
 from ..importing.choosing import ImportSelection
 from ..importing.gathering import ImportInput, gather_input
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
@@ -175,27 +175,33 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     may_offer = is_asked and not is_in_own_checkout(gathered.root.folder)
     if is_asked and (chosen := ask_to_move(session, report.batch)) is not None:
         context = context._replace(selection=context.selection._replace(only=chosen))
-        known = report.printed_warnings
         report = ImportReport(session, options, gathered, plan(context), profile=context.profile, is_answered=True)
-        report.warn(known)
+        report.print_cautions()
     force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force
     batch = report.batch._replace(jobs=[job._replace(force=force) for job in report.batch.jobs])
     session.new_services.update(job.service for job in batch.jobs)
     try:
-        if options.dry_run or len(batch.jobs) > 1:  # no app is changed if another one cannot be
-            for job, job_progress in zip(batch.jobs, report.job_progresses, strict=True):
-                session.run(migrations.check_writable(job, job_progress))
-        if batch.jobs and not options.dry_run:
-            with line.make_step_progress(session.output) as progress:
-                session.run(
-                    run_batch(migrations, context, batch, report.job_progresses, progress, session.output.warning)
-                )
-            ownership.claim_services(each.target for each in batch.plans if each.moves)
+        _carry_out(session, migrations, context, batch, report)
     except BaseException as error:
         if all(job_progress.plan is None for job_progress in report.job_progresses):
             raise
         return report.build_result(error)  # Ctrl-C too: the report must say what was written
     return report.build_result(may_offer=may_offer)
+
+
+def _carry_out(
+    session: Session, migrations: Migrator, context: ImportContext, batch: ImportBatch, report: ImportReport
+) -> None:
+    jobs = list(zip(batch.jobs, report.job_progresses, strict=True))
+    if session.dry_run or len(jobs) > 1:  # no app is changed if another one cannot be
+        for job, job_progress in jobs:
+            session.run(migrations.check_writable(job, job_progress))
+    if jobs and not session.dry_run:
+        with line.make_step_progress(session.output) as progress:
+            for job, job_progress in jobs:
+                session.run(migrations.migrate(job, job_progress, progress=progress))
+        session.run(verify_batch(migrations, context, batch, report.job_progresses, report.warn))
+        ownership.claim_services(each.target for each in batch.plans if each.moves)
 
 
 def _import_encrypted(

@@ -6,7 +6,6 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
@@ -14,7 +13,6 @@ from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
 from ...model.paths import format_path, identify_path
 from ...model.plurals import format_count
-from ...model.ref import escape_text
 from ...project.sops_decryption import decrypt_file
 from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
@@ -23,7 +21,7 @@ from ..importing.finding import find_app_folder, is_app, locate_file
 from ..importing.targets import find_project, find_target
 from ..transaction import MigrationProgress
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_current_store, describe_replaced, format_run
+from .import_report import describe_current_store, describe_manifests, describe_replaced, format_run, format_summary
 from .migrated_document import build_migration_document, describe_step
 from .ownership import check_service, claim_services
 
@@ -95,7 +93,7 @@ def import_encrypted(
     lines = [] if failure is not None else _summarize(session, plan, sources, job_progresses)
     return Result(
         lambda: _make_document(session, plan, sources, job_progresses),
-        text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
+        text=format_summary(session, lines),
         failure=failure,
         status=EXIT_FOUND if any(each.was_requested for each in plan.skipped) else 0,
     )
@@ -138,18 +136,14 @@ def _print_findings(session: Session, plan: EncryptedPlan, sources: Sequence[Val
 def _summarize(
     session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Iterator[str]:
-    files, dry_run = _name_files(sources), session.dry_run
+    files = _name_files(sources)
     if not any(job_progress.plan is not None and job_progress.plan.has_changes for job_progress in job_progresses):
         yield f"No new values to copy from {files}. Nothing was changed."
         return
     summary = f"{format_count(len(plan.chosen), 'variable')} to {describe_current_store(session)}"
-    yield f"Would copy {summary}." if dry_run else f"Copied {summary}, and left {files} unchanged."
-    yield from describe_replaced(plan.jobs.values(), job_progresses, dry_run=dry_run)
-    if plan.manifest is not None:
-        path = format_path(plan.manifest.path)
-        yield f"Would write {path}." if dry_run else f"Wrote {path}. It contains no secrets, so commit it."
-    if dry_run:
-        return
+    yield f"Copied {summary}, and left {files} unchanged."
+    yield from describe_replaced(plan.jobs.values(), job_progresses)
+    yield from describe_manifests(filter(None, [plan.manifest]))
     option, folder = session.store_option, format_path(plan.target.folder)
     profile = "" if None in plan.jobs else f" --profile {next(iter(plan.jobs))}"
     where = "" if set(folder.split(os.sep)) <= {os.curdir, os.pardir} else f"  (in {folder})"

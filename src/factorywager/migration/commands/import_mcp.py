@@ -6,7 +6,7 @@ import os
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.output import adapt_program_name
 from ...cli.program_path import locate_program
@@ -17,7 +17,6 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.paths import identify_path
 from ...model.plurals import format_count
-from ...model.ref import escape_text
 from ...model.shell import join_arguments
 from ...project import value_files
 from ...system.git import read_committed_file
@@ -31,7 +30,7 @@ from ..migrations import Migrator
 from ..transaction import MigrationProgress
 from . import migrate
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_current_store
+from .import_report import ImportOptions, describe_current_store, format_summary
 from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
@@ -41,18 +40,7 @@ if TYPE_CHECKING:
 _EXCLUDED: Final = "excluded by --only or --except"
 
 
-class McpOptions(Protocol):
-    """The options of `import` that apply to these files."""
-
-    files: tuple[str, ...]
-    all: bool
-    only: tuple[str, ...]
-    without: tuple[str, ...]
-    force: bool
-    resolve_op: bool
-
-
-def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Result[Any]:
+def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Result[Any]:
     """Move the tokens of each file, one migration for each.  All get a dry run before any file changes."""
     if options.resolve_op:
         raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
@@ -99,7 +87,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
     lines = _summarize(session, plans, active if session.dry_run else done) if failure is None or done else ()
     return Result(
         lambda: _make_document(session, plans, job_progresses),
-        text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
+        text=format_summary(session, lines),
         failure=failure,
         status=EXIT_FOUND if any(_list_unmovable(plan) for plan in plans) else 0,
     )
@@ -123,12 +111,12 @@ def _list_names(token: McpToken) -> set[str]:
     return {token.name, token.name.lstrip("-"), token.server}
 
 
-def _is_wanted(options: McpOptions, token: McpToken) -> bool:
+def _is_wanted(options: ImportOptions, token: McpToken) -> bool:
     names = _list_names(token)
     return names.isdisjoint(options.without) and not (options.only and names.isdisjoint(options.only))
 
 
-def _check_names(session: Session, options: McpOptions, tokens: Sequence[McpToken]) -> None:
+def _check_names(session: Session, options: ImportOptions, tokens: Sequence[McpToken]) -> None:
     known, files = {name for token in tokens for name in _list_names(token)}, ", ".join(options.files)
     if absent := [name for name in options.only if name not in known]:
         raise NotFoundError(
@@ -170,17 +158,13 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
     files = [plan.config.given_path for plan in done]
     secrets = format_count(sum(len(plan.moved) for plan in done), "secret")
     servers = format_count(sum(len({token.server for token in plan.moved}) for plan in done), "server")
-    moved, wrapped = ("Would move", "wrap") if session.dry_run else ("Moved", "wrapped")
-    yield (
-        f"{moved} {secrets} from {join_names(files)} to {describe_current_store(session)}, "
-        f"and {wrapped} {servers} in `fw run`."
-    )
+    store = describe_current_store(session)
+    yield f"Moved {secrets} from {join_names(files)} to {store}, and wrapped {servers} in `fw run`."
     if left:
-        yield f"{format_count(left, 'secret')} {'stays' if left == 1 else 'stay'} in plaintext."
-    if not session.dry_run:
-        yield ""
-        yield "Restart your agent to use the new configuration."
-        yield f"Undo (for 30 days):  fw import --undo{session.store_option} {join_arguments(files)}"
+        yield f"Left {format_count(left, 'secret')} in plaintext."
+    yield ""
+    yield "Restart your agent to use the new configuration."
+    yield f"Undo (for 30 days):  fw import --undo{session.store_option} {join_arguments(files)}"
 
 
 def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: Sequence[MigrationProgress]) -> Migrated:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from ...cli.output import adapt_program_name
 from ...cli.results import Result
@@ -23,7 +23,7 @@ from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.modes import is_loaded_in
 from ...system.git import read_committed_file
 from ..checkout import load_project
-from ..importing.cautions import join_names, list_cautions, list_checked_loaders
+from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import COMMITTED_SKIP_REASON, ImportCandidate
 from ..importing.gathering import find_other_files
 from ..importing.plaintext import (
@@ -43,23 +43,34 @@ from .labels import describe_skip
 from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
-    from ...cli.options import DryRunOptions
     from ...cli.session import Session
+    from ...project.manifest_file import ManifestChange
     from ..importing.batch import ImportBatch
     from ..importing.gathering import ImportInput
     from ..importing.planning import FolderPlan
     from ..migrations import MigrationJob
     from .documents import Migrated
 
+_DRY_RUN_HEADING: Final = "Dry run: nothing was changed. A real run would end like this:"
 _MAX_FILES: Final = 8  # files in a hint
 _DEPLOYED_MODES: Final = {"production", "staging", "preview"}
-_WIDTH: Final = 80  # columns of a usual terminal
 _EXPLANATIONS: Final = {
     DUPLICATES_STAY_REMARK: "its value is overridden and was not stored; delete that line",
     STRAY_SECRET: "a comment or command there seems to contain a secret; remove it by hand",
     OP_UNRESOLVED: "1Password references (op://) are read only with your consent; review them in the file, then run "
     "`fw import` in a terminal, or add --resolve-op",
 }
+
+
+class ImportOptions(Protocol):
+    """The options of `import` that choose the variables."""
+
+    files: tuple[str, ...]
+    all: bool
+    only: tuple[str, ...]
+    without: tuple[str, ...]
+    force: bool
+    resolve_op: bool
 
 
 class ImportReport:
@@ -71,13 +82,13 @@ class ImportReport:
 
     Attributes:
         job_progresses: the progress of each job.
-        printed_warnings: those that `warn` has printed.
+        warnings: those about secrets that stay, and about values that the app may not get.
     """
 
     def __init__(
         self,
         session: Session,
-        options: DryRunOptions,
+        options: ImportOptions,
         gathered: ImportInput,
         batch: ImportBatch,
         *,
@@ -86,68 +97,54 @@ class ImportReport:
     ) -> None:
         self.batch = batch
         self.job_progresses = [MigrationProgress() for _ in batch.jobs]
-        self.printed_warnings: list[str] = []
+        self.warnings: list[str] = []
         self._session = session
-        self._dry_run = options.dry_run
-        self._only: Sequence[str] = getattr(options, "only", ())
-        self._without: Sequence[str] = getattr(options, "without", ())
+        self._only = options.only
+        self._without = options.without
         self._gathered = gathered
         self._profile = profile
         self._is_answered = is_answered
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
-        self._waiting_plans = [plan for plan in batch.plans if plan.waiting]
-        is_explicit = bool(getattr(options, "files", ()))
+        self._waiting = [each for plan in batch.plans for each in plan.waiting]
         left = [
             each
             for plan in batch.plans
-            for each in (*plan.skipped, *_find_stray_secrets(plan, is_explicit=is_explicit))
+            for each in (*plan.skipped, *_find_stray_secrets(plan, is_explicit=bool(options.files)))
         ]
         self._left = [each for each in left if each.file.is_selected and each.found.value]
         encrypted = (each.file.display_path for each in self._left if each.skip_reason == DOTENVX_ENCRYPTED)
         self._offer = HookOffer(session)
         self._dotenvx_files = list(dict.fromkeys(encrypted))
         self._unmovable = [each for each in self._left if self._is_unmovable(each)]
-        self._blanks = [(plan, each) for plan in batch.plans for each in self._find_blanks(plan)]
 
     def print_findings(self) -> None:
         """List the secrets, the values that stay in plaintext, and the changes in behavior."""
         if self._moved:
             files = join_names(move.file.display_path for move in self._moved)
             paths = {move.file.path for move in self._moved}
-            settings = sum(
-                (each.secret_reason is None and not each.is_blank_secret)
-                or each.is_public_sample
-                or (each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON)
-                for each in self._left
-                if each.file.path in paths
-            )
+            settings = sum(each.is_setting for each in self._left if each.file.path in paths)
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
-            if unread := [move.file.display_path for move in self._moved if move.replacement and not move.file.readers]:
-                self._session.output.note(
-                    f"Found nothing that loads {join_names(unread)}. "
-                    "A tool that reads or uploads the file itself will not get these secrets."
-                )
-        for plan in self._waiting_plans:
-            files = join_names(each.file.display_path for each in plan.waiting)
+        if self._waiting:
+            files = join_names(each.file.display_path for each in self._waiting)
             self._session.output.note(f"Found only empty or sample values for the secrets in {files}:")
-            self._session.output.note(f"  {join_names(each.name for each in plan.waiting)}")
+            self._session.output.note(f"  {join_names(each.name for each in self._waiting)}")
         for text in self._describe_samples():
             self._session.output.note(text)
-        for text in dict.fromkeys([*self._describe_leftovers(), *self._describe_new_tables()]):
+        for text in (*self._describe_leftovers(), *self._describe_new_tables()):
             self._session.output.warning(text)
-        self.warn()
+        self.print_cautions()
 
-    def warn(self, known: Collection[str] = ()) -> None:
-        """Warn of the secrets that stay, and of the changes in behavior.
+    def print_cautions(self) -> None:
+        """Warn of the secrets that stay, and of the changes in behavior."""
+        for text in self._list_warnings():
+            self.warn(text)
 
-        Args:
-            known: the warnings that the user has seen already.
-        """
-        self.printed_warnings = [text for text in dict.fromkeys(self._list_warnings()) if text not in known]
-        for text in self.printed_warnings:
-            self._session.output.warning(text)
+    def warn(self, text: str) -> None:
+        """Print a warning, after which the summary does not claim that the app gets the same values."""
+        self.warnings.append(text)
+        self._session.output.warning(text)
 
     def _list_warnings(self) -> Iterator[str]:
         reasons: dict[tuple[str, str], list[str]] = {}
@@ -170,33 +167,45 @@ class ImportReport:
             may_offer: whether to ask about a start hook that fits; the summary is then printed first.
         """
         done = sum(job_progress.journal is not None for job_progress in self.job_progresses)
-        if failure is None:
-            lines = [*self._offer_hooks(list(self._summarize()), may_ask=may_offer), *self._list_next_steps()]
-        else:
-            lines = (
-                [
-                    f"Only {done} of {len(self.job_progresses)} parts of the import finished. "
-                    "To undo them: fw import --undo"
-                ]
-                if done
-                else []
-            )
+        lines: list[str] = []
+        if failure is None and self.batch.jobs:
+            lines = self._describe_import(may_ask=may_offer)
+        elif failure is None:
+            lines = [*self._describe_no_import(), *self._describe_other_files()]
+            lines += map(_format_step, self._list_more_files())
+        elif done:
+            total = len(self.job_progresses)
+            lines = [f"Only {done} of {total} parts of the import finished. To undo them: fw import --undo"]
         status = EXIT_FOUND if self._unmovable else 0
-        return Result(self._build_document, text=_join_lines(lines) or None, failure=failure, status=status)
+        return Result(self._build_document, text=format_summary(self._session, lines), failure=failure, status=status)
 
-    def _offer_hooks(self, summary: list[str], *, may_ask: bool) -> list[str]:
-        """Return the lines of the summary that are still to be printed."""
-        if not self.batch.jobs or self._dry_run or self._session.options.json:
-            return summary
-        self._offer.examine_project(self.batch.root.folder)
+    def _describe_import(self, *, may_ask: bool) -> list[str]:
+        """Return the lines to end with. If a question about a start hook comes between, print those before it."""
+        session = self._session
+        if not (session.dry_run or session.options.json):
+            self._offer.examine_project(self.batch.root.folder)
+        undo = f"fw import --undo{session.store_option}"
+        is_first = may_ask or any(plan.table.files and not plan.target.dotenv_table.files for plan in self.batch.plans)
+        if not is_first:
+            self._offer.warn_of_scripts()
+            *summary, last = [*self._summarize("")] or ["Updated factorywager.toml."]
+            summary.append(f"{last} To undo: {undo}")
+            starts = [f"Start your app: {command}" for profile, command in self._list_starts() if profile]
+            return [*summary, *starts, *self._describe_other_files(), *self._describe_deployment()]
+        is_checked = not (self.warnings or session.dry_run)
+        summary = list(self._summarize(" and checked that your app gets the same values" if is_checked else ""))
+        summary += describe_manifests(self.batch.manifests.values())
+        offers = []
         if may_ask and not self._unmovable and self._offer.has_question:
-            self._session.output.write_line(_join_lines(summary))
+            session.output.write_line(_join_lines(summary))
             summary = []
             self._offer.ask_user()
-        elif self._offer.format_command() is None:  # else the next steps have it
-            self._offer.warn_of_caveat()
+        elif integrate := self._offer.format_command():
+            offers.append(("To skip the prefix", integrate))
         self._offer.warn_of_scripts()
-        return summary
+        runs = [("Start your app", command) for _, command in self._list_starts()]
+        steps = [*self._list_blanks(), *self._list_more_files(), *runs, *offers, ("Undo (for 30 days)", undo)]
+        return [*summary, "", *self._describe_other_files(), *map(_format_step, steps), *self._describe_deployment()]
 
     def _list_samples(self) -> list[ImportCandidate]:
         """The values that stay only because a committed example has them."""
@@ -204,9 +213,21 @@ class ImportReport:
             return []
         return [each for each in self._left if each.is_public_sample and each.name not in self._without]
 
+    def _list_blanks(self) -> Iterator[tuple[str, str]]:
+        """A step for each folder and profile with secrets that still lack a value."""
+        names: dict[tuple[str, str | None], list[str]] = {}
+        for plan in self.batch.plans:
+            for each in (*plan.waiting, *self._find_blanks(plan)):
+                names.setdefault((plan.target.folder, each.file.mode or self._profile), []).append(each.name)
+        for (folder, profile), (first, *others) in names.items():
+            app = "" if folder == identify_path(os.curdir) else quote_argument(format_path(folder))
+            command = add_profile_option(f"fw set {quote_argument(first)}{self._session.store_option}", profile)
+            more = f"  (also {join_names(others)})" if others else ""
+            yield "Fill in a secret", chain_commands(command, directory=app) + more
+
     def _find_blanks(self, plan: FolderPlan) -> list[ImportCandidate]:
         """The secrets that still lack a value, beside those that move."""
-        if self._only or not any(move.is_new for move in plan.moves):
+        if self._only or not plan.moves:
             return []
         modes = {None, *(move.file.mode for move in plan.moves)}  # the other modes get no profile
         filled = {(move.file.mode, move.found.key) for move in plan.moves}
@@ -218,25 +239,12 @@ class ImportReport:
             if (each.file.mode, each.name) not in filled and each.name not in self._without
         ]
 
-    def _describe_blanks(self) -> Iterator[str]:
-        names_by_file: dict[str, list[str]] = {}
-        for _, blank in self._blanks:
-            names_by_file.setdefault(blank.file.display_path, []).append(blank.name)
-        for file, names in names_by_file.items():
-            yield f"Empty or only a placeholder in {file}: {join_names(names)}"
-
-    def _format_set(self, folder: str, profile: str | None) -> str:
-        app = "" if folder == identify_path(os.curdir) else quote_argument(format_path(folder))
-        option = f" --profile {quote_argument(profile)}" if profile else ""
-        return chain_commands(f"fw set NAME{self._session.store_option}{option}", directory=app)
-
     def _describe_samples(self) -> Iterator[str]:
         for example, samples in group_by_example(self._list_samples()).items():
             yield f"Not moved, because the committed {example} has the same value:"
             yield f"  {', '.join(dict.fromkeys(each.name for each in samples))}"
         if files := {each.file.display_path for each in self._list_samples()}:
-            file = quote_argument(files.pop()) if len(files) == 1 else "FILE"
-            yield f"If one is a real secret, run `fw import {file} --only NAME` and rotate it."
+            yield f"If one is a real secret, run `fw import {join_arguments(sorted(files))} --only NAME` and rotate it."
 
     def _describe_leftovers(self) -> Iterator[str]:
         yield from describe_keys_in_examples(each for each in self._list_samples() if may_be_real(each.found.value))
@@ -273,96 +281,57 @@ class ImportReport:
             return False
         if self._only:
             return candidate.must_stay and candidate.name in self._only
-        is_secret = (candidate.secret_reason is not None and candidate.example is None) or candidate.is_wanted
+        is_secret = candidate.is_own_secret or candidate.is_wanted
         return is_secret and candidate.must_stay and candidate.name not in self._without
 
-    def _summarize(self) -> Iterator[str]:
-        batch, dry_run, store = self.batch, self._dry_run, describe_current_store(self._session)
+    def _summarize(self, checked: str) -> Iterator[str]:
+        batch = self.batch
+        yield from describe_replaced(batch.jobs, self.job_progresses)
         updated = [
             move.found.key for plan in batch.plans for move in plan.moves if move.replacement and not move.is_new
         ]
-        if self._moved:
-            secrets = format_count(len(self._moved), "secret")
-            sentences = [f"{'Would move' if dry_run else 'Moved'} {secrets} to {store}."]
-            if not dry_run and (loaders := list_checked_loaders(batch.plans)):
-                sentences.append(f"Checked the values for {join_names(loaders)}.")
-            yield from [line] if len(line := " ".join(sentences)) <= _WIDTH else sentences
-        yield from describe_replaced(batch.jobs, self.job_progresses, dry_run=dry_run)
-        yield from self._describe_blanks()
         if updated:
-            yield (
-                f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} "
-                "so that your dotenv loader finds their values."
-            )
-        if self._waiting_plans:
-            files = join_names(each.file.display_path for plan in self._waiting_plans for each in plan.waiting)
-            yield f"No secrets to move in {files} yet. The project {'would be' if dry_run else 'is now'} set up."
-        if not batch.jobs:
-            files = join_names(file.display_path for file in self._gathered.files)
-            is_left = self._is_answered or any(each.secret_reason and not each.example for each in self._left)
-            secrets = "secrets" if batch.root.manifest_file is None else "new secrets"
-            yield (
-                "Nothing was moved."
-                if is_left or self._dotenvx_files
-                else f"No {secrets} to move in {files}. Nothing was changed."
-            )
-            if defaults := [
-                each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON
-            ]:
-                yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
-        elif batch.manifests:
-            paths = [format_path(change.path) for change in batch.manifests.values()]
-            subject = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
-            rest = (
-                "It contains no secrets, so commit it."
-                if len(paths) == 1
-                else "They contain no secrets, so commit them."
-            )
-            yield f"Would write {subject}." if dry_run else f"Wrote {subject}. {rest}"
+            yield f"Updated the lines for {join_names(updated)} so that your dotenv loader finds their values."
+        if self._waiting:
+            files = join_names(each.file.display_path for each in self._waiting)
+            yield f"No secrets to move in {files} yet. The project is now set up."
+        if self._moved:
+            yield f"Moved {format_count(len(self._moved), 'secret')}{checked}."
 
-    def _list_next_steps(self) -> Iterator[str]:
-        batch, dry_run = self.batch, self._dry_run
-        others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
-        encrypted = [file.display_path for file in self._gathered.files if file.source.is_encrypted]
-        if batch.jobs and not dry_run:
-            yield ""
-        if encrypted:
+    def _describe_no_import(self) -> Iterator[str]:
+        files = join_names(file.display_path for file in self._gathered.files)
+        if self._is_answered or self._dotenvx_files or any(each.is_own_secret for each in self._left):
+            yield "Nothing was moved."
+        else:
+            secrets = "secrets" if self.batch.root.manifest_file is None else "new secrets"
+            yield f"No {secrets} to move in {files}. Nothing was changed."
+        if defaults := [each.name for each in self._left if each.is_committed_default]:
+            yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
+
+    def _describe_other_files(self) -> Iterator[str]:
+        """How to import the encrypted files that were skipped."""
+        if encrypted := [file.display_path for file in self._gathered.files if file.source.is_encrypted]:
             yield f"Encrypted with sops: fw import {join_arguments(encrypted[:_MAX_FILES])}"
         for file in map(quote_argument, self._dotenvx_files[:_MAX_FILES]):
             commands = chain_commands(f"dotenvx decrypt -f {file}", f"fw import {file}")
             yield f"{file} has values that dotenvx encrypted. To move them, run: {commands}"
-        if others and not self._only:
-            yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
-        if batch.jobs and not dry_run:
-            for plan in self._waiting_plans:
-                yield f"Add a secret:        {self._format_set(plan.target.folder, self._profile)}"
-            places = [(plan.target.folder, blank.file.mode or self._profile) for plan, blank in self._blanks]
-            for folder, profile in dict.fromkeys(places):
-                yield f"Fill in a secret:    {self._format_set(folder, profile)}"
-            yield from self._list_start_lines("Start your app:")
-            if integrate := self._offer.format_command():
-                yield f"To skip the prefix:  {integrate}"
-                if self._offer.caveat is not None:
-                    yield f"                     But {self._offer.caveat}."
-            if deployed := self._find_production_files():
-                yield "Deploy:              fw push (see the Deploy guide)"
-                yield f"                     Do not upload {join_names(deployed)} to a host."
-            yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
-        elif batch.jobs:
-            yield from self._list_start_lines("Would start with:")
 
-    def _list_start_lines(self, label: str) -> Iterator[str]:
-        """The command that starts the app, and one for each further profile that got secrets."""
+    def _list_more_files(self) -> Iterator[tuple[str, str]]:
+        others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
+        if others and not self._only:
+            yield "Import more files", f"fw import {join_arguments(others[:_MAX_FILES])}"
+
+    def _list_starts(self) -> Iterator[tuple[str | None, str]]:
+        """Each profile that got secrets, with the command that starts the app in it."""
         apps: dict[str | None, dict[str, None]] = {None: {}}  # the folders, by the profile that they need
         for plan in self.batch.plans:
             # A loader that chooses a mode's file by itself has references in it, and needs no profile.
             modes = [None if move.is_reference else move.file.mode for move in plan.moves if move.replacement]
             for mode in modes or ([None] if plan.moves or plan.waiting else []):
                 apps.setdefault(mode or self._profile, {})[plan.target.folder] = None
-        profiles = [profile for profile, folders in apps.items() if folders] or [None]
-        for profile in profiles:
-            heading = label if profile == profiles[0] else f"With {profile}:"
-            yield f"{heading:<20} {self._format_start(list(apps[profile]), profile)}"
+        for profile, folders in apps.items():
+            if folders:
+                yield profile, self._format_start(list(folders), profile)
 
     def _format_start(self, apps: Sequence[str], profile: str | None) -> str:
         folder = format_path(self.batch.root.folder)
@@ -379,10 +348,11 @@ class ImportReport:
             return chain_commands(start, directory=where)
         return chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
 
-    def _find_production_files(self) -> list[str]:
-        """Return the rewritten files that people upload to a host, which would now overwrite its secrets."""
-        paths = dict.fromkeys(move.file.display_path for move in self._moved)
-        return [path for path in paths if is_loaded_in(os.path.basename(path), os.curdir, _DEPLOYED_MODES)]
+    def _describe_deployment(self) -> Iterator[str]:
+        """Name the rewritten files that people upload to a host, which would now overwrite its secrets."""
+        paths = [move.file.display_path for move in self._moved]
+        if deployed := [path for path in paths if is_loaded_in(os.path.basename(path), os.curdir, _DEPLOYED_MODES)]:
+            yield f"Deploy with `fw push`. Do not upload {join_names(deployed)}."
 
     def _build_document(self) -> Migrated:
         files = self._gathered.files
@@ -405,7 +375,9 @@ class ImportReport:
                 for path, file in {step.source.path: step.source.given_path for _, step in steps}.items()
             ],
             entries=[
-                describe_step(job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
+                describe_step(
+                    job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._session.dry_run
+                )
                 for job_progress, step in steps
                 if step.name  # a line that waits for a secret has no entry
             ],
@@ -426,9 +398,28 @@ def _join_lines(lines: Iterable[str]) -> str:
     return adapt_program_name("\n".join(map(escape_text, lines)))
 
 
-def describe_replaced(
-    jobs: Iterable[MigrationJob], job_progresses: Iterable[MigrationProgress], *, dry_run: bool
-) -> Iterator[str]:
+def format_summary(session: Session, lines: Iterable[str]) -> str | None:
+    """The text that an import ends with. A dry run shows the same text, under a heading."""
+    text = _join_lines(lines)
+    return f"{_DRY_RUN_HEADING}\n{text}" if text and session.dry_run else text or None
+
+
+def _format_step(step: tuple[str, str]) -> str:
+    """A row of the next steps, from its label and its command."""
+    label, command = step
+    return f"{label + ':':<20} {command}"
+
+
+def describe_manifests(changes: Iterable[ManifestChange]) -> Iterator[str]:
+    """The sentence about the manifests that an import has written."""
+    paths = [format_path(change.path) for change in changes]
+    if len(paths) > 1:
+        yield f"Wrote {len(paths)} factorywager.toml files. They contain no secrets, so commit them."
+    elif paths:
+        yield f"Wrote {paths[0]}. It contains no secrets, so commit it."
+
+
+def describe_replaced(jobs: Iterable[MigrationJob], job_progresses: Iterable[MigrationProgress]) -> Iterator[str]:
     """The sentence about stored values that were overwritten, and not just moved to another entry."""
     names = [
         step.found.key
@@ -437,8 +428,7 @@ def describe_replaced(
         if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaceable_entries)
     ]
     if names:
-        verb = "Would replace" if dry_run else "Replaced"
-        yield f"{verb} the stored value of {join_names(names)}, for every checkout of this project."
+        yield f"Replaced the stored value of {join_names(names)}, for every checkout of this project."
 
 
 def _find_stray_secrets(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandidate]:

@@ -10,7 +10,6 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError, LockedError
-from ...flow.progress import OnProgress
 from ...model.shell import quote_argument
 from ...project.dotenv.layout import DotenvLayout
 from ...project.folder_services import plan_service_record
@@ -157,25 +156,18 @@ def _pick_unchanged_line(plan: FolderPlan) -> SecretMove:
     return SecretMove(plan.waiting[0].file, plan.waiting[0].found, "", "", "", is_new=False)
 
 
-def run_batch(
+def verify_batch(
     migrations: Migrator,
     context: ImportContext,
     batch: ImportBatch,
     job_progresses: Sequence[MigrationProgress],
-    progress: OnProgress,
     warn: Callable[[str], None],
 ) -> Flow[None]:
-    """Run the migrations, then verify what `run` delivers.
-
-    Args:
-        job_progresses: one for each job; they are filled meanwhile.
+    """Verify what `run` delivers, once the migrations have run.
 
     Raises:
-        FactoryWagerError: a migration failed, and its journal stays for `--resume` and `--undo`; or the verification
-            failed, and the import is undone.
+        FactoryWagerError: the verification failed, and the import is undone.
     """
-    for job, job_progress in zip(batch.jobs, job_progresses, strict=True):
-        yield from migrations.migrate(job, job_progress, progress=progress)
     plans = {plan.target.folder: plan for plan in batch.plans if plan.moves}
     profiles = [context.profile] if context.profile else []
     try:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from ...formats.dotenv import DialectRemark
 from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...project.dotenv.defaults import list_setter_warnings
@@ -154,23 +155,6 @@ def list_guard_warnings(layout: DotenvLayout, survey: RepositorySurvey) -> Itera
             )
 
 
-def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:
-    """The titles of the loaders that were found, and whose values `import` has compared."""
-    is_checked: dict[str, bool] = {}
-    for plan in plans:
-        references = {move.found.key: move.delivered_value for move in plan.moves if move.is_reference}
-        for file in {move.file.path: move.file for move in plan.moves if move.is_new}.values():
-            for reader in file.readers:
-                caveats = [each for each in reader.caveats if each.kind in _LASTING_KINDS]
-                is_served = not any(not each.reference_pattern or _list_affected(each, references) for each in caveats)
-                is_checked[reader.loader] = is_checked.get(reader.loader, True) and is_served
-    return [
-        LOADERS[name].title
-        for name in is_checked
-        if is_checked[name] and name not in (UNKNOWN, DOCKER_LOADER, *RUNNERS)
-    ]
-
-
 def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
     """The start of a sentence, with the first such line of each file: ``Makefile:12, rotate.sh:3 use``."""
     lines: dict[str, int] = {}
@@ -245,7 +229,7 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
         )
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
-        if disputed := [name for name, remark in remarks if re.search("Node|Bun|docker compose", remark)]:
+        if disputed := [name for name, remark in remarks if isinstance(remark, DialectRemark)]:
             yield (
                 f"{join_names(disputed)}: dotenv loaders read such a line in different ways, and yours is not known; "
                 f"check the value with `fw get {disputed[0]}`"

@@ -84,6 +84,21 @@ class ImportCandidate(NamedTuple):
         return self.example is not None and self.secret_reason is not None
 
     @property
+    def is_own_secret(self) -> bool:
+        """Whether it looks like a secret, and no committed example has it."""
+        return self.secret_reason is not None and self.example is None
+
+    @property
+    def is_committed_default(self) -> bool:
+        """Whether it stays because git's last commit has it."""
+        return self.is_committed and self.skip_reason == COMMITTED_SKIP_REASON
+
+    @property
+    def is_setting(self) -> bool:
+        """Whether it is neither the user's secret nor a place for one."""
+        return not (self.is_own_secret or self.is_blank_secret) or self.is_committed_default
+
+    @property
     def is_blank_secret(self) -> bool:
         """Whether it has a secret's name, and nothing or a placeholder as its value."""
         is_blank = not self.found.value or self.skip_reason in (PLACEHOLDER, "empty")
@@ -118,7 +133,7 @@ def list_candidates(
 def list_waiting_lines(skipped: Sequence[ImportCandidate], selection: ImportSelection) -> list[ImportCandidate]:
     """The user's own lines that have only a sample or nothing in place of a secret; none if a real secret stays."""
     own = [each for each in skipped if each.file.is_selected and not each.is_committed]
-    if selection.only is not None or any(each.secret_reason and each.example is None for each in own):
+    if selection.only is not None or any(each.is_own_secret for each in own):
         return []
     return [each for each in own if each.name not in selection.without and _is_waiting(each)]
 
@@ -249,11 +264,7 @@ def _apply_declaration(
 
 def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[ImportCandidate]:
     """Mark a setting as a secret if it contains a secret's value, such as a command with the password."""
-    secrets = [
-        ChosenValue(each.file.source, each.found, each.name)
-        for each in candidates
-        if each.secret_reason and each.example is None
-    ]
+    secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.is_own_secret]
     plain: dict[int, list[FoundValue]] = {}
     for each in candidates:
         is_setting = each.secret_reason is None and each.example is None
@@ -270,4 +281,4 @@ def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
         return False
     if selection.only is not None:
         return candidate.name in selection.only
-    return selection.include_all or (candidate.secret_reason is not None and candidate.example is None)
+    return selection.include_all or candidate.is_own_secret

@@ -65,14 +65,17 @@ def check_delivery(
         ConflictError: a value differs, or `run` would fail.
     """
     moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.replacement]
+    missing: dict[str, None] = {}
     for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.is_reference)]):
         try:
-            delivered, hidden = yield from _simulate_delivery(operations, folder, [mode] if mode else profiles, warn)
+            selected = [mode] if mode else profiles
+            delivered, hidden, absent = yield from _simulate_delivery(operations, folder, selected, warn)
         except LockedError as error:
             if not error.is_protected:
                 raise
             warn("did not check what `fw run` gives your app, because that needs a protected secret")
             continue
+        missing |= dict.fromkeys(absent)
         for move in moves:
             is_due = move.file.mode == mode or (mode is None and move.is_reference)
             if (
@@ -85,6 +88,8 @@ def check_delivery(
                     f"`fw run` would not give {move.found.key} the same value as {move.file.display_path} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
                 )
+    if missing:
+        warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
 
 
 def check_stored(
@@ -122,13 +127,13 @@ def check_stored(
 
 def _simulate_delivery(
     operations: Operations, folder: str, profiles: Sequence[str], warn: Callable[[str], None]
-) -> Flow[tuple[dict[str, str], Collection[str]]]:
-    """The variables for a caller that sets none, and the declarations that cannot be checked that way."""
+) -> Flow[tuple[dict[str, str], Collection[str], list[str]]]:
+    """The variables for a caller that sets none, the declarations that cannot be checked so, and the missing ones."""
     project = find_project(folder, profiles)
     assert project is not None  # its manifest was just written
     manifest = project.manifest
     if manifest.needs_reason and operations.caller.reason is None:
-        return {}, manifest.declarations
+        return {}, manifest.declarations, []
     resolver = open_resolver(operations, project)
     try:
         names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.layout_by_variable]
@@ -151,14 +156,13 @@ def _simulate_delivery(
         finally:
             values = reveal_and_wipe(outcomes)
         inherited = InheritedEnvironment(os.environ, project).caller_variables
-        if missing := [name for name in missing if name not in inherited]:
-            warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
+        missing = [name for name in missing if name not in inherited]
         yield from delivery.compute_variables(
             {name: value for name, value in values.items() if name not in parent_variables}
         )
     finally:
         resolver.close()
-    return delivery.variables, manifest.declarations.keys() - set(names)
+    return delivery.variables, manifest.declarations.keys() - set(names), missing
 
 
 def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str]) -> bool:

@@ -10,6 +10,7 @@ from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
 from ...system.bus.wire.received import IncomingMessage
+from ..store import LostValueError
 from . import messages as api
 from .connection import KeyringConnection
 from .conversation import Conversation
@@ -230,7 +231,7 @@ def _explain_empty_value(conversation: Conversation, path: str) -> Flow[CorruptE
             hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
             store=STORE,
         )
-    return CorruptError(
+    return LostValueError(
         f"the value was lost: {conversation.connection.daemon.product} exited before saving it to disk",
         hint="store the value again with `fw set`, or remove the secret with `fw delete`",
         store=STORE,
