@@ -186,7 +186,7 @@ WRITING = (
 HISTORY = {"middleware.history.store"}
 # Whether the service is that of a project at hand, in which a secret has its variable's name too.
 LABELS = {
-    "cli.secrets.labels", "cli.secrets.naming", "model.stored_format", "stores.spelling",
+    "cli.secrets.labels", "cli.secrets.naming", "model.plurals", "model.stored_format", "stores.spelling",
     "cli.project", "cli.project.current", "project", "project.folder_services", "project.location",
 }  # fmt: skip
 STORES = (

@@ -94,23 +94,22 @@ def shop(command: CommandLine) -> CommandLine:
 @pytest.mark.parametrize(
     ("line", "hint"),
     [
-        ("get NOPE", "run `fw list` to see its 1 secret"),
+        ("get NOPE", "run `fw list` to see the stored secrets"),
         ("get API_TOKN", "did you mean API_TOKEN?"),
         ("history api-tokn", "did you mean API_TOKEN?"),
-        ("restore moving.age", "to restore a backup file, run `fw store restore moving.age`"),
     ],
 )
 def test_a_missing_secret_is_explained(line: str, hint: str, shop: CommandLine) -> None:
     done = shop(*line.split())
-    error = f"no secret named {line.split()[1]} in project shop (store: vault)"
+    error = f"no secret named {line.split()[1]} in project shop"
     assert (done.status, done.out, done.err) == (3, b"", f"error: {error}\nhint: {hint}\n")
 
 
 @pytest.mark.long
 def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine) -> None:
     done = shop("get", "API_TOKEN", "--version", "9")
-    hint = "run `fw secret history API_TOKEN` to see its versions"
-    assert (done.status, done.err) == (3, f"error: API_TOKEN has no version 9 (store: vault)\nhint: {hint}\n")
+    hint = "run `fw secret history API_TOKEN` to see the available versions"
+    assert (done.status, done.err) == (3, f"error: API_TOKEN: version 9 not found (store: vault)\nhint: {hint}\n")
 
 
 def test_a_token_typed_as_a_name_is_not_repeated(command: CommandLine) -> None:

@@ -72,7 +72,7 @@ def test_undeclare_in_an_imported_project(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n"})
     command("allow")
     assert "Would remove API_TOKEN" in command("delete", "API_TOKEN", "--undeclare", "--dry-run").err
-    assert "Removed the line of API_TOKEN from .env" in command("delete", "API_TOKEN", "--undeclare").err
+    assert "Removed API_TOKEN from factorywager.toml and .env" in command("delete", "API_TOKEN", "--undeclare").err
     assert [*read_manifest(command)["secrets"]] == [*run_env(command)] == ["DB_PASSWORD"]
     command("set", "NEW_TOKEN", stdin=b"made-up")
     assert "already allowed" in command("allow").err
@@ -91,8 +91,7 @@ def test_delete_offers_to_remove_the_declaration(command: CommandLine) -> None:
     command("set", "NEW_TOKEN", stdin=b"made-up")
     argv = [sys.executable, "-m", "factorywager", "delete", "NEW_TOKEN"]
     terminal = Terminal(argv, env=command.env, directory=command.directory)
-    for question in ("from the vault? [y/N]", "Also remove it from factorywager.toml? [y/N]"):
-        terminal.expect(question)
-        terminal.type("y\n")
+    terminal.expect("from the vault and factorywager.toml? [y/N]")
+    terminal.type("y\n")
     assert terminal.end() == 0
     assert command("run", "--", "true").status == 0

@@ -124,7 +124,7 @@ def test_versions_and_fields_are_read(tmp_path: Path) -> None:
     assert _read(store, "fw://com.example.refs/doc?version=1") == "first"
     assert _read(store, "fw://com.example.refs/doc?field=/a/b") == "part"
     assert _read(store, "fw://com.example.refs/doc?field=/a&version=2") == '{"b":"part"}'
-    with pytest.raises(NotFoundError, match="has no version 9"):
+    with pytest.raises(NotFoundError, match="version 9 not found"):
         _read(store, "fw://com.example.refs/doc?version=9")
     with pytest.raises(CorruptError, match="has no field /b"):
         _read(store, "fw://com.example.refs/doc?field=/b")

@@ -320,14 +320,14 @@ def test_undeclaring_keeps_a_typed_value(ann):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
     (warning,) = change(ann, "delete API_TOKEN --undeclare")
-    assert "API_TOKEN still has a value at .env" in warning
+    assert "API_TOKEN still has a value in .env" in warning
     assert start_app(ann)[0]["API_TOKEN"] == OTHER
 
 
 def test_undeclaring_names_the_value_of_another_profile(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, "delete API_TOKEN --undeclare")
-    assert "API_TOKEN still has a value at local.shop/production/api-token" in warning
+    assert "API_TOKEN still has a value in the vault (production)" in warning
 
 
 def test_deleting_an_optional_secret_unsets_it(ann):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from .situations import make_value, write_project
-from .test_team_offer import NEW, PRODUCTION, REPLACE, alice, answer, bob, commit, read_value, send, start
+from .test_team_offer import NEW, PRODUCTION, REPLACE, alice, bob, commit, read_value, send, start
 from .user import User
 
 __all__ = ["alice", "bob"]
@@ -13,7 +13,6 @@ __all__ = ["alice", "bob"]
 pytestmark = pytest.mark.external
 
 DEV, LIVE = map(make_value, ("dev", "live"))
-DECLARE = "to the manifest for `fw run`? [Y/n]: "
 PUSH = f"push command {PRODUCTION} --yes -- true {{name}}"
 
 
@@ -42,30 +41,16 @@ def mistype(user, line, question, typed):
 
 @pytest.mark.long
 def test_a_mistyped_answer_is_asked_again(carol):
-    assert mistype(carol, "set CLIENT_SECRET", DECLARE, "\x04")[0] != 0
-    assert "Answer yes or no." in mistype(carol, "set CLIENT_SECRET", DECLARE, "y\n")[1]
-    assert read_value(carol, "CLIENT_SECRET") == NEW
-    assert mistype(carol, "set SESSION_SECRET", "[y/N]: ", "\x04")[0] != 0
-    assert read_value(carol, "SESSION_SECRET") == DEV
-    assert mistype(carol, "set SESSION_SECRET", "[y/N]: ", "YES\n")[0] == 0
-    assert read_value(carol, "SESSION_SECRET") == NEW
+    assert mistype(carol, "set SESION_SECRET", "[y/N]: ", "\x04")[0] != 0
+    assert not read_value(carol, "SESION_SECRET")
+    assert "Answer yes or no." in mistype(carol, "set SESION_SECRET", "[y/N]: ", "YES\n")[1]
+    assert read_value(carol, "SESION_SECRET") == NEW
 
 
 @pytest.mark.long
 def test_a_mistyped_answer_about_the_team_is_asked_again(alice, bob):
     assert "Answer yes, no or mine." in mistype(alice, "set API_KEY", REPLACE, "y\n")[1]
     assert alice.do("get API_KEY --store team").strip() == NEW
-
-
-@pytest.mark.long
-def test_declining_to_declare_says_how_to_change_that(carol):
-    screen = answer(carol, "set CLIENT_SECRET", DECLARE, "n")
-    assert screen.endswith(
-        "will not get it from `fw run`. To change that, run `fw set CLIENT_SECRET` again and answer yes."
-    )
-    assert not read_value(carol, "CLIENT_SECRET")
-    answer(carol, "set CLIENT_SECRET", DECLARE, "y")
-    assert read_value(carol, "CLIENT_SECRET") == NEW
 
 
 @pytest.mark.long

@@ -122,7 +122,7 @@ class Output:
         self.quiet = False
         self.as_json = False
         self._warned: set[str] = set()
-        self._progress_width = 0
+        self._progress = ""
 
     # --- data ---------------------------------------------------------------------------------
 
@@ -168,12 +168,14 @@ class Output:
 
     def note(self, text: str) -> None:
         if not self.quiet:
+            self.progress(None)
             write_stderr(fit_line(escape_text(adapt_program_name(text)), 2))
 
     def warning(self, text: str) -> None:
         """Print each text once, however often it comes up."""
         if not self.quiet and text not in self._warned:
             self._warned.add(text)
+            self.progress(None)
             write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(rewrite_as_options(text)))))
 
     @contextmanager
@@ -211,17 +213,17 @@ class Output:
             yield
 
     def progress(self, text: str | None) -> None:
-        """Show a line on a terminal that the next one overwrites; ``None`` clears it."""
-        if self.quiet or os.environ.get("TERM") == "dumb" or not os.isatty(STDERR):
-            return
+        """Show a line on a terminal that the next one overwrites; ``None`` clears it, as any message does."""
         line = "" if text is None else escape_text(text)
+        if line == self._progress or self.quiet or os.environ.get("TERM") == "dumb" or not os.isatty(STDERR):
+            return
+        previous, self._progress = self._progress, line
         if not _is_legacy_console(STDERR):
             write_stderr(f"\r\x1b[K{line}", end="")
             return
         from ..system.terminal.width import display_width
 
-        write_stderr(f"\r{' ' * self._progress_width}\r{line}", end="")
-        self._progress_width = display_width(line)
+        write_stderr(f"\r{' ' * display_width(previous)}\r{line}", end="")
 
     def error(self, error: FactoryWagerError) -> None:
         self.write_error_text(describe_error(error), error.hint)

@@ -111,7 +111,7 @@ def test_a_project_file_that_is_not_valid_hides_no_mistake(blog: CommandLine) ->
 def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("init").status == 0
     done = command("set", "DATABASE_URL", stdin=b"postgres://made-up")
-    assert "Declared DATABASE_URL in factorywager.toml" in done.err
+    assert "Added DATABASE_URL to the vault and factorywager.toml" in done.err
     assert command("run", "--", "printenv", "DATABASE_URL").out == b"postgres://made-up\n"
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
     assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err.lower()
@@ -121,20 +121,18 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
 
-@pytest.mark.parametrize(("answer", "status"), [("\n", 0), ("n\n", 1)])
-def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int, command: CommandLine) -> None:
+def test_set_keeps_a_change_of_the_manifest_during_its_prompt(command: CommandLine) -> None:
     assert command("init").status == 0
-    line = [sys.executable, "-m", "factorywager", "set", "stripe-key"]
+    line = [sys.executable, "-m", "factorywager", "set", "STRIPE_KEY"]
     terminal = Terminal(line, env={**command.env, "NO_COLOR": "1"}, directory=command.directory)
-    terminal.expect("Value for stripe-key: ")
+    terminal.expect("Value for STRIPE_KEY: ")
     with (command.directory / "factorywager.toml").open("a") as file:
         file.write("# changed meanwhile\n")
     terminal.type("made-up\n")
-    terminal.expect("Add STRIPE_KEY to the manifest for `fw run`? [Y/n]")
-    assert "made-up" not in terminal.screen
-    terminal.type(answer)
     assert terminal.end() == 0
-    assert command("run", "--", "printenv", "STRIPE_KEY").status == status
+    assert "made-up" not in terminal.screen
+    assert "# changed meanwhile" in (command.directory / "factorywager.toml").read_text()
+    assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
 
 @pytest.mark.long

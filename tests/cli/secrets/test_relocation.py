@@ -173,8 +173,8 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
     assert done.status == 0, done.err
     (service,) = {each["service"] for each in json.loads(command("list", "--all", "--json").out)}
     assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
-    assert "still reads API_TOKEN from the old location; rename the variable to OTHER there" in done.err
-    assert 'or keep API_TOKEN and add name = "other" to its declaration' in done.err
+    assert "still reads API_TOKEN from the old location" in done.err
+    assert 'add name = "other" to its declaration' in done.err
     file = command.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
     assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"

@@ -64,7 +64,7 @@ def test_removing_the_own_entry_warns_of_the_one_behind_it(verb: str, shop: Comm
     shop("set", "key", *SHARED, stdin=b"old")
     assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
     done = shop(verb, "key")
-    assert (done.status, "key still has a value at com.factorywager.cli/key" in done.err) == (0, True)
+    assert (done.status, "key still has a value in the vault (com.factorywager.cli/key)" in done.err) == (0, True)
 
 
 def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine) -> None:
@@ -72,7 +72,7 @@ def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine
     ci = {"FACTORYWAGER_PROFILE": "ci"}
     shop("set", "TOKEN", stdin=b"default")
     shop("set", "TOKEN", stdin=b"ci", env=ci)
-    assert "TOKEN still has a value at local.shop/token" in shop("delete", "TOKEN", env=ci).err
+    assert "TOKEN still has a value in the vault (default)" in shop("delete", "TOKEN", env=ci).err
     assert "still has" not in shop("delete", "TOKEN").err
 
 
@@ -98,5 +98,5 @@ def test_set_does_not_allow_a_manifest_that_somebody_else_changed(shop: CommandL
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
     assert shop("allow").status == 0
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')
-    assert "Declared OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
+    assert "Added OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
     assert shop("run", "@web").status == 4

@@ -126,7 +126,7 @@ def test_existing_twins_stay_readable_and_are_named(shop: CommandLine) -> None:
     assert shop("get", "STRIPE_KEY").out == shop("get", "stripe-key", *SHOP).out == b"example-old\n"
     assert shop("get", "STRIPE_KEY", *SHOP).out == b"example-twin\n"
     done = shop("set", "STRIPE_KEY", *SHOP, stdin=b"example-new")
-    assert "`fw run` still takes STRIPE_KEY from local.shop/stripe-key" in done.err
+    assert "`fw run` still takes STRIPE_KEY from the vault (local.shop/stripe-key)" in done.err
     _follow(shop, done.err)
     assert (_run(shop), len(_list_all(shop))) == ("example-new", 1)
 
@@ -199,7 +199,7 @@ def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:
     assert "still" not in command("set", "API_TOKEN", stdin=b"example-new").err
     (command.directory / ".env").write_text("API_TOKEN=Zq81mmTTa0291xx\n")
     assert "API_TOKEN is set in .env:1" in command("set", "API_TOKEN", stdin=b"example-newer").err
-    assert "API_TOKEN still has a value at .env" in command("delete", "API_TOKEN").err
+    assert "API_TOKEN still has a value in .env" in command("delete", "API_TOKEN").err
 
 
 def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:

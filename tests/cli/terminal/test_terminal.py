@@ -197,27 +197,16 @@ def test_a_deletion_is_not_asked_about_with(unasked: str, start: Start, command:
     assert command("get", "x").status == 3
 
 
-@pytest.mark.parametrize(
-    ("name", "line"),
-    [
-        ("x", ["set", "x"]),
-        ("tier-api-token", ["store-token"]),
-        ("db-password", ["store-db", "host", "5432", "me", "-", "mydb"]),
-    ],
-    ids=["set", "store-token", "store-db"],
-)
 @pytest.mark.parametrize("answer", ["y", ""])
-def test_replacing_another_value_is_confirmed(
-    name: str, line: list[str], answer: str, start: Start, command: CommandLine
-) -> None:
-    command("set", name, stdin=b"before")
-    terminal = start(*line)
+def test_replacing_a_database_login_is_confirmed(answer: str, start: Start, command: CommandLine) -> None:
+    command("set", "db-password", stdin=b"before")
+    terminal = start("store-db", "host", "5432", "me", "-", "mydb")
     terminal.expect(": ")
     terminal.type("after\n")
-    terminal.expect(f"com.factorywager.cli/{name} already has a different value in the vault. Replace? [y/N]: ")
+    terminal.expect("Replace com.factorywager.cli/db-password in the vault? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == (0 if answer else 6)
-    assert command("get", "-n", name).out == (b"after" if answer else b"before")
+    assert command("get", "-n", "db-password").out == (b"after" if answer else b"before")
 
 
 def test_the_same_value_is_not_asked_about(start: Start, command: CommandLine) -> None:

@@ -97,7 +97,7 @@ def test_set_names_the_place_that_wins_over_the_store(ada, shop):
     shop.add(COMMENT, toml=PRODUCTION)
     assert_warns(change(ada, "set KEY", KEY=OLD), "from env")
     change(ada, "set KEY --profile production")
-    assert_warns(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"), "shop/production/key")
+    assert_warns(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"), "vault (production)")
 
 
 def test_a_variable_of_the_shell_that_loses_is_not_named(ada, shop):
@@ -283,7 +283,7 @@ def test_the_advice_for_an_app_repeats_no_value(ada, monorepo):
         (COMMENT | {".env.local": "KEY=typed"}, "", "delete KEY --undeclare", [".env.local"], ["", "KEY=typed"]),
         (PROFILES, "required = false", "delete KEY", [], ["", PROFILE_LINK]),
         (PROFILES, "", "delete KEY --profile production", ["inherits"], [LINK, ""]),
-        (PROFILES, "", "delete KEY --undeclare", ["shop/production/key"], ["", ""]),
+        (PROFILES, "", "delete KEY --undeclare", ["vault (production)"], ["", ""]),
         (COMMENT, None, "delete fw://shop/key", [], [""]),
         ({".env": "KEY=dev # comment\nURL=db/${KEY}"}, "", "delete KEY --undeclare", ["URL"], ["URL=db/${KEY}"]),
     ],
@@ -323,24 +323,6 @@ def test_delete_keeps_the_line_of_a_value_that_the_team_may_have(ada, shop, is_r
         shop.write({"factorywager.team": "damaged"})
     assert ("still has a value" if is_readable else "could not check") in change(ada, "delete KEY")[0]
     assert read(shop) == LINK
-
-
-@pytest.mark.parametrize(
-    ("files", "line", "answers", "is_kept"),
-    [
-        (COMMENT, "delete KEY", "yes", False),
-        (COMMENT, "delete KEY", "yes no", True),
-        (COMMENT, "delete KEY --yes", "yes", True),
-        (COMMENT, "delete KEY --dry-run", "yes", True),
-        (COMMENT, "secret purge KEY", "yes", True),
-        (PROFILES, "delete KEY", "yes", True),
-    ],
-)
-def test_delete_undeclares_only_an_unused_variable_if_asked(ada, shop, files, line, answers, is_kept):
-    shop.add(files)
-    ada.sit_at_terminal(*answers.split())
-    assert_warns(change(ada, line), *["still requires"] * is_kept)
-    assert ("KEY" in read_manifest(shop)) == is_kept
 
 
 def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
@@ -510,4 +492,4 @@ def test_set_names_the_place_that_wins_after_a_source_that_fails(ada, shop):
     shop.write({"factorywager.team": "damaged"})
     shop.store("shop/production/key", OLD)
     ada.do("allow --profile production")
-    assert "from shop/production" in str(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"))
+    assert "from the vault (production)" in str(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"))

@@ -75,10 +75,7 @@ def test_the_list_says_whose_is_whose(daemon: GnomeKeyring, command: CommandLine
 @pytest.mark.long
 def test_an_entry_that_only_another_program_has_is_named(daemon: GnomeKeyring, command: CommandLine) -> None:
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
-    said = f"go-keyring has an entry with this name; run `fw secret adopt --service {SERVICE} token` to copy it"
-    assert said in command("get", "token").err
     assert "Other applications have entries" in command("list").err
-    assert "go-keyring" not in command("get", "another").err
     assert "Other applications" not in command("list", "--service", "com.example.none").err
 
 

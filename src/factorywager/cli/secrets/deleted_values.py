@@ -17,6 +17,7 @@ from .remaining_values import (
     is_place_of,
     make_reported_entries,
     make_reported_variables,
+    may_supply,
 )
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
                 _warn_of_remaining_value(session, project, name, places, team_advice)
             if is_undeclared:
                 continue
-            possible = [place for place in places if place.kind != "env"]  # one that cannot be read may have a value
+            possible = list(filter(may_supply, places))  # one that cannot be read may have a value
             remaining = [place for place in possible if place.error is None]
             layout = resolver.dotenv.layout_by_variable.get(name)
             if not remaining and project.manifest.requires(project.manifest.declarations[name]):

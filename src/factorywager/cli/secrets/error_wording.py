@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.ref import format_list_hint
+from ...model.shell import quote_argument
 from .hints import rewrite_library_commands
 from .labels import label_secret
 from .naming import find_manifest, find_variable
@@ -40,15 +41,23 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
         if profiles := session.settings.profiles:
             place += f" with profile {','.join(profiles)}"
     with suppress(FactoryWagerError):  # an invalid manifest, which the command did not need
-        has_own_hint = error.hint != format_list_hint(session.store, ref)
-        if ref.service in session.services and not has_own_hint:
-            error.hint = advise_not_found(session, ref)
+        if ref.service in session.services and error.store == session.store:
+            error.hint = advise_not_found(session, ref) or _adapt_list_hint(session, error.hint, ref)
     if error.variable is not None and session.settings.named_store is None:
         error.store = None
     subject = (
         f"named {name}" if identify_token(ref.name) is None else "with that name (which looks like a secret value)"
     )
     _replace_message(error, f"no secret {subject} in {place}{error.consequence}")
+
+
+def _adapt_list_hint(session: Session, hint: str | None, ref: Ref) -> str | None:
+    """Give the library's hint the options that the user typed. A command's own hint stays."""
+    if hint != format_list_hint(session.store, ref):
+        return hint
+    service = session.options.service
+    options = session.profile_option if service is None else f" --service {quote_argument(service)}"
+    return f"run `fw list{options}{session.store_option}` to see the stored secrets"
 
 
 def _replace_message(error: FactoryWagerError, message: str) -> None:

@@ -17,7 +17,7 @@ from ...model.suggestions import suggest_name
 from ...project.location import get_current_directory
 from ...stores.default_store import VAULT
 from ...stores.registry import list_other_local_stores
-from .naming import LOCAL_STORES, find_manifest, open_for_hints, select_writable_service
+from .naming import LOCAL_STORES, find_declaration, find_manifest, open_for_hints, select_writable_service
 from .remaining_values import find_used_place
 
 if TYPE_CHECKING:
@@ -31,16 +31,13 @@ if TYPE_CHECKING:
 _SIMILARITY_CUTOFF: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
 
 
-def advise_not_found(session: Session, ref: Ref) -> str:
-    """Return the hint for a secret that the command's own services lack. It never prompts."""
-    service = session.options.service
-    options = session.profile_option if service is None else f" --service {quote_argument(service)}"
+def advise_not_found(session: Session, ref: Ref) -> str | None:
+    """Return where a secret may be that the command's own services lack, if anywhere. It never prompts."""
     return (
         _advise_source(session, ref)
         or advise_legacy_service(session)
         or _advise_other_service(session, ref)
         or _advise_spelling(session, ref)
-        or f"run `fw list{options}{session.store_option}` to see the stored secrets"
     )
 
 
@@ -71,10 +68,11 @@ def advise_legacy_service(session: Session) -> str | None:
 
 def _advise_other_service(session: Session, ref: Ref) -> str | None:
     """Name the shared entry of this name, else the only one there is; it may be typed as ``SERVICE/NAME``."""
+    usual_name = variable_to_entry_name(ref.name)
     found = [
         each
         for each in list_refs_for_hints(session)
-        if ref.name in (str(each), each.name) or variable_to_entry_name(ref.name) == each.name
+        if str(each) == ref.name or (each.service != ref.service and each.name in (ref.name, usual_name))
     ]
     chosen = [each for each in found if each.service == session.shared_service] or found
     return f"did you mean {format_ref_arguments(chosen[0])}?" if len(chosen) == 1 else None
@@ -83,12 +81,13 @@ def _advise_other_service(session: Session, ref: Ref) -> str | None:
 def _advise_spelling(session: Session, ref: Ref) -> str | None:
     """Name the variable or the secret whose name is nearly the same."""
     manifest = find_manifest(session)
+    if manifest is not None and find_declaration(manifest, ref.name) is not None:
+        return None
     stored = [each.name for each in list_refs_for_hints(session) if each.service in session.services]
     names = [*stored, *(manifest.declarations if manifest else ())]
     by_entry_name = {variable_to_entry_name(name): name for name in names}
-    wanted = variable_to_entry_name(ref.name)
-    closest = suggest_name(wanted, by_entry_name, cutoff=_SIMILARITY_CUTOFF)
-    return None if closest is None or closest == wanted else f"did you mean {by_entry_name[closest]}?"
+    closest = suggest_name(variable_to_entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
+    return closest and f"did you mean {by_entry_name[closest]}?"
 
 
 def mention_project_in_vault(session: Session, error: NotFoundError) -> None:

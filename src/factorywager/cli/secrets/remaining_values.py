@@ -66,8 +66,15 @@ def is_only_value(session: Session, variable: str, ref: Ref) -> bool:
     from ...project.inventory import take_inventory
 
     with closing(session.run(take_inventory(current.resolver(session), [variable]))) as inventory:
-        places = [place for place in inventory.places if place.kind != "env"]
+        places = [place for place in inventory.places if may_supply(place)]
     return bool(places) and all(is_place_of(session, place, ref) for place in places)
+
+
+def may_supply(place: ValueLocation) -> bool:
+    """Whether a place may give `run` a value that it requires. The environment and an unused line do not count."""
+    if place.kind == "dotenv":
+        return place.is_used and place.is_selected
+    return place.kind != "env"
 
 
 def make_reported_entries(_: Session) -> set[tuple[str, Ref]]:
@@ -97,7 +104,8 @@ def advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
 
 def describe_place(session: Session, store: str, ref: Ref) -> str:
     """An entry's place in a sentence: ``the vault (production)``. Its name is added if that is not a variable's."""
-    where = label_service(session, ref.service) if naming.list_declarations(session, ref) else ref
+    is_variable = session.in_project and naming.list_declarations(session, ref)
+    where = label_service(session, ref.service) if is_variable else ref
     return f"{'the team file' if store == 'team' else describe_store(store)} ({where})"
 
 

@@ -1,0 +1,119 @@
+"""At a terminal, `set` and `delete` ask only before a loss or about a likely typo, and then once."""
+
+from __future__ import annotations
+
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.errors import CorruptError
+from factorywager.stores.vault.store import VaultStore
+from project.dotenv.checkout import COMMENT, PRODUCTION
+from rules.test_changes import NEW, OLD, change
+
+from .test_after_change import PROFILES, assert_warns, read_manifest
+from .test_linking import read
+
+pytestmark = pytest.mark.external
+
+PUBLIC = "[secrets.ID]\nsecret = false\nrequired = false\n"
+SETTINGS = {".env": "KEY=dev # comment\nPORT=3000\nID=pk7Hs3Jc6VbZ1Qx2Lm\nNAME=change-me", ".env.example": "PORT=3000"}
+
+
+def test_a_value_that_the_vault_keeps_is_replaced_without_a_question(ada, shop):
+    shop.add(COMMENT)
+    ada.sit_at_terminal("no")
+    undo = ada.fw("set KEY", NEW).err.partition("To undo: fw ")[2]
+    assert (ada.questions, ada.do("get KEY")) == ([], f"{NEW}\n")
+    ada.do(undo)
+    assert ada.do("get KEY") == "dev\n"
+
+
+@pytest.mark.parametrize(("history", "status", "value"), [("", 0, NEW), ("0", 6, OLD)])
+def test_the_keyring_is_asked_about_only_without_history(ada, keyring, history, status, value):
+    env = {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address, "FACTORYWAGER_STORE": "secret-service"}
+    ada.do("set key", OLD, **env)
+    ada.sit_at_terminal("no")
+    assert ada.fw("set key", NEW, FACTORYWAGER_HISTORY=history, **env).status == status
+    assert ada.do("get key", **env) == f"{value}\n"
+
+
+def test_a_store_without_previous_versions_is_asked_about(ada, shop):
+    shop.add(COMMENT)
+    ada.do("team init ada")
+    ada.do("set KEY --store team", OLD)
+    ada.sit_at_terminal("no")
+    assert ada.fw("set KEY --store team", NEW).status == 6
+    assert ada.do("get KEY --store team") == f"{OLD}\n"
+
+
+def test_a_damaged_value_is_asked_about(ada):
+    ada.do("set key", OLD)
+    ada.sit_at_terminal("no")
+    with patch.object(VaultStore, "get", side_effect=CorruptError("damaged")):
+        assert ada.fw("set key", NEW).status == 6
+    assert ada.do("get key") == f"{OLD}\n"
+
+
+@pytest.mark.parametrize(
+    ("name", "status"), [("STRIPE_KY", 6), ("STRIPE_KY --yes", 0), ("STRIPE_WEBHOOK_KEY", 0), ("STRIPE_KEZ", 0)]
+)
+def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, name, status):
+    shop.add({".env": "STRIPE_KEY=dev # comment\nSTRIPE_KEZ="})
+    ada.sit_at_terminal("no")
+    assert ada.fw(f"set {name}", NEW).status == status
+    assert (name.split()[0] in read_manifest(shop)) == (status == 0)
+    assert (ada.fw(f"secret history {name.split()[0]}").status == 0) == (status == 0)
+
+
+@pytest.mark.parametrize(
+    ("line", "value", "status"),
+    [
+        ("set PORT", "4000", 2),
+        ("set ID", NEW, 2),
+        ("set PORT --yes", "4000", 0),
+        ("set PORT --profile production", "4000", 0),
+        ("set PORT", "postgres://shop:k4Fg6Hj8Aa2@db/shop", 0),
+        ("set NAME", "shop", 0),
+        ("set KEY", "1", 0),
+    ],
+)
+def test_a_setting_is_not_made_a_secret_at_a_terminal(ada, shop, line, value, status):
+    shop.add(SETTINGS, toml=PRODUCTION + PUBLIC)
+    before = read(shop), read_manifest(shop), ada.do("list --names")
+    ada.sit_at_terminal("no")
+    assert ada.fw(line, value).status == status
+    assert status == 0 or (read(shop), read_manifest(shop), ada.do("list --names")) == before
+
+
+@pytest.mark.parametrize(
+    ("files", "keys", "line", "is_declared", "words"),
+    [
+        (COMMENT, "", "delete KEY", False, []),
+        (COMMENT, "", "delete KEY --dry-run", True, []),
+        (COMMENT, "required = false", "delete KEY", True, []),
+        (COMMENT, "", "delete KEY --yes", True, ["still requires"]),
+        (COMMENT, "", "secret purge KEY", True, ["still requires"]),
+        (PROFILES, "", "delete KEY", True, ["still requires"]),
+        (COMMENT | {".env.production": "KEY=typed"}, "", "delete KEY", False, ["value in .env.production"]),
+        (COMMENT | {".env.production": "KEY=typed"}, "", "delete KEY --yes", True, ["value in", "still requires"]),
+        ({".env": "KEY=dev # comment\nKEY=typed"}, "", "delete KEY", True, ["value in .env"]),
+    ],
+)
+def test_delete_undeclares_only_a_required_variable_without_a_value(ada, shop, files, keys, line, is_declared, words):
+    shop.add(files, declare={"KEY": keys})
+    ada.sit_at_terminal("yes")
+    assert_warns(change(ada, line), *words)
+    assert ("KEY" in read_manifest(shop)) == is_declared
+    assert len(ada.questions) == ("--" not in line)
+    assert any("factorywager.toml and .env?" in each for each in ada.questions) == (not is_declared)
+
+
+def test_deleting_a_copy_in_another_store_keeps_the_declaration(ada, shop, keyring):
+    shop.add(COMMENT)
+    env = {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address}
+    ada.do("set KEY --store secret-service", NEW, **env)
+    ada.sit_at_terminal("yes")
+    ada.do("delete KEY --store secret-service", **env)
+    assert ada.do("get KEY") == "dev\n"
+    assert "KEY" in read_manifest(shop)
