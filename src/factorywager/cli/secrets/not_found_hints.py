@@ -12,7 +12,6 @@ from ...model.home import records_directory
 from ...model.paths import identify_path
 from ...model.ref import describe_store, format_ref_arguments, variable_to_entry_name
 from ...model.settings import DEFAULT_SERVICE
-from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
 from ...project.location import get_current_directory
 from ...stores.default_store import VAULT
