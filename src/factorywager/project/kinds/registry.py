@@ -67,12 +67,16 @@ class TypeSpecificationError(ValueError):
     Attributes:
         path: the place of the mistake, below ``type``.
         suggestion: a name that may have been meant.
+        is_unknown: whether no type has this name; a later release may have one.
     """
 
-    def __init__(self, message: str, path: tuple[str, ...] = (), suggestion: str | None = None) -> None:
+    def __init__(
+        self, message: str, path: tuple[str, ...] = (), suggestion: str | None = None, *, is_unknown: bool = False
+    ) -> None:
         super().__init__(message)
         self.path = path
         self.suggestion = suggestion
+        self.is_unknown = is_unknown
 
 
 def parse_type(specification: object) -> DeclaredType:
@@ -127,7 +131,7 @@ def _format_option(value: object) -> str:
 def _find_kind(name: str) -> ValueKind:
     kind = KINDS.get(name)
     if kind is None:
-        raise TypeSpecificationError(f"unknown type {name!r}", suggestion=_suggest(name, KINDS))
+        raise TypeSpecificationError(f"unknown type {name!r}", suggestion=_suggest(name, KINDS), is_unknown=True)
     return kind
 
 
@@ -152,7 +156,8 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
         try:
             parse_type(value)
         except TypeSpecificationError as error:
-            raise TypeSpecificationError(str(error), (kind.name, key, *error.path), error.suggestion) from None
+            error.path = (kind.name, key, *error.path)
+            raise
     if option.choices:
         for each in value if isinstance(value, list) else [value]:
             if each not in option.choices:

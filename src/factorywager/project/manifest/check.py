@@ -27,11 +27,13 @@ def is_valid_name(name: str) -> bool:
 
 def check_grammar(tree: ManifestTree) -> Iterator[ManifestProblem]:
     """The problems that one file has by itself."""
+    return _check_table(tree, (), tree.values, ROOT)
+
+
+def _is_lax(tree: ManifestTree) -> bool:
+    """Whether an unknown key or type is only a warning."""
     project = tree.values.get("project")
-    is_lax = isinstance(project, Mapping) and project.get("strict") is False
-    for problem in _check_table(tree, (), tree.values, ROOT):
-        unknown = "unknown" in problem.message.partition(" ")[0]
-        yield problem._replace(is_warning=True) if is_lax and unknown else problem
+    return isinstance(project, Mapping) and project.get("strict") is False
 
 
 def _check_table(
@@ -49,7 +51,8 @@ def _check_table(
             yield from _check_value(tree, key_path, value, key)
         elif not allows_extra_keys:
             where = f" in [{'.'.join(map(str, path))}]" if path else ""
-            yield ManifestProblem(tree.place(key_path), f"unknown key {name!r}{where}", suggest_similar(name, keys))
+            hint = suggest_similar(name, keys)
+            yield ManifestProblem(tree.place(key_path), f"unknown key {name!r}{where}", hint, is_warning=_is_lax(tree))
 
 
 def _check_value(tree: ManifestTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
@@ -101,7 +104,8 @@ def _check_type(tree: ManifestTree, path: TomlPath, value: object) -> Iterator[M
         parse_type(value)
     except TypeSpecificationError as error:
         hint = f"did you mean {error.suggestion}?" if error.suggestion else None
-        yield ManifestProblem(tree.place((*path, *error.path)), str(error), hint)
+        is_warning = error.is_unknown and _is_lax(tree)
+        yield ManifestProblem(tree.place((*path, *error.path)), str(error), hint, is_warning=is_warning)
 
 
 def _check_chain(tree: ManifestTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
