@@ -16,7 +16,6 @@ pytestmark = pytest.mark.external
 NEW = "next3Bv7Xc1Zq9Wd"
 NEWEST = "last8Kd2Pw6Ym4Hr"
 LEAVE = "import --undo --all"
-HOOK_ADVICE = "`fw integrate python --undo`"
 UNQUOTABLE = "a'b\"c`d$e\\ #${X}\nz\r"
 IN_TEAM = f"{PRODUCTION} --store team"
 
@@ -29,7 +28,7 @@ def test_a_member_who_left_and_came_back_gets_the_team_s_changes(tmp_path):
     done = alice.fw(LEAVE)
     said = " ".join(f"{done.out.decode()} {done.err}".split())
     assert not re.search("--prune|Delete it", said)
-    assert "factorywager.team, factorywager.production.team for your team" in said
+    assert "Kept factorywager.toml, for anybody who still uses" in said
     alice.do("import --yes")
     bob.git("pull -q")
     bob.do(f"set API_KEY {IN_TEAM} --yes", NEW)
@@ -88,7 +87,7 @@ def test_leaving_in_two_attempts_does_not_forget_the_hook(tmp_path, keeps_header
     turn_on_hook(alice)
     alice.do("set ODD_TOKEN --yes", UNQUOTABLE)
     first = alice.fw(LEAVE)
-    assert (first.status, b"`fw get NAME`" in first.out, HOOK_ADVICE in first.err) == (20, True, True)
+    assert (first.status, b"add it yourself" in first.out, has_hook(alice)) == (20, True, True)
     file = alice.directory / ".env"
     text = re.sub(".*ODD_TOKEN=.*", f"ODD_TOKEN={NEW}", file.read_text())
     file.write_text(text if keeps_header else re.sub("#.*\n", "", text))
@@ -102,7 +101,7 @@ def test_a_project_without_dotenv_files_keeps_the_hook(tmp_path):
     alice.do("set API_KEY --yes", NEW)
     turn_on_hook(alice)
     done = alice.fw(LEAVE)
-    assert (done.status, has_hook(alice), HOOK_ADVICE in done.err) == (3, True, True), done
+    assert (done.status, has_hook(alice)) == (3, True), done
 
 
 @pytest.mark.long
@@ -111,8 +110,8 @@ def test_a_removed_member_can_finish_leaving(team):
     turn_on_hook(bob)
     bob.git("pull -q")
     done = bob.fw(LEAVE)
-    assert (done.status, b"fw get" in done.out, HOOK_ADVICE in done.err) == (20, False, True)
-    assert b"add one of your own" in done.out
+    assert (done.status, b"fw get" in done.out, has_hook(bob)) == (20, False, True)
+    assert b"add it yourself" in done.out
     for name in (".env", ".env.production"):
         (bob.directory / name).write_text(f"API_KEY={NEW}\n")
     again = bob.fw(LEAVE)
@@ -120,14 +119,14 @@ def test_a_removed_member_can_finish_leaving(team):
 
 
 @pytest.mark.long
-def test_an_outsider_of_a_profile_is_told_to_leave_its_lines(tmp_path):
+def test_an_outsider_of_a_profile_need_not_add_its_values(tmp_path):
     alice, _, carol = found_team(tmp_path)
     alice.do("team restrict production alice bob")
     alice.git("add -f .env.production")
     alice.share()
     carol.git("pull -q")
     done = carol.fw(LEAVE)
-    assert (done.status, b"leave its lines" in done.out, b"one of your own" in done.out) == (20, True, False), done
+    assert (done.status, b"If you need such a value" in done.out) == (20, True), done
 
 
 @pytest.mark.long
@@ -146,12 +145,12 @@ def test_an_outdated_copy_is_not_called_an_only_copy(tmp_path):
         alice.do(f"set API_KEY {options} --store team --yes", NEW + options[-1:])
     alice.share()
     bob.git("pull -q")
-    assert not re.search("Stored, but|another value", bob.do(LEAVE))
+    assert "No dotenv file has" not in bob.do(LEAVE)
     assert (bob.directory / ".env").read_text() == f"API_KEY={NEW}\n"
     bob.do("set API_KEY --yes", NEWEST)
     (bob.directory / ".env").write_text(f"API_KEY={NEW}\n")
     (bob.directory / ".env.production").unlink()
-    assert re.findall("Stored, but|.env keeps .*API_KEY", bob.do(LEAVE)) == [".env keeps another value of API_KEY"]
+    assert re.findall(r"No dotenv file has the stored value of (\w+)", bob.do(LEAVE)) == ["API_KEY"]
 
 
 @pytest.mark.long

@@ -56,7 +56,7 @@ def test_undoing_says_which_lines_have_old_values(tmp_path):
     second = alice.fw("import --undo --all")
     assert "an outsider knows the value of API_KEY in .env\n" in second.err
     assert ".env.production" not in second.err
-    pattern = ".env.local keeps another value of mail-token .*: fw (.*)"
+    pattern = "No dotenv file has the stored value of mail-token.*: fw (.*)"
     found = re.search(pattern, second.out.decode())
     assert found, second.out.decode()
     assert alice.do(found[1]).strip() == NEW["default"]
@@ -68,7 +68,7 @@ def test_a_later_undo_lists_the_manifest_that_it_keeps(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.do("import --undo --all")
     alice.do("import --yes .env")
-    assert "Kept factorywager.toml, factorywager.team for" in alice.do("import --undo --all")
+    assert "Kept factorywager.toml, for" in alice.do("import --undo --all")
 
 
 @pytest.mark.parametrize("is_declared", [True, False])

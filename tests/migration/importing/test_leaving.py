@@ -61,7 +61,7 @@ def test_written_values_mean_the_same_to_a_shell(user, project):
 def test_a_value_that_a_shell_would_misread_is_named(user):
     _import(user, {**PYTHON, ".env": ENV})
     user.do("set API_TOKEN", "it's $5")
-    assert "a shell would misread API_TOKEN," in _undo(user)
+    assert "a shell would misread API_TOKEN." in _undo(user)
     assert dotenv_values(user.directory / ".env")["API_TOKEN"] == "it's $5"
 
 

@@ -194,7 +194,7 @@ def test_a_deleted_line_gets_the_present_value_before_it_is_used(user):
 @pytest.mark.parametrize("typed", [OTHER, ""])
 def test_a_typed_value_stays_and_the_hidden_one_is_named(user, typed):
     _edit(user, "API_TOKEN", f"API_TOKEN={typed}\n")
-    expected = ".env keeps another value of API_TOKEN" if typed else "Stored, but not in any dotenv file: API_TOKEN."
+    expected = "No dotenv file has the stored value of API_TOKEN."
     assert expected in _leave(user)
     assert read(user, ".env") == f"PORT=3000\nAPI_TOKEN={typed}\nDB_PASSWORD={SECRET}2\n"
     assert _list_stored(user) == ["local.shop/api-token"]
@@ -203,7 +203,7 @@ def test_a_typed_value_stays_and_the_hidden_one_is_named(user, typed):
 def test_a_line_that_is_switched_off_does_not_get_an_old_value(user):
     _set(user, "API_TOKEN", OTHER)
     _edit(user, "API_TOKEN", "# # API_TOKEN=fw://local.shop/api-token\n")
-    assert "Stored, but not in any dotenv file: API_TOKEN." in _leave(user)
+    assert "No dotenv file has the stored value of API_TOKEN." in _leave(user)
     assert "API_TOKEN" not in _load(user)
     assert f"'{SECRET}'" not in read(user, ".env")
 

@@ -86,7 +86,7 @@ def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
     between = _read(shop)
     _fw(shop, "import")
     said = _fw(shop, "import", "--undo")
-    assert "Still only in the store: API_TOKEN, DB_PASSWORD. 1 other import remains." in said
+    assert "Still only in the store: API_TOKEN, DB_PASSWORD." in said
     assert "To restore the rest too: fw import --undo --all" in said
     assert (_read(shop), _run(shop, "API_TOKEN")) == (between, "made-up-token-1")
     assert "only in the store" not in _fw(shop, "import", "--undo").lower()
@@ -132,7 +132,7 @@ def test_what_was_changed_since_is_kept_and_named(shop: Path) -> None:
     _append(shop / "factorywager.toml", "# mine\n")
     said = _fw(shop, "import", "--undo")
     assert "API_TOKEN changed after the import: the file got the OLD value" in said
-    assert "Kept factorywager.toml, which was edited" in said
+    assert "Kept factorywager.toml, for anybody" in said
     assert (shop / ".env").read_text() == _ENV
     commands = [line.partition(": fw ")[2].split() for line in said.splitlines() if ": fw get" in line]
     assert [_fw(shop, *words).strip() for words in commands] == ["made-up-token-2", "made-up-other-1"]
@@ -198,7 +198,7 @@ def test_a_copy_leaves_the_original_alone(shop: Path, undo: tuple[str, ...]) -> 
     _fw(shop, "import")
     imported, copy = _read(shop), shutil.copytree(shop, shop.with_name("copy"))
     said = _fw(copy, *undo, status=3)
-    assert undo[0] == "migrate" or "belongs to another checkout" in said
+    assert undo[0] == "migrate" or "no record of an import of .env in this folder" in said
     _fw(copy, "import", "--undo", "--all")
     assert dotenv_values(copy / ".env")["API_TOKEN"] == "made-up-token-1"
     assert (_read(shop), _run(shop, "API_TOKEN")) == (imported, "made-up-token-1")

@@ -28,64 +28,61 @@ def label_step(service: str, step: MigrationStep) -> str:
 
 def warn_of_old_values(session: Session, conflicts: Mapping[str, Sequence[MigrationStep]]) -> None:
     """Compare the values of these steps, by service, with those that the team has had."""
-    replaced: list[str] = []
-    exposed: list[str] = []
-    for service, steps in conflicts.items():
-        with suppress(FactoryWagerError):  # a user who is no member cannot tell
-            if current.team_manifest(session) is not None:
-                values = {label_step(service, step): (step.name, step.value) for step in steps}
-                _compare_with_team(session, service, values, replaced, exposed)
-    if replaced:
-        session.output.warning(f"the team has replaced the imported value of {join_names(replaced)}")
-    if exposed:
-        session.output.warning(f"a removed member or an outsider knows the imported value of {join_names(exposed)}")
+    values = {
+        label_step(service, step): (Ref(service, step.name), step.value)
+        for service, steps in conflicts.items()
+        for step in steps
+    }
+    _warn_of_values(session, values, "the imported value of", "")
 
 
 def warn_of_old_lines(session: Session, files: Iterable[FileWithPlaceholders]) -> None:
     """Compare the values in these files, as an undo leaves them, with those that the team has had."""
     for file in files:
-        replaced: list[str] = []
-        exposed: list[str] = []
+        with suppress(FactoryWagerError):  # the file cannot be parsed
+            values = read_line_entries(file)
+            try:
+                _warn_of_values(session, values, "the value of", f" in {format_path(file.path)}")
+            finally:
+                for _, value in values.values():
+                    value.wipe()
+
+
+def _warn_of_values(session: Session, values: Mapping[str, tuple[Ref, Secret]], subject: str, place: str) -> None:
+    """Warn once of the replaced values, and once of the exposed ones.
+
+    Args:
+        values: by label, an entry and the value to compare.
+    """
+    by_service: dict[str, dict[str, tuple[Ref, Secret]]] = {}
+    for label, (ref, value) in values.items():
+        by_service.setdefault(ref.service, {})[label] = (ref, value)
+    replaced: list[str] = []
+    exposed: list[str] = []
+    for service, entries in by_service.items():
         with suppress(FactoryWagerError):  # a user who is no member cannot tell
             if current.team_manifest(session) is not None:
-                _compare_lines(session, file, replaced, exposed)
-        path = format_path(file.path)
-        if replaced:
-            session.output.warning(f"the team has replaced the value of {join_names(replaced)} in {path}")
-        if exposed:
-            session.output.warning(
-                f"a removed member or an outsider knows the value of {join_names(exposed)} in {path}"
-            )
-
-
-def _compare_lines(session: Session, file: FileWithPlaceholders, replaced: list[str], exposed: list[str]) -> None:
-    """Add a dotenv file's variables to ``replaced`` and ``exposed``."""
-    by_service: dict[str, dict[str, tuple[str, Secret]]] = {}
-    for name, (ref, value) in read_line_entries(file).items():
-        by_service.setdefault(ref.service, {})[name] = (ref.name, value)
-    for service, values in by_service.items():
-        _compare_with_team(session, service, values, replaced, exposed)
+                _compare_with_team(session, service, entries, replaced, exposed)
+    if replaced:
+        session.output.warning(f"the team has replaced {subject} {join_names(replaced)}{place}")
+    if exposed:
+        session.output.warning(f"a removed member or an outsider knows {subject} {join_names(exposed)}{place}")
 
 
 def _compare_with_team(
-    session: Session, service: str, entries: Mapping[str, tuple[str, Secret]], replaced: list[str], exposed: list[str]
+    session: Session, service: str, entries: Mapping[str, tuple[Ref, Secret]], replaced: list[str], exposed: list[str]
 ) -> None:
-    """Add labels to ``replaced`` and ``exposed``.
-
-    Args:
-        entries: by label, the name of an entry and the value to compare.
-    """
+    """Add the labels of one service's entries to ``replaced`` and ``exposed``."""
     from ...cli.secrets.team_changes import get_team_copy_updater
     from ...project.team.checkout import find_exposed_values, find_replaced_values
 
     updater = get_team_copy_updater(session)
-    copies = None if updater is None else updater.find_copies(service)
-    if updater is None or copies is None:
+    if updater is None or (copies := updater.find_copies(service)) is None:
         return
     values: dict[Ref, Secret] = {}
     labels: dict[Ref, str] = {}
-    for label, (name, value) in entries.items():
-        pair = copies.find_pair(Ref(service, name), in_team=updater.in_team)
+    for label, (ref, value) in entries.items():
+        pair = copies.find_pair(ref, in_team=updater.in_team)
         if pair is not None:
             values[pair.team] = value
             labels[pair.team] = label

@@ -20,13 +20,12 @@ from ...records.deletions import record_released
 from ...system.files.exchange import Permissions
 from ..checkout import Checkout, find_checkout
 from ..leaving.planning import LeavingPlanner
-from ..merging_edits import split_statements
 from ..undo_entries import DryRunState, UndoneItem
-from ..undo_files import find_remote_only_entries, read_files
-from ..write_back import find_line_entry
+from ..undo_files import read_files
 from .old_values import warn_of_old_lines
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
+from .undo_stored import list_stored_entries, report_remote_entries
 
 if TYPE_CHECKING:
     from ...cli.results import Result
@@ -148,13 +147,7 @@ def _list_entries(session: Session, checkout: Checkout) -> list[Ref]:
         for project in filter(None, map(checkout.projects.get, checkout.own_folders))
         for profile in project.profiles
     }
-    entries = []
-    for service in sorted(services - {session.settings.service}):  # all projects share that one
-        try:
-            entries += [Ref(service, info.name) for info in session.run(session.operations.list(service))]
-        except FactoryWagerError:  # a store that cannot list must not prevent the undoing
-            session.output.warning(f"could not check {service} for secrets that are only in the store")
-    return entries
+    return list_stored_entries(session, services)
 
 
 def _add_remaining(
@@ -177,35 +170,15 @@ def _add_remaining(
     outdated = find_outdated_copies(session, unlisted)
     report.add_store_only_entries([ref for ref in unlisted if ref not in outdated])
     contents = [planned.get(file.path, file.raw) for file in files if file.is_dotenv]
-    for store, refs in session.run(
-        find_remote_only_entries(session.operations, session.store, checkout, contents)
-    ).items():
-        report.add_store_only_entries([ref for ref in refs if ref not in planner.failed], store)
+    report_remote_entries(session, checkout, contents, report, excluded=planner.failed)
     unloaded = [
         os.path.join(folder, MANIFEST_NAME) for folder in checkout.own_folders if checkout.projects.get(folder) is None
     ]
     report.invalid_manifests = [path for path in unloaded if os.path.exists(path)]
-    report.read_failures = values.read_failures
-    report.outsider_failures = values.outsider_failures
-    report.hiding_files = _find_hiding_files(planner.writes)
     report.lost = planner.lost
     report.commented = planner.commented
     report.unshared = planner.unshared
-    if cleanup.keeps_manifests:
-        report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
-
-
-def _find_hiding_files(writes: Sequence[WriteBack]) -> dict[Ref, str]:
-    """Return by entry a dotenv file that will have a value for the entry's variable."""
-    paths: dict[Ref, str] = {}
-    for write in writes:
-        if write.file.project is None or not write.file.is_dotenv:
-            continue
-        manifest = write.file.project.manifest
-        lines = [each.line for each in split_statements(write.after) if each.line and each.has_value]
-        for name in (each.name for each in lines if each.text.strip("'\"")):
-            paths[find_line_entry(manifest, name)] = format_path(write.file.path)
-    return paths
+    report.manifests = checkout.own_folders
 
 
 def _make_private(write: WriteBack) -> WriteBack:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import re
-from typing import TYPE_CHECKING, Final
+import os
+from typing import TYPE_CHECKING
 
 from ...flow import Deadline
+from ...model.op_references import OP_REFERENCE
 from ...model.paths import format_path
 from ...system.git import is_committable, is_tracked
 from .. import drafts
@@ -14,8 +15,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...cli.session import Session
-
-_OP_REFERENCE: Final = re.compile(rb"""[^=]*=\s*["']?op://""")
 
 
 def warn_of_committable(session: Session, contents: Mapping[str, bytes]) -> list[str]:
@@ -39,7 +38,15 @@ def warn_of_committable(session: Session, contents: Mapping[str, bytes]) -> list
 
 
 def _gets_plaintext(path: str, content: bytes) -> bool:
-    """Whether a file gets new lines other than 1Password references, which are meant to be committed."""
+    """Whether a file gets a new line that may have a secret."""
     current = drafts.read(path) or b""
     new_lines = set(content.splitlines()) - set(current.splitlines())
-    return not all(_OP_REFERENCE.match(line) for line in new_lines)
+    return any(map(_may_have_secret, map(os.fsdecode, new_lines)))
+
+
+def _may_have_secret(line: str) -> bool:
+    """A 1Password reference is meant to be committed. A comment counts if it assigns a value."""
+    _, equals, value = line.partition("=")
+    if not equals:
+        return not line.startswith("#")
+    return OP_REFERENCE.match(value.lstrip(" \t\"'")) is None

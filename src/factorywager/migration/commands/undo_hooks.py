@@ -1,16 +1,15 @@
 """Turn off a project's Python start hook when an undo leaves it without an imported file, or removes its record.
 
 That also ends `fw allow --shell`, whose settings would override the restored files.
-The Node hook serves every checkout, so it stays on. `import --undo --all` names each hook that stays on.
+The Node hook serves every checkout, so it stays on.
 """
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ...errors import FactoryWagerError, NotFoundError
+from ...errors import FactoryWagerError
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path, get_current_directory, identify_path
 from ...project.start_hooks.checkouts import is_own_project
@@ -39,18 +38,12 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
     was_imported = _has_imported_file(root)
     was_set_up = _is_set_up(root)
     used_node_hook = was_set_up and is_node_hook_on() and has_node_package(project)
-    is_leaving = session.intent.is_leaving and not files
     # An earlier attempt or the user may have restored the last file.
-    is_leaving_root = is_leaving and project.directory == root and not session.has_named_service
+    is_leaving_root = (
+        session.intent.is_leaving and not files and project.directory == root and not session.has_named_service
+    )
     may_end_import = was_imported or is_leaving_root
-    try:
-        result = undo()
-    except NotFoundError:
-        if is_leaving:
-            with suppress(FactoryWagerError):
-                for note in _describe_python_hooks(root):
-                    session.output.note(note)
-        raise
+    result = undo()
     has_lost_record = was_set_up and not _is_set_up(root)  # the hook would report that at every start
     is_complete = result.failure is None and not result.status
     try:
@@ -63,28 +56,15 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
             if is_in_shell:
                 Trust().deny_shell(project)
                 notes.append("The shell hook no longer loads all of this project's variables.")
-        elif is_leaving and result.failure is None:
-            notes = _describe_python_hooks(root)
         else:
             return result
     except FactoryWagerError as error:
         session.output.warning(f"the Python hook is still on: {error.message}; run `fw integrate python --undo`")
         return result
     if used_node_hook and not session.dry_run:
-        effect = ", and will warn about the plaintext values here" if _is_set_up(root) else ""
-        notes.append(
-            f"The Node hook is still on{effect}. If no other project needs it, run `fw integrate node --undo`."
-        )
+        notes.append("The Node hook is still on. If no other project needs it, run `fw integrate node --undo`.")
     result.notes = [*result.notes, *notes]
     return result
-
-
-def _describe_python_hooks(root: str) -> list[str]:
-    return [
-        f"The Python hook is still on in {format_path(hook.environment)}. "
-        "To turn it off, run `fw integrate python --undo`."
-        for hook in list_python_hooks(root)
-    ]
 
 
 def _is_set_up(root: str) -> bool:

@@ -9,18 +9,17 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ...cli.terminal import progress as line
-from ...errors import FactoryWagerError, NotFoundError
+from ...errors import NotFoundError
 from ...model import Ref, Secret
 from ...model.paths import format_path, get_current_directory, identify_path
 from ...model.ref import variable_to_entry_name
-from ...project.migrated import file_records
 from ..checkout import Checkout, find_checkout
 from ..migrations import Migrator
 from ..moves import find_relocated_migrations, select_project_journals
 from ..placeholder_values import PlaceholderValues
 from ..runs import MigrationSelector, belongs_to_folder, list_known_paths
 from ..undo_entries import DryRunState
-from ..undo_files import LoaderFinder, filter_by_service, find_remote_only_entries, read_files
+from ..undo_files import LoaderFinder, filter_by_service, read_files
 from ..write_back import FileWithPlaceholders, find_outdated_lines
 from .old_values import warn_of_old_lines
 from .ownership import check_journals
@@ -29,6 +28,7 @@ from .undo_all import undo_all
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
 from .undo_scope import UndoOptions, UndoScope
+from .undo_stored import list_stored_entries, report_remote_entries
 
 if TYPE_CHECKING:
     from ...cli.results import Result
@@ -99,10 +99,7 @@ def _undo_latest(
     report.add_remaining(files, [], removed, absent, scope.list_others())
     report.add_store_only_entries(_find_store_only_entries(session, checkout, chosen, files, dry_run_state))
     contents = [file.raw for file in files if file.is_dotenv]
-    for store, refs in session.run(
-        find_remote_only_entries(session.operations, session.store, checkout, contents)
-    ).items():
-        report.add_store_only_entries(refs, store)
+    report_remote_entries(session, checkout, contents, report)
     imported = {identify_path(file.path) for journal, _ in report.undone for file in journal.items if file.path}
     restored = {path: raw for path, raw in dry_run_state.files.items() if path in imported and raw is not None}
     warn_of_committable(session, restored)
@@ -163,16 +160,8 @@ def _ask_or_fail(
         NotFoundError: none was picked.
     """
     if marked:
-        services = {place.ref.service for file in marked for mark in file.placeholders for place in mark.entries}
-        others = [
-            path
-            for journal in journals
-            if journal.items[0].service in services
-            for path in sorted(file_records.list_paths(journal))
-        ]
-        elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
         raise NotFoundError(
-            f"no record of an import of {format_path(marked[0].path)} in this folder{elsewhere}",
+            f"no record of an import of {format_path(marked[0].path)} in this folder",
             hint="run `fw import --undo --all` to write the stored values back into the file",
         )
     if options.files:
@@ -237,12 +226,5 @@ def _find_store_only_entries(
     entries = {variable_to_entry_name(name) for name in assigned} | assigned
     entries |= {one.entry for each in manifests for name, one in each.declarations.items() if name in assigned}
     services = {each.services[0] for each in manifests} | {ref.service for ref in listed}
-    found = []
-    for service in sorted(services - {session.settings.service}):  # all projects share that one
-        try:
-            infos = session.run(session.operations.list(service))
-        except FactoryWagerError:  # a store that cannot list must not prevent the undoing
-            session.output.warning(f"could not check {service} for secrets that are only in the store")
-            continue
-        found += [Ref(service, info.name) for info in infos if info.name not in entries]
+    found = [ref for ref in list_stored_entries(session, services) if ref.name not in entries]
     return [ref for ref in found if ref not in listed and ref not in dry_run_state.entries]
