@@ -23,7 +23,6 @@ from ..project.start_hooks.python_hooks import (
 from ..project.start_hooks.switches import is_node_hook_on
 from .hook_fit import (
     describe_overwritten_options,
-    describe_shell_readers,
     describe_unloadable,
     find_unloadable,
     list_app_folders,
@@ -48,7 +47,6 @@ def find_hook_warnings(resolver: Resolver, *, offline: bool) -> Flow[list[str]]:
             if is_node_hook_broken():
                 warnings.append("the Node hook calls a copy of fw that no longer exists; run `fw integrate node`")
             warnings += describe_overwritten_options(list_app_folders(project))
-        warnings += filter(None, [describe_shell_readers(project)])
         if not offline and (reasons := (yield from find_unloadable(resolver))):
             warnings.append(describe_unloadable(reasons, format_project_command(resolver, "run")))
     except FactoryWagerError as error:

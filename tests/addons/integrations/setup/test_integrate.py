@@ -205,7 +205,7 @@ def test_a_program_that_no_tool_would_find_is_named(place: Place) -> None:
     done = integrate(place, "git")
     assert "git-credential-factorywager is not in PATH" in done.err
     place.write("gitconfig", "[credential]\n\thelper = factorywager\n")
-    assert "yes, but its credential helper is not in PATH" in done_by(place, "--list")
+    assert "yes, but it does not work; run `fw doctor`" in done_by(place, "--list")
 
 
 def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:

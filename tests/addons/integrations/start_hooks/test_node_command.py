@@ -14,7 +14,7 @@ from .node_user import BOTH, REPORT, NodeUser, write_files
 
 pytestmark = pytest.mark.external
 
-_SUCCESS = "get its secrets without `fw run`"
+_SUCCESS = "get their secrets without `fw run`"
 
 
 @pytest.fixture

@@ -85,13 +85,9 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         outcome = session.run(integrations.undo(tool))
         for name, reason in outcome.omitted:
             session.output.warning(escape_text(f"cannot write {name} back: {reason}"))
-        for warning in outcome.warnings:
-            session.output.warning(escape_text(warning))
-        return _build_result(tool, options, outcome)
+        return _report_outcome(session, tool, options, outcome)
     outcome = session.run(integrations.integrate(tool, options.places))
-    result = _build_result(tool, options, outcome)
-    for warning in outcome.warnings:
-        session.output.warning(escape_text(warning))
+    result = _report_outcome(session, tool, options, outcome)
     default_choice = session.providers.select_store(Settings.current())
     if session.store_override is not None and session.store_override != default_choice.find_name(
         session.operations.terms()
@@ -111,9 +107,11 @@ def change_start_hook(
     change = (hook.remove_hook if options.undo else hook.install_hook)(session, options.places)
     notes = list(change.notes)
     if not options.undo:
-        _warn_of_shell_readers(session)
         update_start_hooks(session)  # the hooks of 1.6.0 do not work below this one
-        notes += [TESTS_NOTICE] if mentions_tests and change.files else []
+        if change.files:
+            notes += _describe_shell_readers(session)
+            notes += [TESTS_NOTICE] if mentions_tests else []
+    shown = () if os.isatty(STDOUT) and not options.dry_run else change.files  # the user never edits them
     return Result(
         lambda: {
             "tool": runtime,
@@ -125,7 +123,7 @@ def change_start_hook(
             "undone": options.undo,
             "dry_run": options.dry_run,
         },
-        text="\n".join(escape_text(line) for file in change.files for line in file) or None,
+        text="\n".join(escape_text(line) for file in shown for line in file) or None,
         note=notes,
     )
 
@@ -142,12 +140,13 @@ def update_start_hooks(session: Session) -> None:
             )
 
 
-def _warn_of_shell_readers(session: Session) -> None:
+def _describe_shell_readers(session: Session) -> list[str]:
     from ....migration.hook_fit import describe_shell_readers
 
     with suppress(FactoryWagerError):  # Node's hook needs no project
-        if warning := describe_shell_readers(current.project(session)):
-            session.output.warning(warning)
+        if caveat := describe_shell_readers(current.project(session)):
+            return [f"{caveat}."]
+    return []
 
 
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
@@ -176,7 +175,11 @@ def _find_checkout() -> str:
     return find_worktree_root(get_current_directory()) or get_current_directory()
 
 
-def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:
+def _report_outcome(
+    session: Session, tool: str, options: Options, outcome: IntegrationOutcome
+) -> Result[Integrated | list[Integrable]]:
+    for warning in outcome.warnings:
+        session.output.warning(escape_text(warning))
     files: list[IntegratedFile] = [
         {"path": each.path, "difference": each.difference(back=options.undo)} for each in outcome.files
     ]
@@ -189,9 +192,7 @@ def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> R
         notes = [f"{tool} is already set up."]
     elif options.undo:
         done = f"{options.past_or_would('restored', 'restore').capitalize()} the {tool} configuration"
-        notes = [
-            f"{done}{', without the credentials named above' if outcome.omitted else ''}. Secrets remain in the store."
-        ]
+        notes = [f"{done}. Secrets remain in the store."]
     elif tool in AGENTS:
         added = options.past_or_would("added", "add").capitalize()
         notes = [f"{added} the FactoryWager MCP server to this project's {tool} configuration."]
@@ -232,6 +233,7 @@ def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> R
 
 
 def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
+    from ....migration.hook_problems import describe_with_hint
     from ..setup.agents import check_server
     from ..setup.states import list_integration_states
 
@@ -249,7 +251,7 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
         try:
             session.run(check_server(os.environ))
         except FactoryWagerError as error:
-            session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
+            session.output.warning(describe_with_hint(error))
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
     found += [state for runtime in RUNTIMES for state in load_hook(runtime).list_states(session)]
     show = shorten_path if os.isatty(STDOUT) else str
@@ -262,8 +264,6 @@ def _describe_state(tool: str, integrated: bool, startable: bool) -> str:
         return "no"
     if startable:
         return "yes"
-    if tool in RUNTIMES:
-        return "yes, but the hook does not work; run `fw doctor`"
-    return (
-        "yes, but the MCP server does not start" if tool in AGENTS else "yes, but its credential helper is not in PATH"
-    )
+    if tool in AGENTS:
+        return "yes, but the MCP server does not start"
+    return "yes, but it does not work; run `fw doctor`"

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from ....cli.session import Session
 
 _ANSWER_SECONDS: Final = 30  # after which a program starts without its secrets
+_ALREADY_ON: Final = "The hook for Node is already installed."
 _REPAIR: Final = "run `fw integrate node`"
 # Scripts for `node -e`, which get the hook's path.
 _IS_PRELOADED: Final = "process.exitCode = require.cache[require.resolve(process.argv[1])]?.exports.loadSecrets ? 0 : 1"
@@ -60,8 +61,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     before = read_node_hook()
     files = [] if script == before else [(locate_node_hook(), f"+ the hook for Node, which calls {program}")]
     if session.dry_run:
-        result = "Would install the hook for Node." if files else "The hook for Node is already installed."
-        return HookChange(files, [result, *_list_missing_steps(session)])
+        return HookChange(files, ["Would install the hook for Node." if files else _ALREADY_ON])
     make_private_directory(start_hooks_directory())
     _write_hook(script)
     has_node = _is_node_working()
@@ -78,10 +78,9 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         steps.append("It is not tested, because `node` is not in PATH or does not start.")
     elif is_project and (failure := _run_node(_ASK)):
         steps.append(f"Programs here get no secrets yet ({failure}). Run `fw check` for details.")
-    result = "Installed the hook for Node." if files else "The hook for Node is already installed."
+    result = "Installed the hook for Node." if files else _ALREADY_ON
     if not steps:
-        where = "this checkout" if is_project else "a checkout that you have imported or set up"
-        steps.append(f"From the next prompt, Node programs in {where} get its secrets without `fw run`.")
+        steps.append("From the next prompt, Node programs in your checkouts get their secrets without `fw run`.")
         steps.append("Installers, `node -e` and the interactive prompt do not.")
     return HookChange(files, [result, *steps])
 
@@ -97,13 +96,12 @@ def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
     if not is_node_hook_on():
         return HookChange([], ["The hook for Node is not installed."])
     if not session.dry_run:
-        _write_hook("")
+        _write_hook("")  # without the file, Node fails in the terminals and editors that are still open
     return HookChange(
         [(locate_node_hook(), "- the hook for Node")],
         [
             f"{'Would turn' if session.dry_run else 'Turned'} off the hook for Node. "
             "A project that keeps its secrets in the store now needs `fw run`.",
-            "The empty file stays, because Node fails without it in terminals and editors that are still open.",
         ],
     )
 
