@@ -34,9 +34,8 @@ def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> No
     (imported.directory / ".env").unlink()
     (imported.directory / ".env.example").write_text("PORT=3000\nAPI_TOKEN=\n")
     said = imported("setup").err
-    assert "Copied .env.example to .env." in said
+    assert "Copied .env.example to .env; check its settings." in said
     assert said.endswith("\nNo required values are missing.\n")
-    assert imported("setup").err.startswith("Nothing to set up")
 
 
 def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine) -> None:
@@ -85,7 +84,7 @@ def test_setup_names_the_placeholders_that_it_copied(imported: CommandLine) -> N
     (imported.directory / ".env").unlink()
     example = "PORT=3000\nDEBUG=true\nCLIENT_ID={CLIENT_ID}\nHOST='<your-host>'\nAPI_TOKEN=changeme\n"
     (imported.directory / ".env.example").write_text(example)
-    assert "Check its settings, and replace the placeholder in CLIENT_ID, HOST." in imported("setup").err
+    assert "check its settings, and replace the placeholder in CLIENT_ID, HOST." in imported("setup").err
     assert "Check" not in imported("setup").err
 
 

@@ -44,7 +44,7 @@ READING = (
     Step("find", "web", "web-token"),
     Step("status", "", "no problems found"),
     Step("check", "", "no problems found"),
-    Step("setup", "", "Nothing to set up"),
+    Step("setup", "", "secrets have a value"),
     Step("explain", "NAME", "NAME comes from the vault"),
     Step("schema", "--values", '"NAME"'),
     Step("export", "--secrets --format dotenv", "NAME=VALUE"),

@@ -253,7 +253,6 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
     terminal = start("setup")
     terminal.expect("DB_PASSWORD (1 of 3): of the application's user\n")
     terminal.expect("Docs: https://docs.example/db\n")
-    terminal.expect("Will be stored as p/db-password (store: vault).\n")
     terminal.expect("Value for DB_PASSWORD: ")
     assert not terminal.echoes
     terminal.type("short\n")
@@ -264,15 +263,14 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
     terminal.type("typed-made-up\n")
     terminal.expect("Type it again: ")
     terminal.type("typed-made-up\n")
-    terminal.expect("Stored DB_PASSWORD.\n")
     terminal.expect("Value for PORT: ")
     terminal.type("8080\n")
-    terminal.expect("Generated a value and saved it to the vault (p/made)")
+    terminal.expect("Generated a value.")
     assert terminal.end() == 0
     assert "typed" not in terminal.screen
     assert project("get", "db-password", "--service", "p").out == b"typed-made-up\n"
     assert project("check").status == 0
-    assert "no required values are missing" in project("setup").err
+    assert project("setup").err == "No required values are missing.\n"
 
 
 def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLine) -> None:
@@ -319,7 +317,7 @@ def test_setup_takes_a_value_from_a_pipe(project: CommandLine) -> None:
 def test_a_dry_run_of_setup_says_where_values_would_go(project: CommandLine) -> None:
     done = project("setup", "--dry-run")
     assert done.status == 0
-    assert "Would be stored as p/port (store: vault)" in done.err
+    assert "PORT would be stored in the vault." in done.err
     assert project("list", "--all", "--json").out == b"[]\n"
 
 

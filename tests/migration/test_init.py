@@ -205,12 +205,12 @@ def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLin
     file = command.directory / "factorywager.toml"
     file.write_text(re.sub(r"(\[secrets\.(?:PORT|LEVEL)\]\n)", r'\1default = "80"\n', file.read_text()))
     (command.directory / ".env").unlink()  # as after a clone
-    assert command("setup").err == "Nothing to set up: no required values are missing.\n"
+    assert command("setup").err == "No required values are missing.\n"
 
 
 def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
-    assert "run `fw import` to move the secrets out of .env.\n" in command("init").err
+    assert "run `fw import .env` to move the secrets to the store.\n" in command("init").err
     done = command("run", "--", "true")
     assert "`fw import .env` to move the values" in done.err
     assert command("import", ".env").status == 0

@@ -42,6 +42,7 @@ _EXAMPLE_WORDS: Final = _words(
     "12345 123456 12345678 123456789 1234567890 abc123 abcdef hunter2 topsecret supersecret super_secret my_secret "
     "apikey api_key dev development local guest qwerty letmein"
 )
+_SETTING_WORDS: Final = _words("true false yes no on off none null *")
 
 
 def is_placeholder(text: str, *, example: bool = False) -> bool:
@@ -53,6 +54,11 @@ def is_placeholder(text: str, *, example: bool = False) -> bool:
     if len(text) > _MAX_LENGTH:
         return False
     return _PLACEHOLDER.fullmatch(text) is not None or (example and _is_example_value(text))
+
+
+def is_setting_placeholder(text: str) -> bool:
+    """Whether this is a placeholder even as the value of a setting, for which ``true`` and ``none`` are real."""
+    return is_placeholder(text) and text.lower() not in _SETTING_WORDS
 
 
 def _is_example_value(text: str) -> bool:

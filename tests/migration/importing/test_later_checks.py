@@ -178,10 +178,10 @@ def test_a_colleague_skips_a_key_and_her_app_runs(files, example, answer, tmp_pa
 
 def test_setup_names_a_new_key_of_the_example(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
-    assert "Nothing to set up" in user.fw("setup").err
+    assert ".env.example" not in user.fw("setup").err
     user.shell("echo MAIL_KEY= >> .env.example")
     said = user.fw("setup").err
-    assert (".env.example has MAIL_KEY" in said, "Nothing to set up" in said) == (True, False)
+    assert ".env.example has MAIL_KEY" in said
     assert json.loads(user.do("setup --json"))["example_only"] == ["MAIL_KEY"]
 
 

@@ -22,9 +22,9 @@ from ...cli.terminal.progress import make_scan_progress
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
 from ...model.paths import format_path, identify_path
-from ...model.plurals import join_first
+from ...model.plurals import format_count, join_first
 from ...model.settings import DEFAULT_SERVICE
-from ...model.shell import quote_argument
+from ...model.shell import join_arguments, quote_argument
 from ...project.dotenv.file_names import is_dotenv_name
 from ...project.manifest_file import ManifestChange
 from ...project.needs.discovery import discover_variables
@@ -52,7 +52,6 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     directory = identify_path(os.curdir)
     reject_existing_manifest(directory)
     draft = draft_manifest(session, options, directory, options.files)
-    parent_manifest = current.manifest(session)
     ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
@@ -60,11 +59,7 @@ def run(session: Session, options: Options) -> Result[Initialized]:
             f"projects can overwrite them. To give the project its own service, delete factorywager.toml, then run "
             f"`fw secret migrate --undo` and `fw import`"
         )
-    return _build_result(
-        draft,
-        options,
-        [] if parent_manifest is None else [*(parent_manifest.declarations.keys() - draft.declarations.keys())],
-    )
+    return _build_result(draft, options)
 
 
 def draft_manifest(
@@ -162,7 +157,7 @@ def _propose_service(session: Session, directory: str) -> str | None:
 
 def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) -> str:
     """A note about the manifest that was written."""
-    count = "1 variable" if len(draft.declarations) == 1 else f"{len(draft.declarations) or 'no'} variables"
+    count = format_count(len(draft.declarations), "variable")
     text = f"{'Would write' if options.dry_run else 'Wrote'} {format_path(draft.path)} with {count}."
     unshared = draft.local_settings
     if not unshared:
@@ -171,24 +166,18 @@ def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) ->
     return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
 
 
-def _build_result(draft: InitialManifest, options: Options, inherited: Sequence[str]) -> Result[Initialized]:
+def _build_result(draft: InitialManifest, options: Options) -> Result[Initialized]:
     rows = [
         (
             name,
             _format_type(keys.get("type")),
             _format_flag(keys, "secret"),
             _format_flag(keys, "required"),
-            _format_first_location(draft.places[name]),
+            join_first(draft.places[name], 1),
         )
         for name, keys in draft.declarations.items()
     ]
-    notes = [
-        describe_written_manifest(draft, options),
-        f"Secrets will be stored in the service {draft.service or draft.project}.",
-    ]
-    if inherited:
-        more = "1 more variable is" if len(inherited) == 1 else f"{len(inherited)} more variables are"
-        notes.append(f"{more} inherited from a parent manifest.")
+    notes = [describe_written_manifest(draft, options)]
     if not options.dry_run:
         notes += _advise_storing(draft.files)
     return Result(
@@ -217,10 +206,9 @@ def _build_result(draft: InitialManifest, options: Options, inherited: Sequence[
 def _advise_storing(files: Sequence[str]) -> list[str]:
     """The next steps, given the files that have secrets in plaintext."""
     dotenvs = [file for file in files if is_dotenv_name(os.path.basename(file))]
-    first = "`fw setup` to enter missing values and `fw check --code` to verify it"
+    first = "`fw setup` to enter the values"
     if dotenvs:
-        command = " ".join(["fw import", *(() if dotenvs == [".env"] else map(quote_argument, dotenvs))])
-        first = f"`{command}` to move the secrets out of {', '.join(dotenvs)}"
+        first = f"`fw import {join_arguments(dotenvs)}` to move the secrets to the store"
     others = (file for file in files if file not in dotenvs)
     return [
         f"Review the file, then run {first}.",
@@ -238,7 +226,3 @@ def _format_type(specification: Any) -> str:
 def _format_flag(keys: Any, key: str) -> str:
     answer = keys.get(key, True)
     return f"in {', '.join(answer)}" if isinstance(answer, list) else "yes" if answer else "no"
-
-
-def _format_first_location(places: Sequence[str]) -> str:
-    return places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"

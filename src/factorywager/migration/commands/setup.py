@@ -1,7 +1,7 @@
 """Prompt for the project's missing values and store them.
 
-Each prompt shows what the value is for and where it will be stored. Invalid values are rejected; press Enter to skip
-one. Variables with a `generate` rule are generated instead of prompted for.
+Each prompt shows what the value is for, and where it goes if that is not your own store. Invalid values are rejected;
+press Enter to skip one. Variables with a `generate` rule are generated instead of prompted for.
 
 With NAMES, prompts only for those variables, even if they are optional. Valid stored values are kept; use `fw set` to
 replace one. With a single name and no terminal, the value is read from standard input.
@@ -27,12 +27,14 @@ from ...cli.project import current
 from ...cli.results import Result
 from ...cli.secrets.declaration_rules import find_value_problem
 from ...cli.secrets.hints import format_entry_command
+from ...cli.secrets.labels import label_secret
 from ...cli.session import Session
 from ...cli.terminal.pasted_values import warn_of_pasted_extras
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path
+from ...model.ref import describe_store
 from ...model.settings import FORWARDED_STORE
 from ...operations import checked
 from ...project.hints import format_project_command
@@ -41,6 +43,7 @@ from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.requirement import describe_place
 from ...project.start_hooks.checkouts import is_in_own_checkout, plan_project_records
 from ...project.start_hooks.switches import is_node_hook_on
+from ...stores.provider import is_user_store
 from ...system.files.store_changes import mark_change
 
 if TYPE_CHECKING:
@@ -52,6 +55,7 @@ if TYPE_CHECKING:
     from .documents import SetUp
 
 _MAX_ATTEMPTS: Final = 3
+_SET_STATES: Final = ("resolved", "protected")
 _PASSWORD_NAME: Final = re.compile(r"(?i)(?:pass(?:word|wd|phrase|code)?|pwd|pin)(?:_|\Z)")  # people type these
 
 
@@ -86,19 +90,25 @@ def run(session: Session, options: Options) -> Result[SetUp]:
         "example_only": example_only,
         "dry_run": options.dry_run,
     }
+    if failure is None and not (options.dry_run and skipped):
+        session.output.note(_summarize(setups, options.names))  # before any question
     note: str | tuple[()] = ()
-    if skipped and failure is None and not (options.dry_run or options.optional or options.names):
-        note = f"Skipped {', '.join(skipped)}. Run `{format_project_command(resolver, 'setup')}` to enter values later."
-    elif not (skipped or stored or example_only) and failure is None:
-        is_edited = any(setup.has_edited_files for setup in setups)
-        note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
     if failure is None and not options.names:
         from .hook_offer import set_up_hooks
 
-        if note:
-            session.output.note(note)  # before any question
         note = set_up_hooks(session, resolver.project, is_first=is_first)
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
+
+
+def _summarize(setups: Sequence[_Setup], names: Sequence[str]) -> str:
+    if skipped := [name for setup in setups for name in setup.skipped]:
+        return f"Skipped {', '.join(skipped)}."
+    if names and setups[0].stored:
+        return f"Stored {', '.join(dict(setups[0].stored))}."
+    secrets = [has_value for setup in setups for has_value in setup.secrets.values()]
+    if len(secrets) > 1 and all(secrets) and not names:
+        return f"All {len(secrets)} secrets have a value."
+    return "No required values are missing."
 
 
 def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequence[str] | None = None) -> _Setup:
@@ -125,11 +135,13 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
     wipe_outcomes(outcomes)
     setup = _Setup(session, options, resolver, options.names or only)
-    setup.has_edited_files = has_copied
+    has_edited_files = has_copied
     for outcome in outcomes.values():
         if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
-    to_prompt = list(setup.select_missing((apply_dotenv_lines(resolver, outcomes) if has_files else outcomes).values()))
+    adjusted = apply_dotenv_lines(resolver, outcomes) if has_files else outcomes
+    to_prompt = list(setup.select_missing(adjusted.values()))
+    setup.secrets = {name: each.state in _SET_STATES for name, each in adjusted.items() if each.declaration.secret}
     advice = None
     if to_prompt:
         from .team_advice import suggest_team_file
@@ -144,28 +156,24 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         setup.ask_for_groups(outcomes)
         is_done = may_edit and not (advice and setup.skipped)  # otherwise, empty lines would hide the team's values
         if is_done and not options.names:
-            still_missing = [
-                each for each in to_prompt if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
+            blank = [
+                each.name
+                for each in to_prompt
+                if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
+                if _can_store(resolver, each.declaration)
             ]
-            add_blank_lines(
-                session,
-                resolver,
-                [each.name for each in still_missing if _can_store(resolver, each.declaration)],
-            )
+            add_blank_lines(session, resolver, blank)
     finally:
         if may_edit:
-            setup.has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
+            has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
     if is_done:
         mark_checkout_imported(session, resolver)
         report_placeholders(session, resolver, [name for name in outcomes if has_copied and name not in setup.skipped])
     _record_checkout(session, resolver, dry_run=options.dry_run)
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
-    if options.names and not setup.has_edited_files:
-        asked = {outcome.name for outcome in to_prompt}
-        setup.report_already_set(
-            [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
-        )
+    if options.names and not has_edited_files:
+        setup.report_already_set([each for each in adjusted.values() if each.state in _SET_STATES])
     return setup
 
 
@@ -196,7 +204,7 @@ class _Setup:
         stored: the variables that were stored, with their places.
         skipped: the variables that are still missing.
         example_only: the undeclared variables that only an example file has.
-        has_edited_files: whether a dotenv file was created or updated.
+        secrets: by variable, whether a secret has a value.
     """
 
     def __init__(self, session: Session, options: Options, resolver: Resolver, names: Sequence[str] | None) -> None:
@@ -207,7 +215,7 @@ class _Setup:
         self.stored: list[tuple[str, str]] = []
         self.skipped: list[str] = []
         self.example_only: list[str] = []
-        self.has_edited_files = False
+        self.secrets: dict[str, bool] = {}
 
     def select_missing(self, outcomes: Iterable[ValueOutcome]) -> Iterator[ValueOutcome]:
         """The values to ask for, in the order of the files."""
@@ -273,15 +281,10 @@ class _Setup:
         ref = self._session.run(
             destination.choose_replacement_ref(declaration) if exists else destination.choose_new_ref(declaration)
         )
-        place = f"{destination.name} ({destination.operations.name}: {ref})"
-        note(
-            f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "
-            f"{destination.operations.name})."
-        )
-        if self._options.dry_run:
-            self.skipped.append(outcome.name)
-            return
-        value = self._ask_for_value(declaration)
+        store, label = destination.operations.name, label_secret(self._session, ref)
+        if self._options.dry_run or label != outcome.name or not is_user_store(store):
+            note(f"  {label} {self._options.past_or_would('will be', 'be')} stored in {describe_store(store)}.")
+        value = None if self._options.dry_run else self._ask_for_value(declaration)
         if value is None:
             self.skipped.append(outcome.name)
             return
@@ -291,8 +294,11 @@ class _Setup:
             self._session.run(write(destination.operations, ref, value))
         finally:
             value.wipe()
-        self.stored.append((outcome.name, place))
-        note(f"  Stored {outcome.name}.")
+        self._add_stored(outcome.name, f"{destination.name} ({store}: {ref})")
+
+    def _add_stored(self, name: str, place: str) -> None:
+        self.stored.append((name, place))
+        self.secrets[name] = True
 
     def _generate(self, outcome: ValueOutcome) -> None:
         if self._options.dry_run:
@@ -301,11 +307,8 @@ class _Setup:
         generated = self._session.run(self._resolver.resolve_all([outcome.name], mint=True))
         wipe_outcomes(generated)
         self._resolver.require(generated)
-        place = generated[outcome.name].source or ""
-        self.stored.append((outcome.name, place))
-        self._session.output.note(
-            f"  Generated a value and saved it to {describe_place(place.removesuffix(', generated'))}."
-        )
+        self._add_stored(outcome.name, generated[outcome.name].source or "")
+        self._session.output.note("  Generated a value.")
 
     def _ask_for_value(self, declaration: Declaration) -> Secret | None:
         """A valid value; ``None`` if the user skipped it."""
@@ -353,8 +356,7 @@ class _Setup:
             self._resolver.require(outcomes, is_for_run=False)
         except FactoryWagerError as error:
             setup = format_project_command(self._resolver, "setup")
-            explain = format_project_command(self._resolver, "project explain", "NAME")
-            error.hint = f"run `{setup}` to try again, or `{explain}` to see where a variable is looked up"
+            error.hint = f"run `{setup}` to try again"
             return error
         return None
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...cli.project import current
 from ...cli.project.linking import link_variables
-from ...detection.placeholders import is_placeholder
+from ...detection.placeholders import is_setting_placeholder
 from ...flow import Deadline
 from ...model.paths import format_path
 from ...model.settings import is_behind_broker
+from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
 from ...project.dotenv.values import is_sample, list_used_variables
@@ -26,9 +27,6 @@ if TYPE_CHECKING:
     from ...project.dotenv.lines import DotenvLine
     from ...project.resolver import Resolver
 
-# These are placeholders for a secret, but real values for a setting.
-_SETTING_WORDS: Final = ("true", "false", "yes", "no", "on", "off", "none", "null", "*")
-
 
 def copy_examples(session: Session, resolver: Resolver) -> bool:
     """Create the missing dotenv files from their examples; returns whether there were any."""
@@ -37,9 +35,8 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
         for example, change in plan_copies(layout):
             change.write(dry_run=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
-            session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}.")
-            if not session.dry_run:
-                session.output.note(_advise_settings_check(layout.read_file(change.path), resolver))
+            advice = _advise_settings_check(layout.read_file(change.path), resolver)
+            session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}; {advice}.")
             has_copied = True
     del resolver.dotenv
     return has_copied
@@ -49,9 +46,7 @@ def _advise_settings_check(file: DotenvFile | None, resolver: Resolver) -> str:
     """Ask the user to check a new copy of an example, naming the settings that evidently need a value."""
     lines = () if file is None else file.lines.values()
     names = [line.name for line in lines if line.name not in resolver.manifest.declarations and _has_placeholder(line)]
-    return (
-        f"Check its settings, and replace the placeholder in {join_names(names)}." if names else "Check its settings."
-    )
+    return f"check its settings, and replace the placeholder in {join_names(names)}" if names else "check its settings"
 
 
 def report_placeholders(session: Session, resolver: Resolver, variables: Collection[str]) -> None:
@@ -67,8 +62,7 @@ def report_placeholders(session: Session, resolver: Resolver, variables: Collect
 
 
 def _has_placeholder(line: DotenvLine) -> bool:
-    text = line.text.strip("'\"`")
-    return is_placeholder(text) and text.lower() not in _SETTING_WORDS
+    return is_setting_placeholder(line.text.strip("'\"`"))
 
 
 def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
@@ -126,8 +120,9 @@ def mark_checkout_imported(session: Session, resolver: Resolver) -> None:
             if change is not None:
                 change.write()
     del resolver.dotenv
-    for line in session.run(find_hidden_values(resolver, resolver.dotenv.layout_by_variable)):
-        session.output.warning(line.warning)
+    hiding = session.run(find_hidden_values(resolver, resolver.dotenv.layout_by_variable))
+    for warning in group_warnings(line.warning for line in hiding):
+        session.output.warning(warning)
 
 
 def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[str]:
