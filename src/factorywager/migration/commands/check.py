@@ -32,8 +32,9 @@ from ...cli.terminal.progress import make_scan_progress
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path
-from ...model.plurals import format_count
+from ...model.plurals import format_count, join_first
 from ...model.ref import escape_text
+from ...project.dotenv.grouping import VariableWarning, group_warnings
 from ...project.hints import format_project_command
 from ...project.requirement import describe_problem, describe_search
 from ...project.start_hooks.python_hooks import find_unrecorded_environment
@@ -70,11 +71,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
     try:
         manifest = current.project(session).manifest
     except ArgumentValueError as error:
-        lines = (
-            "\n".join(escape_text(str(each)) for each in annotate_manifest_problems(str(error)))
-            if is_github_actions()
-            else ""
-        )
+        annotations = annotate_manifest_problems(str(error)) if is_github_actions() else ()
+        lines = "\n".join(escape_text(str(each)) for each in annotations)
         return Result(text=lines or None, failure=error)
     if branch := current.project(session).branch:
         session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
@@ -111,10 +109,10 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
         warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
     warnings += _check_start_hooks(session, offline=options.offline)
-    for warning in warnings:
+    for warning in group_warnings(warnings):
         session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
-    base = "" if usage is None else _find_manifest_directory(session)
+    base = format_path(current.project(session).directory)
     is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
     inherited = {} if outcomes is None or is_restricted else _find_inherited(session, _list_present(outcomes))
     report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing=differing, warnings=warnings)
@@ -156,8 +154,7 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
                 outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
                 member.require(outcomes, is_for_run=False)
                 if delivery_error := session.run(try_delivery(member, outcomes, warnings)):
-                    delivery_error.message = f"{format_path(member.project.directory)}: {delivery_error.message}"
-                    return count, delivery_error
+                    raise delivery_error
         except FactoryWagerError as error:
             folder = format_path(member.project.directory)
             error.message = f"{folder}: {error.message}"
@@ -192,17 +189,21 @@ def _find_inherited(session: Session, names: Sequence[str]) -> dict[str, str]:
 def _describe_inherited(inherited: Mapping[str, str]) -> Iterator[str]:
     for profile in dict.fromkeys(inherited.values()):
         names = [name for name, parent in inherited.items() if parent == profile]
-        yield f"Inherited from the profile {profile}: {_join_first_few(names)}."
+        yield f"Inherited from the profile {profile}: {join_first(names)}."
 
 
 def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
     """Warnings for required secrets that are empty, which is how GitHub passes one that does not exist."""
     return [
-        f"{name} is empty; check that your CI has this secret, or declare `min_length = 1` to make this an error"
+        VariableWarning(name, _describe_empty)
         for name, each in outcomes.items()
         if each.status == "resolved" and each.declaration.secret and each.declaration.required
         if each.value is not None and each.value.empty
     ]
+
+
+def _describe_empty(names: Sequence[str]) -> str:
+    return f"empty value for {join_first(names)}; check your CI's secrets, or declare `min_length = 1` to reject that"
 
 
 def _list_present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
@@ -271,11 +272,6 @@ def _advise_declaring(manifest: Manifest) -> str:
     return "run `fw project add NAME` to declare each variable"
 
 
-def _find_manifest_directory(session: Session) -> str:
-    """The directory of the nearest manifest, from the current one."""
-    return format_path(current.project(session).directory)
-
-
 class _CheckReport:
     """The findings of `check`, formatted as text, GitHub annotations or JSON.
 
@@ -323,7 +319,7 @@ class _CheckReport:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
             return f"{head}, {format_count(problems, 'problem')} found"
         warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
-        warnings += len(self._warnings)
+        warnings += len(group_warnings(self._warnings))
         found = format_count(warnings, "warning") if warnings else "no problems found"
         if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
             found += f" ({protected} protected, not checked)"
@@ -336,7 +332,7 @@ class _CheckReport:
             *self._groups,
             *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
             *(
-                f"{name} is used but not declared: {_join_first_few(places)}"
+                f"{name} is used but not declared: {join_first(places, 3)}"
                 for name, places in (self._undeclared or {}).items()
             ),
             *(f"{name} is declared but appears to be unused: {place}" for name, place in (self._unused or {}).items()),
@@ -360,7 +356,7 @@ class _CheckReport:
                 yield Annotation("error", place, f"{name} is used but not declared")
         for name, place in (self._unused or {}).items():
             yield Annotation("warning", place, f"{name} is declared but appears to be unused")
-        for warning in self._warnings:
+        for warning in group_warnings(self._warnings):
             yield Annotation("warning", None, warning)
 
     def document(self, inherited: Mapping[str, str]) -> Checked:
@@ -410,7 +406,3 @@ def _describe_source(outcome: ValueOutcome) -> str:
 def _format_locations(uses: Sequence[LocatedRead], base: str) -> list[str]:
     """The places of these reads, from the current directory."""
     return [os.path.normpath(f"{base}/{use.place}") for use in uses]
-
-
-def _join_first_few(places: Sequence[str]) -> str:
-    return ", ".join(places if len(places) < 5 else [*places[:3], f"and {len(places) - 3} more"])

@@ -161,7 +161,7 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     assert shop("status").err.splitlines() == [
         "shop: 1 secret, 1 missing.",
         "Missing: MISSING. Run `fw setup` to enter the values.",
-        "Not checked: plaintext copies, unused secrets, other services (see --verbose).",
+        "Not checked: plaintext copies, unused secrets, the rest of the store (see --verbose).",
     ]
     verbose = shop("status", "--verbose").err
     assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))

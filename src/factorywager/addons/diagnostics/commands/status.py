@@ -60,7 +60,7 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
     found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.build())
     attention_items, report = overview.needing_attention, overview.report
-    for warning in overview.warnings:
+    for warning in overview.causes:
         session.output.warning(warning)
     gaps = [] if report is None else describe_gaps(coverage(report))
     scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []

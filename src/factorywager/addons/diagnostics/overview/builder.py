@@ -20,7 +20,7 @@ from ....records.last_backup import find_last_backup
 from ....stores.provider import is_user_store
 from ...backup import local_backups
 from ..attention import find_unused
-from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
+from .overview import Overview, add_plaintext_copies
 
 if TYPE_CHECKING:
     from ....operations.leaks import Leak
@@ -355,14 +355,14 @@ class OverviewBuilder:
         save = not self.subject.operations.caller.rehearsing
         activity = yield from read_activity(self.subject.another, since.timestamp(), save=save)
         if activity is None:
-            self._add_unknown(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
+            self._add(unused_obstacle="run `fw audit on` to start tracking usage")
             return
         usage = count_usage(activity, self.overview.now)
         found = find_unused(self._list_own(), usage, since, reaches=activity.has_older_records)
         self._add(usage=usage, unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"
-            self._add_unknown(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
+            self._add(unused_obstacle=f"the audit log does not go back to {day}")
 
 
 def _describe_blocked_request(use: RuleUse, hints: HintBuilder) -> str:

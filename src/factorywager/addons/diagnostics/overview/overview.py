@@ -5,17 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....model import Info, Ref
 from ....model.ref import variable_to_entry_name
+from ....project.dotenv.grouping import group_warnings
 from ..attention import AttentionItem, AttentionReason, find_attention_items
 
 if TYPE_CHECKING:
     from ...scan.scan import ScanReport
     from .usage import EntryUsage
-
-UNUSED_NOT_CHECKED: Final = "unused secrets were not checked"  # starts an item of `unknown`
 
 
 class SecretOrigin(NamedTuple):
@@ -41,6 +40,7 @@ class OverviewFields(NamedTuple):
         option: what names the store in a command, if another one would serve without it: `` --store team``.
         is_everywhere: whether it is about every service.
         project: the project's name; empty outside of one.
+        service: the project's, without a profile.
         entries: those that it is about; in a project, also its secrets in other profiles, apps and sources.
         origins: of the entries that are not in the store.
         elsewhere: the number of entries of other services, as far as that is cheap to know.
@@ -63,6 +63,7 @@ class OverviewFields(NamedTuple):
         differing: entries with another value in the team file, each as a clause.
         usage: the reads of each entry, by the audit log.
         unused: entries that no program has read for long, each as a clause; ``None`` if that is not known.
+        unused_obstacle: why that is not known.
         is_searched: whether copies in plain text were searched for.
         report: of the search, if it was a part of this.
         unknown: what could not be found out, and why.
@@ -75,6 +76,7 @@ class OverviewFields(NamedTuple):
     option: str = ""
     is_everywhere: bool = False
     project: str = ""
+    service: str = ""
     entries: Sequence[Info] = ()
     origins: Mapping[Ref, SecretOrigin] = {}
     elsewhere: Mapping[str, int] = {}
@@ -97,6 +99,7 @@ class OverviewFields(NamedTuple):
     differing: Sequence[tuple[Ref, str]] = ()
     usage: Mapping[Ref, EntryUsage] = {}
     unused: Mapping[Ref, str] | None = None
+    unused_obstacle: str = ""
     is_searched: bool = False
     report: ScanReport | None = None
     unknown: Sequence[str] = ()
@@ -126,6 +129,11 @@ class Overview(OverviewFields):
         """The entries that need attention."""
         return [each for each in self.findings if each.why is not AttentionReason.FREE]
 
+    @cached_property
+    def causes(self) -> Sequence[str]:
+        """The warnings to show, one for each cause."""
+        return group_warnings(self.warnings)
+
     @property
     def has_problems(self) -> bool:
         """Whether a secret needs attention, is missing or could not be checked, or there is a warning."""
@@ -136,10 +144,12 @@ class Overview(OverviewFields):
         return self.variables.get(ref, ref.name)
 
     def get_label(self, ref: Ref) -> str:
-        """The same, with the service where the name alone could mean another secret."""
+        """The same, with the profile or service where the name alone could mean another secret."""
         if ref not in self.variables:
             return ref.name if ref.service in self.services[:1] else str(ref)
-        return self.variables[ref] if ref.service in self.services else f"{self.variables[ref]} ({ref.service})"
+        if ref.service in self.services:
+            return self.variables[ref]
+        return f"{self.variables[ref]} ({ref.service.removeprefix(f'{self.service}/')})"
 
     def get_argument(self, ref: Ref) -> str:
         """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""

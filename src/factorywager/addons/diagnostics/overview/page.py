@@ -85,9 +85,7 @@ class _Page:
         yield f"<h1>{self._render_name(title)}</h1>"
         yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._escape(format_summary(overview))}</p>'
         yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
-        yield from (
-            f"<p>{self._render_sentence(note)}</p>" for note in (*describe_missing(overview), *overview.warnings)
-        )
+        yield from (f"<p>{self._render_sentence(note)}</p>" for note in (*describe_missing(overview), *overview.causes))
         if attention_items:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
             yield from map(self._render_finding, attention_items)

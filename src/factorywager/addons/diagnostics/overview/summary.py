@@ -10,7 +10,7 @@ from ....model.plurals import format_count, join_first
 from ....model.ref import describe_store
 from ....project.location import get_current_directory, may_have_project
 from ..attention import AttentionReason
-from .overview import UNUSED_NOT_CHECKED, Overview
+from .overview import Overview
 
 _MAX_LISTED: Final = 3  # services or variables in a note
 _BACKUP_REMINDER_ENTRIES: Final = 10  # entries; fewer are soon made anew
@@ -24,9 +24,8 @@ def format_summary(overview: Overview) -> str:
     store = describe_store(overview.store).removeprefix("the ")
     where = store + (f" and {overview.project}" if overview.origins else "")
     if not overview.is_everywhere:
-        is_project = overview.project and len(overview.services) == 1
-        where = overview.project if is_project else " and ".join(overview.services)
-        where += f" (store: {overview.store})" if overview.option else ""
+        where = overview.project if overview.service in overview.services else " and ".join(overview.services)
+        where += f" in {describe_store(overview.store)}" if overview.option else ""
     gaps = ", but the scan was incomplete" if overview.report is not None and overview.report.has_gaps else ""
     return f"{where}: {format_count(len(overview.entries), 'secret')}, {describe_outcome(overview)}{gaps}."
 
@@ -37,7 +36,7 @@ def describe_outcome(overview: Overview) -> str:
     problems = {
         f"{attention_count} {'needs' if attention_count == 1 else 'need'} attention": attention_count,
         f"{len(overview.missing)} missing": overview.missing,
-        format_count(len(overview.warnings), "warning"): overview.warnings,
+        format_count(len(overview.causes), "warning"): overview.warnings,
         "some could not be checked": overview.failures,
     }
     return ", ".join(text for text, found in problems.items() if found) or "no problems found"
@@ -48,8 +47,7 @@ def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
     if verbose:
         lines = [*_describe_no_policy(overview), *_describe_other_services(overview), *list_unchecked(overview)]
     else:
-        failed = [each for each in overview.unknown if not each.startswith(UNUSED_NOT_CHECKED)]
-        lines = [*_list_unscanned(overview), *overview.failures, *failed, *_summarize_unchecked(overview)]
+        lines = [*_list_unscanned(overview), *overview.failures, *overview.unknown, *_summarize_unchecked(overview)]
     if overview.is_everywhere:
         lines.append(f"This covers only the store. Run `fw checkup{overview.option}` to find plaintext credentials.")
     return [*describe_missing(overview), *_describe_backup_state(overview), *lines]
@@ -66,7 +64,7 @@ def _summarize_unchecked(overview: Overview) -> list[str]:
     checks = {
         "plaintext copies": overview.is_searched,
         "unused secrets": overview.unused is not None,
-        "other services": not others,
+        "the rest of the store": not others,
     }
     skipped = [what for what, is_done in checks.items() if not is_done]
     return [f"Not checked: {', '.join(skipped)} (see --verbose)."] if skipped else []
@@ -82,7 +80,8 @@ def list_unchecked(overview: Overview) -> list[str]:
     unsearched = _list_unscanned(overview)
     if not overview.is_searched:
         unsearched = [f"plaintext copies were not checked: run `fw status .{overview.option}` to scan this directory"]
-    return [*unsearched, *overview.failures, *overview.unknown]
+    unused = [f"unused secrets were not checked: {overview.unused_obstacle}"] if overview.unused_obstacle else []
+    return [*unsearched, *overview.failures, *overview.unknown, *unused]
 
 
 def _describe_no_policy(overview: Overview) -> list[str]:

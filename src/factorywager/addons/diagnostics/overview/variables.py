@@ -50,6 +50,7 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
     manifest = inventory.resolvers[0].manifest
     return overview._replace(
         project=manifest.project,
+        service=manifest.service,
         entries=sorted(entries.values(), key=lambda info: order[info.service]),
         origins=origins,
         elsewhere=elsewhere,
