@@ -243,7 +243,9 @@ def test_unknown_keys_are_warnings_where_the_project_is_not_strict() -> None:
     assert [problem.is_warning for problem in problems] == [True]
 
 
-@pytest.mark.parametrize(("declared", "is_warning"), [('"new"', True), ('{ list = { of = "new" } }', True), ("1", False)])
+@pytest.mark.parametrize(
+    ("declared", "is_warning"), [('"new"', True), ('{ list = { of = "new" } }', True), ("1", False)]
+)
 def test_only_an_unknown_type_is_a_warning_there(declared: str, is_warning: bool) -> None:
     text = f'[project]\nname = "p"\nstrict = false\n[secrets]\nA = {{ type = {declared} }}\n'
     _, problems = _compiled(("f.toml", "project", text))
