@@ -17,6 +17,9 @@ _READY = (
     Goal("fw run with 50 secrets, with the daemon", "fw get", "library.ready_run_50", "library.ready_command", 1.5),
     Goal("fw run with 50 secrets, with the daemon", "mise x", "library.ready_run_50", "mise.process", 2.0),
     Goal("fw run with 200 secrets, with the daemon", "with 50", "library.ready_run_200", "library.ready_run_50", 2.0),
+    Goal(
+        "fw run, imported, with the daemon", "not imported", "library.ready_imported_run", "library.ready_run_50", 1.2
+    ),
     Goal("fw helper git, with the daemon", "fw get", "library.ready_git", "library.ready_command", 1.2),
     Goal("a prompt, nothing has changed", "", "library.ready_prompt_same", None, 2e6, "ns"),
     Goal("a prompt, in a project with 50 secrets", "direnv", "library.ready_prompt_enter", "direnv_enter", 1.0),

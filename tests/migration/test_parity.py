@@ -89,7 +89,7 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
         file.write("API_KEY=made-up-and-later\nOTHER=1\n")
     done = command("run", "--", "printenv", "API_KEY")
     assert done.out == b"kjhsdf87sdfkjh234\n"
-    assert ".env has a different value for API_KEY, which the command will not get; run `fw import`" in done.err
+    assert ".env has different values for API_KEY, which the command will not get; run `fw import" in done.err
     assert "made-up" not in done.err
     assert command("run", "--", "true").err == ""  # a script is told once
     refused = command("migrate", "--replace", "--declare")

@@ -16,8 +16,8 @@ NOTHING = "the command gets no secrets"
 @pytest.mark.parametrize(
     ("files", "helps"),
     [
-        ({}, "run `fw project init` to create a project"),
-        ({".env": "API_TOKEN=made-up\n"}, "run `fw import` to import the secrets"),
+        ({}, "or `fw project init`"),
+        ({".env": "API_TOKEN=made-up\n"}, "run `fw import` in the folder"),
         ({"factorywager.toml": '[project]\nname = "p"\n'}, "run `fw project add NAME` to declare one"),
         ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`fw check`"),
     ],
@@ -79,15 +79,3 @@ def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     assert "run `fw allow --shell`" in command("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
     assert command("allow").err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")
-
-
-@pytest.mark.external
-@pytest.mark.parametrize(("marker", "where"), [(None, "in notes"), ("package.json", "here")])
-def test_the_advised_import_finds_the_file_of_a_subfolder(command: CommandLine, marker: str | None, where: str) -> None:
-    (command.directory / "notes").mkdir()
-    (command.directory / "notes" / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
-    if marker:
-        (command.directory / marker).write_text("{}")
-    assert f"run `fw import` {where} to import" in command(*RUN).err
-    done = command.shell(f"cd {'.' if marker else 'notes'} && fw import --yes")
-    assert done.status == 0, done.err

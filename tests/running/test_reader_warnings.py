@@ -57,9 +57,9 @@ def test_secrets_that_a_script_has_missed_are_named(
     shop: Checkout, loader: str, caller: str, outer: str, named: list[str]
 ) -> None:
     commands = [b"\0sh", f" {outer}".replace(" ", "\0").encode()]
-    assert list_names(describe_script_readers(open_resolver(shop, loader, caller), commands)) == named
+    assert list_names(describe_script_readers(open_resolver(shop, loader, caller), lambda: commands)) == named
 
 
 def test_comment_that_an_outer_loader_has_skipped_is_not_named(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(DELIVERED_VARIABLE, "1")
-    assert list_names(describe_script_readers(open_resolver(shop, "shell", _READ), [])) == ["KEY"]
+    assert list_names(describe_script_readers(open_resolver(shop, "shell", _READ), list)) == ["KEY"]

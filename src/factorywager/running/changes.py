@@ -90,8 +90,11 @@ def print_changes(resources: RunResources, report: Callable[[RunPlan], None]) ->
         return EXIT_NOT_LOADED
     report(plan._replace(is_empty=False, advice=(), one_time_notices=[*plan.one_time_notices, *plan.advice]))
     own_command = os.fsencode("\0".join(plan.command_input.argv))  # only Linux shows those of the ancestors
-    commands = [own_command, *_read_ancestors(session.parent_pid, "cmdline")]
-    for warning in describe_script_readers(current.resolver(session), commands):
+
+    def read_commands() -> list[bytes]:
+        return [own_command, *_read_ancestors(session.parent_pid, "cmdline")]
+
+    for warning in describe_script_readers(current.resolver(session), read_commands):
         session.output.warning(warning)
     child = _build_environment(plan, describe_choice(manifest, session.settings))
     for name in _list_removed(child, manifest.service):
@@ -153,7 +156,7 @@ def _build_environment(plan: RunPlan, choice: str) -> dict[bytes, bytes]:
     expected = dict.fromkeys(declared.loader_values.keys() - child.keys(), (KIND_EXPECTED, "", choice, 1))
     child |= encode_delivery_record({**declared.loader_values, **child}, {**expected, **origins})
     secrets = [name for name, (kind, *_) in origins.items() if kind not in (KIND_SETTING, KIND_EXPECTED)]
-    inherited = child.get(LOADED.encode(), LOADED.encode()).split(b",")
+    inherited = map(os.fsencode, list_loaded({LOADED: LOADED, **os.environ}))
     child[LOADED.encode()] = b",".join(sorted({*secrets, *declared.loader_secrets, *inherited}))
     return child | _move_preload(os.fsdecode(child.get(b"NODE_OPTIONS", b"")))
 

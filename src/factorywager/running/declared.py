@@ -210,7 +210,7 @@ def resolve_declared(
 
 def _report_ignored_variables(resolver: Resolver, names: Iterable[str], show: Callable[[str], None] | None) -> None:
     """Say which of these secrets replace an empty variable that the caller may have set on purpose."""
-    if show is None or not any(resolver.environment.get(name) == "" for name in names):
+    if show is None or not any(resolver.dotenv.environment.get(name) == "" for name in names):
         return
     from .empty_variables import describe_ignored_variables
 

@@ -11,7 +11,7 @@ from ..project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environmen
 from ..project.start_hooks.switches import list_loaded
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from ..project.dotenv.layout import DotenvLayout
     from ..project.resolver import Resolver
@@ -35,24 +35,19 @@ def describe_ignored_variables(resolver: Resolver) -> Iterator[str]:
             )
 
 
-def describe_script_readers(resolver: Resolver, outer_commands: Sequence[bytes]) -> Iterator[str]:
+def describe_script_readers(resolver: Resolver, read_commands: Callable[[], Iterable[bytes]]) -> Iterator[str]:
     """Yield a warning for each folder whose files a Makefile or script may have read without the secrets.
 
     Args:
-        outer_commands: the command lines of the program and its ancestors, with a NUL before each word.
+        read_commands: returns the command lines of the program and its ancestors, with a NUL before each word.
     """
     environment = resolver.environment
     for layout in resolver.dotenv.layouts:
         script = name_script_reader(layout, environment)
-        if script is None or (script != MAKEFILE and _has_other_reader(environment, outer_commands)):
+        if script is None or (script != MAKEFILE and _has_other_reader(environment, read_commands())):
             continue
-        lacking = _list_empty(layout, environment) | _list_skipped(layout, environment)
-        if lacking:
-            shown = join_first(sorted(lacking))
-            yield (
-                f"if {script} has read the dotenv file, it got no {shown}, and what it built from that "
-                "is wrong; start it with `fw run`"
-            )
+        if lacking := _list_empty(layout, environment) | _list_skipped(layout, environment):
+            yield f"{script} did not get {join_first(sorted(lacking))}; start it with `fw run --`"
 
 
 def _list_empty(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:
@@ -69,7 +64,7 @@ def _list_skipped(layout: DotenvLayout, environment: Mapping[str, str]) -> set[s
     return {name for file in files for name, line in file.lines.items() if line.form == "comment"} - environment.keys()
 
 
-def _has_other_reader(environment: Mapping[str, str], outer_commands: Sequence[bytes]) -> bool:
+def _has_other_reader(environment: Mapping[str, str], outer_commands: Iterable[bytes]) -> bool:
     if any(name in environment for name in _READER_VARIABLES):
         return True
     return any(word in command for command in outer_commands for word in _READER_WORDS)

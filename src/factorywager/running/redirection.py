@@ -49,7 +49,7 @@ def _find_input(resolver: Resolver, output: os.stat_result) -> str | None:
 def _list_inputs(resolver: Resolver) -> Iterator[str]:
     yield from resolver.project.source_files
     for layout in resolver.dotenv.layouts:
-        yield from (file.path for file in layout.select_modes(resolver.manifest.profiles).imported)
+        yield from (file.path for file in layout.select_modes().imported)
     for member in resolver.open_members():
         with closing(member):
             yield from (file.path for file in member.dotenv.layouts[-1].imported)

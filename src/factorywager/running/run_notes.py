@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING, Final
 
 from ..cli.output import is_new_notice
 from ..errors import FactoryWagerError
-from ..model.home import user_home
-from ..model.paths import identify_path
 from ..model.settings import has_broker_address
 from ..project.dotenv.grouping import group_warnings
 from ..project.location import get_current_directory
@@ -27,52 +25,22 @@ def warn_of_no_values(output: Output, project: Project | None) -> None:
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
     A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.
     """
-    if project is not None and _awaits_first_secret(project):
+    if has_broker_address():  # the command inherits the placeholders
         return
-    text = _explain_no_values(project)
-    has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _DOTENV_FILES))
-    if (is_started_at_terminal() and not has_file) or _is_new_here(text):
-        (output.note if has_broker_address() else output.warning)(text)
-
-
-_APP_DOTENV_GLOBS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
-
-
-def _awaits_first_secret(project: Project) -> bool:
-    """Whether `import` has set the project or its apps up without secrets, so that nothing is missing."""
-    manifest = project.manifest
-    return bool(manifest.dotenvs or manifest.members) and not manifest.declarations
-
-
-def _explain_no_values(project: Project | None) -> str:
-    if has_broker_address():
-        return "already running under `fw agent run`, so the command inherits its placeholders"
-    consequence = "the command gets no secrets"
-    directory = get_current_directory() or "this directory"
-    if project is not None and project.manifest.declarations:
-        return (
-            f"none of the project's variables has a value in {directory}, so {consequence}; run `fw check` to see why"
+    if project is None:
+        text = "no factorywager.toml found, so the command gets no secrets; run `fw import` in the folder of your .env"
+        if any(map(os.path.isfile, _DOTENV_FILES)):
+            print_warnings(output, notices=[text])
+        else:
+            warn_once(output, f"{text}, or `fw project init` if you have none")
+    elif project.manifest.declarations:
+        warn_once(output, "no variable has a value, so the command gets no secrets; run `fw check` to see why")
+    elif not (project.manifest.dotenvs or project.manifest.members):  # else `import` has found no secret yet
+        warn_once(
+            output,
+            "factorywager.toml declares no variables, so the command gets no secrets; "
+            "run `fw project add NAME` to declare one",
         )
-    if project is not None:
-        return (
-            f"factorywager.toml declares no variables for {directory}, so {consequence}; "
-            "run `fw project add NAME` to declare one"
-        )
-    from glob import glob
-
-    file = next(filter(os.path.isfile, (".env", ".env.local")), None)
-    if file is not None:
-        advice = f"run `fw import` to import the secrets in {file}"
-    elif apps := [path for pattern in _APP_DOTENV_GLOBS for path in glob(pattern)]:
-        app = os.path.dirname(min(apps))
-        is_home = identify_path(os.curdir) == identify_path(user_home() or os.sep)
-        if not is_home and any(map(os.path.exists, (".git", "package.json"))):
-            advice = f"run `fw import` here to import the secrets of {app} and any other apps"
-        else:  # `import` searches the folders only in a project
-            advice = f"run `fw import` in {app} to import its secrets, then run your command there"
-    else:
-        advice = "run `fw project init` to create a project, then `fw project add NAME` to declare a secret"
-    return f"no factorywager.toml found in {directory}, so {consequence}; {advice}"
 
 
 def print_warnings(
@@ -127,12 +95,11 @@ def warn_of_overridden_values(output: Output, variables: Mapping[bytes, bytes]) 
         names = _find_differing(raw, file, maybe) if maybe else []
         if not names:
             continue
-        command = "fw import" if file == _DOTENV_FILES[0] else f"fw import {file}"
-        text = (
-            f"{file} has {'a different value' if len(names) == 1 else 'different values'} for {', '.join(names)}, "
-            f"which the command will not get; run `{command}` to update the store from the file"
+        warn_once(
+            output,
+            f"{file} has different values for {', '.join(names)}, which the command will not get; "
+            f"run `fw import {file}` to update the store from the file",
         )
-        warn_once(output, text)
 
 
 def _has_literal_value(raw: bytes, lines: Collection[bytes], name: bytes, value: bytes) -> bool:

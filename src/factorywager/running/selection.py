@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..model.paths import format_path
 from ..project.delivery import explain_withheld, list_deliverable
+from ..project.dotenv.grouping import VariableWarning
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -22,13 +23,17 @@ def collect_blanks(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> 
     return {name: "" for name in missing if dotenv.find_overriding_file(name) and dotenv.explain_absence(name)}
 
 
+def _describe_skipped(name: str, reason: str) -> VariableWarning:
+    return VariableWarning(name, lambda names: f"skipped {', '.join(names)}{reason}")
+
+
 class VariableSelection:
     """The result of ``--scope``, ``--only`` and ``--except``.
 
     Attributes:
         declared, settings: the selected variables of each kind.
         is_complete: whether neither ``--scope`` nor ``--only`` was given.
-        warnings: the reason for each variable of ``--only`` that the manifest withholds.
+        warnings: why the manifest withholds variables of ``--only``. A command may add its own.
 
     Raises:
         ArgumentValueError: there is no such scope or variable.
@@ -71,11 +76,11 @@ class VariableSelection:
         outcomes = yield from resolver.read_settings(self.settings, unlock=unlock, callers_first=callers_first)
         for name, each in outcomes.items():
             if not self._only and hidden & collect_dependencies(resolver.dotenv.settings[name], [name]):
-                warn(f"skipped {name}, which is built from an excluded variable")
+                warn(_describe_skipped(name, ", which is built from an excluded variable"))
             elif each.value is None and (unlock or not each.is_protected):
-                warn(f"skipped {name}: {each.problem}")
+                warn(_describe_skipped(name, f": {each.problem}"))
             elif not self._only and is_restricted(name) and not resolver.is_allowed():
-                warn(f"skipped {name}, which can make commands run other code; run `fw allow` to include it")
+                warn(_describe_skipped(name, ", which can make commands run other code; run `fw allow` to include it"))
             else:
                 found[name] = each
         return found

@@ -186,7 +186,7 @@ def test_a_secret_that_the_file_refers_to_is_required(shop: CommandLine) -> None
 def test_a_worktree_follows_the_lines_that_differ_from_the_example(shop: CommandLine) -> None:
     enter_worktree(shop)
     write(shop, {".env": EXAMPLE.replace("KEY=", "KEY=sk_test_dummy")})
-    assert "DATABASE_URL has only a sample in .env:1" in shop("run", "--", "true").err
+    assert "DATABASE_URL" not in shop("run", "--", "true").err
     assert export(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": "sk_test_dummy"}
 
 
@@ -229,7 +229,7 @@ def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLin
         assert shop("set", name, stdin=b"example").status == 0
     lines = f"# TOKEN=fw://com.example.blog/token\n# NODE_OPTIONS=fw://{service}/node-options\n"
     write(shop, {".env": read(shop, ".env") + lines})
-    assert "NODE_OPTIONS has a line" in shop("run", "--", "true").err
+    assert "NODE_OPTIONS is in the dotenv file" in shop("run", "--", "true").err
     assert run_env(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}
 
 

@@ -19,6 +19,7 @@ FILES = {".env": f"API_TOKEN={SECRET}\nDEBUG=1\n", ".env.production": f"API_TOKE
 COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 PRODUCTION = ("--profile", "production")
 SCRIPTS = {"dev": "npm run build && PORT=1 node a.js", "build": "vite build", "up": "docker compose up", "a": "./up.sh"}
+SCRIPTS |= {"b": "node a.js", "preb": "make", "c": "nodemon --exec make"}
 
 
 @pytest.mark.parametrize(
@@ -30,6 +31,8 @@ SCRIPTS = {"dev": "npm run build && PORT=1 node a.js", "build": "vite build", "u
         ("npm run dev", False),
         ("npm run up", True),
         ("npm run a", True),
+        ("npm run b", True),
+        ("npm run c", True),
         ("npm run unknown", True),
         ("python -m podman_compose up", True),
         ("make up", True),
@@ -52,13 +55,13 @@ def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> Non
     import_files(command, {**FILES, **COMPOSE, "app.py": "import dotenv\ndotenv.load_dotenv()\n"}, *FILES)
     done = command("run", *PRODUCTION, "--", "printenv", "DEBUG")
     assert (done.out, done.err) == (b"0\n", "")
-    assert "the profile's DEBUG" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
+    assert "takes DEBUG from .env" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
 
 
 def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err
-    assert ("DEBUG: dotenv_values reads only .env; read each" in warnings, "fw export" in warnings) == (True, False)
+    assert ("takes DEBUG from .env, not from production; read" in warnings, "fw export" in warnings) == (True, False)
 
 
 @pytest.mark.external
@@ -87,7 +90,7 @@ def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -
     assert "git" not in export("--secrets", "-o", "before")
     commit(command, ".gitignore", "tracked")
     assert "git does not ignore prod.env" in export("--secrets", "-o", "prod.env")
-    assert "git tracks tracked" in export("--secrets", "-o", "tracked")
+    assert "git does not ignore tracked" in export("--secrets", "-o", "tracked")
     assert "git" not in export("--secrets", "-o", ".env.out") + export("-o", "settings")
 
 

@@ -43,7 +43,7 @@ def test_the_options_of_run_decide_on_undeclared_names(
         ({".env": "KEY="}, "", "./app", {"KEY": ""}, None),
         ({".env": "KEY=", **TEST_FILE}, "", "pytest", {}, None),
         ({".env": "KEY= # disabled"}, "", "./app", {}, None),
-        ({".env": ""}, "", "./app", {}, "note: KEY has no value*`fw setup KEY`"),
+        ({".env": ""}, "", "./app", {}, "note: no value for KEY*`fw setup KEY`"),
         ({".env": ""}, "required = false", "./app", {}, None),
         ({".env": "KEY= # comment", **TEST_FILE}, "", "pytest", {}, None),
         ({".env": "KEY=${UNSET}"}, "", "./app", {}, None),
@@ -244,7 +244,7 @@ def test_a_value_of_the_profile_that_the_loader_overrides_is_named(
     files = {".env": "PORT=3000", ".env.production": "PORT=80"}
     shop.add(files, "python-dotenv-override", toml=PRODUCTION)
     delivered = shop.deliver(command, profiles="production", **options)
-    delivered.assert_messages("warning: *the profile's PORT: *prefers .env" if is_warned else None)
+    delivered.assert_messages("warning: *takes PORT from .env, not from production" if is_warned else None)
 
 
 # --- lines that keep a stored value from the program ---------------------------------------------
@@ -254,8 +254,8 @@ def test_a_value_of_the_profile_that_the_loader_overrides_is_named(
     ("text", "loaders", "message"),
     [
         ("KEY=\nKEY=dev # deleted", PYTHON, "note: KEY is empty in .env:3*`fw setup KEY`"),
-        ("KEY=dev # deleted", "dotenv-values", "note: .env has no reference to KEY*`fw setup KEY`"),
-        ("KEY=dev # comment", f"{PYTHON} turbo", "note: .env has no reference to KEY, so Turborepo*`fw import`"),
+        ("KEY=dev # deleted", "dotenv-values", "warning: dotenv_values does not get KEY from .env*`fw setup KEY`"),
+        ("KEY=dev # comment", f"{PYTHON} turbo", "warning: Turborepo does not get KEY from .env*`fw import`"),
     ],
 )
 def test_a_stored_value_that_does_not_reach_the_app_is_noted(
@@ -289,3 +289,34 @@ def test_an_address_in_the_file_stands_only_for_its_own_secret(shop: Checkout, a
     delivered = shop.deliver()
     assert delivered.variables.get("KEY") == ("dev" if is_own else None)
     delivered.assert_messages("advice: *put the # back" if is_own else "warning: KEY refers to another secret")
+
+
+@pytest.mark.parametrize(
+    ("loaders", "command", "reader"),
+    [
+        (f"{PYTHON} make shell compose-env-file", "python app.py", None),
+        (f"{PYTHON} make", "make test", "make"),
+        (f"{PYTHON} make", "./unknown", "make"),
+        (f"{PYTHON} make compose-env-file", "docker compose up", "Compose's env_file"),
+        ("dotenv-values make", "python app.py", "dotenv_values"),
+        ("python-dotenv-override make", "python app.py", "python-dotenv with override"),
+    ],
+)
+def test_a_copied_example_is_blamed_only_for_the_loaders_of_the_command(
+    shop: Checkout, loaders: str, command: str, reader: str | None
+) -> None:
+    shop.add({".env": "KEY=changeme"}, loaders, declare={"KEY": ""}, is_set_up=False)
+    shop.store("shop/key", "dev")
+    shop.deliver(command).assert_messages(reader and f"warning: {reader} does not get KEY from .env; run `fw setup`")
+
+
+@pytest.mark.parametrize(("line", "kind"), [("KEY=changeme", "warning"), ("KEY=dummy", "note")])
+def test_only_a_sample_that_the_user_has_typed_is_a_note(shop: Checkout, line: str, kind: str) -> None:
+    shop.add({".env": f"{line}\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
+    shop.deliver().assert_messages(f"{kind}: KEY is set in .env:3")
+
+
+@pytest.mark.parametrize(("keys", "message"), [("", "note: using the plaintext"), ("secret = false", None)])
+def test_a_variable_that_is_not_secret_may_stay_in_the_file(shop: Checkout, keys: str, message: str | None) -> None:
+    shop.add({".env": "KEY=Vx8Rm2Kq9TzLw4aa"}, PYTHON, declare={"KEY": keys})
+    shop.deliver().assert_messages(message)

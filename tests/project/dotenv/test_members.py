@@ -10,7 +10,7 @@ from .checkout import COMMENT, DJANGO, NODE, PRODUCTION, PYTHON, REFERENCE, TEST
 
 Files = dict[str, str]
 
-_DIFFERENT = "warning: KEY has different values in different apps; run `fw run` in {} to"
+_DIFFERENT = "warning: the apps have different values for KEY; run `fw run` in {} to"
 _SHARED = "warning: an app*may get the shared KEY; run `fw run` in {} to"
 
 

@@ -15,7 +15,7 @@ Files = dict[str, str]
 SETTING = {".env": "KEY=dev", ".env.production": "KEY=live"}
 OVERRIDE = "python-dotenv-override"
 PASSED = {"compose.yaml": "services:\n  app:\n    environment:\n      - KEY"}
-LOST = "warning: *the profile's KEY"
+LOST = "warning: * KEY[: ]"
 
 
 @pytest.mark.parametrize(
@@ -79,7 +79,7 @@ def test_an_entry_of_the_profile_that_may_not_arrive_is_named(
 ) -> None:
     shop.add(files, loaders, declare={"KEY": ""}, toml=PRODUCTION)
     shop.store(f"{service}/key", "li$ve")
-    messages = [each for each in shop.deliver("app", profiles="production").messages if "the profile's" in each]
+    messages = [each for each in shop.deliver("app", profiles="production").messages if each.startswith("warning")]
     assert [fnmatchcase(each, f"{message}*") for each in messages] == [True] * (message is not None)
 
 

@@ -68,14 +68,14 @@ def test_a_command_that_uses_another_value_does_not_get_the_secret(
     shop.add(files, loader)
     delivered = shop.deliver(command)
     assert "KEY" not in delivered.variables
-    delivered.assert_messages(f"warning: KEY is set in {winner},*`fw run --only KEY`")
+    delivered.assert_messages(f"warning: KEY is set in {winner}, so the stored value is not passed")
     assert shop.deliver(command, only=["KEY"]).variables["KEY"] == "dev"
 
 
 @pytest.mark.parametrize(
     ("files", "loader", "command", "message"),
     [
-        (COMMENT | TEST_FILE, DJANGO, "python", "note: KEY is also set in .env.test*`fw run --except KEY`"),
+        (COMMENT | TEST_FILE, DJANGO, "python", "note: KEY is also set in .env.test"),
         (COMMENT | TEST_FILE, PYTHON, "python", "advice: KEY is also set in .env.test*`fw import`"),
         (COMMENT | TEST_FILE, "", "./app", None),
         (COMMENT | TEST_DEFAULT, "", "./app", "note: KEY is also set in conftest.py"),
@@ -83,7 +83,7 @@ def test_a_command_that_uses_another_value_does_not_get_the_secret(
         ({".env": "KEY=dev # deleted"} | TEST_FILE, PYTHON, "python", "advice: KEY is also set in*`fw setup`"),
         ({".env": "KEY=team", ".env.local": "KEY=dev # comment"}, DJANGO, "python", None),
         ({".env": "KEY=dev # deleted", ".env.test": "KEY=test\nA= # disabled"}, "", "./app", None),
-        ({".env": "KEY=dev # uncommented"}, PYTHON, "python", "advice: .env:3 sets KEY*put the # back"),
+        ({".env": "KEY=dev # uncommented"}, PYTHON, "python", "advice: KEY is set to the text fw://*put the # back"),
     ],
 )
 def test_other_commands_get_the_secret_and_hear_of_the_other_value(
@@ -376,16 +376,13 @@ def test_a_developer_is_told_that_the_file_of_a_profile_is_missing(
     delivered.assert_messages(message)
 
 
-@pytest.mark.parametrize(
-    ("line", "message"),
-    [("KEY=changeme", "note: KEY has only a sample in .env:1*`fw run --except KEY`"), ("KEY=''", None)],
-)
-def test_a_new_worktree_is_told_that_its_sample_is_replaced(
-    shop: Checkout, tmp_path_factory: pytest.TempPathFactory, line: str, message: str | None
+@pytest.mark.parametrize("line", ["KEY=changeme", "KEY=''"])
+def test_a_new_worktree_silently_gets_the_stored_value_for_its_sample(
+    shop: Checkout, tmp_path_factory: pytest.TempPathFactory, line: str
 ) -> None:
     shop.add({".env": line}, declare={"KEY": ""}, is_set_up=False)
     shop.store("shop/key", "dev")
     _make_worktree(shop, tmp_path_factory.mktemp("main"))
     delivered = shop.deliver()
     assert delivered.variables == {"KEY": "dev"}
-    delivered.assert_messages(message)
+    delivered.assert_messages()

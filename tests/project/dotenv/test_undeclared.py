@@ -77,7 +77,7 @@ def test_an_undeclared_line_reaches_no_other_secret(
         shop.store(entry, "made-up")
     delivered = shop.deliver(**options)
     assert delivered.variables == {}
-    delivered.assert_messages("advice: *is not declared*`fw import`" if is_advised else None)
+    delivered.assert_messages("advice: *but not declared*`fw import`" if is_advised else None)
 
 
 def test_undeclared_lines_without_a_value_do_not_stop_the_others(shop: Checkout) -> None:
@@ -89,4 +89,4 @@ def test_undeclared_lines_without_a_value_do_not_stop_the_others(shop: Checkout)
         shop.store("shop/key", "dev")
         delivered = shop.deliver()
     assert delivered.variables == {".env:MISSING": "", "KEY": "dev"}
-    delivered.assert_messages("advice: LOCKED*could not be read", "warning: .env refers to MISSING")
+    delivered.assert_messages("advice: LOCKED*could not be read", "warning: MISSING is in .env, but not declared")

@@ -1,4 +1,7 @@
-"""The app gets the same values as its plaintext twin, or `fw` has named the variable and its advice works."""
+"""The app gets the same values as its plaintext twin, or `fw` has named the variable and its advice works.
+
+Conversely, a start that gives it those values prints nothing, except that it mentions a typed value once.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ import shlex
 from typing import NamedTuple
 
 from . import apps, files
-from .checkout import mentions
+from .checkout import mentions, parse_messages
 
 NOT_STARTED = "(the app did not start)"
 
@@ -53,16 +56,36 @@ class Comparison:
         self.findings = []
         self.remaining = []
         self.seen = {}
+        self._start_messages = []
 
     def judge(self):
         self.remaining = self._find_differences()
+        if not self.remaining and not self.ignored:
+            self._judge_silence()
         for difference in list(self.remaining):
-            if difference in self.remaining and difference not in self.checkout.known:
+            if difference in self.remaining and not self._is_known(difference):
                 self._judge_difference(difference)
         self.checkout.known.update(self.remaining)
 
     def has_started(self):
         return all(difference.seen != NOT_STARTED for difference in self.remaining)
+
+    def _is_known(self, difference):
+        """A profile's line that is switched off gives nothing under `fw`, and the line of `.env` once `fw` is gone."""
+        has_left = self.start is apps.start_without_fw
+        return difference in self.checkout.known or (has_left and difference._replace(seen=None) in self.checkout.known)
+
+    def _judge_silence(self):
+        if self.start not in (apps.start_with_run, apps.start_with_hook):
+            return
+        for message in self._start_messages:
+            is_typed = any(self._has_typed(name) for name in files.KEYS if mentions(message, name))
+            if not is_typed or message in self.checkout.mentioned:
+                self._report("needless", message)
+            self.checkout.mentioned.add(message)
+
+    def _has_typed(self, name):
+        return any(self.checkout.has_edited(environment, name) for environment in self.checkout.environments)
 
     def _judge_difference(self, difference):
         messages = self._find_messages(difference.name)
@@ -94,6 +117,7 @@ class Comparison:
     def _start_both(self):
         expected = self.checkout.start_twin(self.environment, self.variables)
         done = self.start(self.checkout, self.environment, self.inherited | self.variables)
+        self._start_messages = parse_messages(done.err)
         if done.status:
             named = [name for name in files.NAMES if mentions(done.err, name)]
             return [Difference(name, expected.get(name), NOT_STARTED) for name in named or ["everything"]]

@@ -40,7 +40,7 @@ def project(command: CommandLine) -> Path:
 def test_secrets_are_printed_only_where_they_are_asked_for(command: CommandLine, project: Path) -> None:
     done = command("export")
     assert (done.out, done.status) == (b"export HOST='localhost'\n", 0)
-    assert "skipped 1 secret; add --secrets to include it" in done.err
+    assert "skipped 1 secret; add --secrets to include secrets" in done.err
     done = command("export", "--secrets")
     assert done.out == b"export TOKEN='made up token'\nexport HOST='localhost'\n"
     assert done.err == ""

@@ -159,7 +159,7 @@ def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, 
         file.write('[secrets.UID]\nsecret = false\ndefault = "1"\ndeliver = "shell"\n')
     shown, errors = _run("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
     assert shown == [f"A={_VALUE} B=unset", str(os.getuid())]
-    assert errors.count("skipped UID because the shell reserves this name") == 1
+    assert errors.count("skipped UID (reserved by the shell)") == 1
 
 
 @pytest.mark.long

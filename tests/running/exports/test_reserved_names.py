@@ -74,7 +74,7 @@ def allowed(command: CommandLine) -> CommandLine:
 def test_a_script_goes_on_after_uid(shell: str, allowed: CommandLine) -> None:
     command = allowed
     done = command("export")
-    assert "skipped UID because the shell reserves this name; use `fw run` to set it" in done.err
+    assert "skipped UID (reserved by the shell); use `fw run` instead" in done.err
     assert "in zsh only: skipped USERNAME" in done.err
     unset = command("export", "--unset").out
     for script in (done.out, done.out + unset):
@@ -94,7 +94,7 @@ def test_github_gets_no_name_that_its_runner_refuses(allowed: CommandLine) -> No
     file = command.directory / "github_env"
     file.write_text("")
     done = command("export", "--format", "github", env={"GITHUB_ENV": str(file)})
-    assert "skipped NODE_OPTIONS because the GitHub Actions runner reserves this name" in done.err
+    assert "skipped NODE_OPTIONS (reserved by the GitHub Actions runner)" in done.err
     assert [line.partition("<<")[0] for line in file.read_text().splitlines() if "<<" in line] == [
         "UID", "USERNAME", "AFTER",
     ]  # fmt: skip

@@ -24,6 +24,7 @@
     delivery.py   the variables that a program gets
     member_variables.py  the plain variables that the apps of a monorepo can share
     line_reader.py  the stored values behind the lines of other profiles, files and apps
+    undeclared.py the stored values behind lines that the manifest does not declare
     dry_run.py    what `run` would warn of or reject, without a program
     preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman
 

@@ -8,24 +8,21 @@ from __future__ import annotations
 
 import os
 import re
-from collections import deque
 from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from ...model.plurals import join_first
-from ...model.shell import quote_argument
-from ...system.files.descriptor import is_link
-from .file_names import parse_mode
 from .forms import find_reference_obstacle, is_store_first
-from .modes import TEST, is_loaded_in, is_test_path
+from .modes import is_test_path
 from .source_files import (
     CODE_SUFFIXES,
     YAML_SUFFIXES,
     may_set_defaults,
     read_source,
     remove_comments,
-    should_search_folder,
+    walk_sources,
 )
 
 if TYPE_CHECKING:
@@ -62,6 +59,19 @@ _APPLIES_TABLE: Final = (
     r"environ\.setdefault\(\s*\w|(?:env|ENV)\[\w+\]\s*(?:\?\?|\|\|)=|,\s*(?:\.\.\.process\.env|\*\*os\.environ),?\s*\}"
 )
 _ROW: Final = r"""(?<![\w.])NAME["']?\s*(?::|=>?)\s*["'`]"""
+
+
+class SetterWarning(str):
+    """The text of a warning that a file sets some of the project's `variables` too."""
+
+    __slots__ = ("variables",)
+    variables: list[str]
+
+    def __new__(cls, path: str, variables: list[str], fix: str) -> SetterWarning:
+        fact = f"{format_path(path)} also sets {join_first(variables)}"
+        warning = super().__new__(cls, f"{fact}, and `fw run` may override that with the stored value; {fix}")
+        warning.variables = variables
+        return warning
 
 
 def applies_to_tests(path: str, directory: str) -> bool:
@@ -123,7 +133,7 @@ def find_files_with_defaults(folder: str, names: Collection[str], imported: Coll
     return sorted(set(_search_by_name(folder, names, imported).values()))
 
 
-def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[str]:
+def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[SetterWarning]:
     """A warning for each file whose value may lose to one of these secrets under `run`.  This walks the folder."""
     directory, loaders = layout.table.directory, layout.loaders
     lines = {name: line for name in names if (line := layout.find_base_line(name))}
@@ -144,32 +154,16 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[s
         for path in paths:
             if path not in map(layout.resolve_path, layout.table.hides):
                 found.setdefault(path, []).append(name)
-    return [_describe(layout, path, hidden, can_refer=can_refer) for path, hidden in found.items()]
-
-
-def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:
-    directory = layout.table.directory
-    text = f"{format_path(path)} also sets {join_first(names)}"
-    if can_refer:
-        return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
-    is_for_tests = (
-        applies_to_tests(path, directory) if may_set_defaults(path) else is_loaded_in(path, directory, {TEST})
-    )
-    is_mode_file = os.path.dirname(path) == directory and parse_mode(os.path.basename(path)) is not None
-    if is_mode_file and not is_for_tests and path not in (file.path for file in layout.imported):
-        command = f"fw import {quote_argument(format_path(path))}"
-        return f"{text}; `fw run` overrides that with the stored value until you run `{command}` and select its profile"
-    exception = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
-    return (
-        f"{text}; `fw run` overrides that with the stored value{exception}. To accept this, add the file to "
-        "`hides` under [dotenv] in factorywager.toml"
-    )
+    fix = "run `fw import` to prevent it"
+    if not can_refer:
+        fix = "to accept this, add the file to `hides` under [dotenv] in factorywager.toml"
+    return [SetterWarning(path, hidden, fix) for path, hidden in found.items()]
 
 
 def _search_by_name(folder: str, names: Collection[str], imported: Collection[str]) -> dict[str, str]:
     found: dict[str, str] = {}
     pending = set(names)
-    for path, _ in zip(_walk(folder), range(_MAX_FILES), strict=False):
+    for path in islice(_walk(folder), _MAX_FILES):
         if not pending:
             break
         text = "" if is_served_by_dotenv(path, imported) else read_source(path)
@@ -185,10 +179,5 @@ def _search_by_name(folder: str, names: Collection[str], imported: Collection[st
 
 def _walk(top: str) -> Iterator[str]:
     """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
-    pending = deque([top])
-    while pending:
-        folder, subfolders, files = next(os.walk(pending.popleft()), ("", [], []))
-        if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*subfolders, *files]):
-            yield from (os.path.join(folder, name) for name in sorted(files) if may_set_defaults(name))
-            paths = (os.path.join(folder, name) for name in sorted(subfolders) if should_search_folder(name))
-            pending += [path for path in paths if not is_link(path)]
+    for folder in walk_sources(top, limit=None):
+        yield from (os.path.join(folder.path, name) for name in filter(may_set_defaults, folder.files))

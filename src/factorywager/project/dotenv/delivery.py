@@ -34,21 +34,23 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError, FactoryWagerError
+from ...errors import ConflictError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path, identify_path
-from ...model.ref import variable_to_entry_name
-from ...model.reference import SCHEME, format_reference
+from ...model.plurals import join_first
 from ..outcome import ValueOutcome, ValueStatus
 from .forms import encode_value, find_reference_obstacle, list_needing_preload
+from .grouping import VariableWarning
 from .guards import lift_guards
-from .line_reader import LineReader, read_first
+from .line_reader import LineReader
 from .loaders import TOX, TURBO
 from .preload import add_preloads
+from .resolving import describe_absent
 from .routing import VariableRouter
+from .settings import describe_own_settings, expand_settings, is_left_to_loader, is_restricted
 from .values import read_caller_value
 
 if TYPE_CHECKING:
@@ -58,6 +60,8 @@ if TYPE_CHECKING:
     from .layout import DotenvFile, DotenvLayout
     from .lines import DotenvLine
     from .loaders import DotenvLoader
+
+_MISSING: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
 
 class DeliveryRequest(NamedTuple):
@@ -90,6 +94,17 @@ class DeliveryRequest(NamedTuple):
     includes_members: bool = True
     mention: Callable[[str], None] | None = None
     may_edit: bool = False
+
+    def is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
+        """Return whether the caller's value of a declared variable wins over the stored one."""
+        return self.callers_first and resolver.dotenv.read_caller_value(name) is not None
+
+    def has_caller_value(self, layout: DotenvLayout, name: str) -> bool:
+        """Return whether the caller's variables come first, and include a value for this name that is not stale.
+
+        Unlike `is_set_by_caller`, this check needs no declaration, and ignores whether the loaders prefer the file.
+        """
+        return self.callers_first and read_caller_value(layout, name, self.environment) is not None
 
 
 def make_name_filter(
@@ -138,7 +153,6 @@ class DotenvDelivery:
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         self._resolver = resolver
         self._request = request
-        self._mention = request.mention or (lambda _: None)
 
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
@@ -156,7 +170,7 @@ class DotenvDelivery:
             profiles=resolver.manifest.profiles,
             warn=request.warn,
             advise=request.advise,
-            mention=self._mention,
+            mention=request.mention or (lambda _: None),
         )
 
         # The delivery shares three collections with the reader, which adds to them as it reads.
@@ -210,29 +224,20 @@ class DotenvDelivery:
                 if fallback_file is not None:
                     continue
             outcomes_to_check[name] = self._make_optional_if_unused(outcome)
+        if self._request.mention is not None:
+            for warning in describe_absent(self._resolver, outcomes_to_check.values()):
+                self._request.mention(warning)
         return outcomes_to_check
 
     def _make_optional_if_unused(self, outcome: ValueOutcome) -> ValueOutcome:
         """Mark a missing variable as optional if the dotenv files show that the program ran without it."""
-        if outcome.status not in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL):
-            return outcome
         name = outcome.name
         dotenv = self._resolver.dotenv
-        reason = dotenv.explain_absence(name)
-        if reason is None:
+        if outcome.status not in _MISSING or dotenv.explain_absence(name) is None:
             return outcome
-
-        has_empty_line = dotenv.find_overriding_file(name) is not None
-        if has_empty_line:
+        if dotenv.find_overriding_file(name) is not None:
             self._empty_names.append(name)
             self._names_from_files.add(name)
-        else:
-            is_commented_out = dotenv.find_disabling_file(name) is not None
-            if not is_commented_out and self._resolver.manifest.requires(outcome.declaration):
-                from ..hints import format_project_command
-
-                setup_command = format_project_command(self._resolver, "setup", name)
-                self._mention(f"{name} has no value, and {reason}; run `{setup_command}` if your app needs it")
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     # --- step 2: the variables of the secrets -------------------------------------------------
@@ -265,7 +270,7 @@ class DotenvDelivery:
         for layout in resolver.dotenv.layouts:
             folder_values = {name: value for name, value in values.items() if layout_by_variable.get(name) is layout}
             yield from self._deliver_folder(resolver, layout, folder_values, plain)
-            caller_has_all = all(self._is_set_by_caller(resolver, name) for name in folder_values)
+            caller_has_all = all(self._request.is_set_by_caller(resolver, name) for name in folder_values)
             if not caller_has_all:
                 self.router.warn_if_files_missing(layout)
 
@@ -289,43 +294,25 @@ class DotenvDelivery:
         """Rewrite a secret's comment as a reference if another dotenv file has come to set the variable too."""
         if not self._request.may_edit:
             return
+        delivered = values.keys() & resolver.dotenv.layout_by_variable.keys()
         for layout in resolver.dotenv.layouts:
-            contested_names = []
-            for name in layout.table.variables:
-                is_delivered = name in values and name in resolver.dotenv.layout_by_variable
-                if is_delivered and self.router.needs_reference(layout, name, values[name]):
-                    contested_names.append(name)
-
-            # Plan all edits first: `reload` replaces the layout's file objects, which are compared by identity.
-            edits = []
-            for file in layout.imported:
-                names = [name for name in contested_names if layout.find_base_file(name) is file]
-                if names:
-                    edits.append((file, names))
-
-            for file, names in edits:
+            names = [name for name in layout.table.variables if name in delivered]
+            if contested := [name for name in names if self.router.needs_reference(layout, name, values[name])]:
                 from .relinking import relink_comments
 
-                was_rewritten = yield from relink_comments(layout, file, names)
-                if was_rewritten:
-                    self._request.warn(
-                        f"another dotenv file now sets {', '.join(names)}, so {format_path(file.path)} was "
-                        "updated to let your dotenv loader decide between them; a command that does not load it "
-                        f"needs `fw run --only {names[0]}`"
-                    )
-                layout.reload()
+                yield from relink_comments(layout, contested, self._request.warn)
 
     def _should_set_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Return whether the program gets one of the project's declared variables as a plain variable."""
         resolver = self._resolver
-        if name in self._request.requested or self._is_set_by_caller(resolver, name):
+        if name in self._request.requested or self._request.is_set_by_caller(resolver, name):
             return True
 
         # A comment that has lost its # still stands for the secret, but only if its fw:// address is that secret's.
         line = layout.find_line(name)
         if line is not None and line.is_uncommented_uri:
             own_entries = resolver.list_entries([name])
-            if not _select_entries_named_by(line, own_entries):
+            if not any(map(line.names_entry, own_entries)):
                 self._request.warn(
                     f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it"
                 )
@@ -341,18 +328,6 @@ class DotenvDelivery:
         return self.router.can_set_directly(
             layout, name, value, is_stored=is_stored, is_required=declaration.required, is_secret=declaration.secret
         )
-
-    def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
-        """Return whether the caller's value of a declared variable wins over the stored one."""
-        return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
-
-    def _has_caller_value(self, layout: DotenvLayout, name: str) -> bool:
-        """Return whether the caller's variables come first, and include a value for this name that is not stale.
-
-        Unlike `_is_set_by_caller`, this check needs no declaration, and ignores whether the loaders prefer the file.
-        """
-        request = self._request
-        return request.callers_first and read_caller_value(layout, name, request.environment) is not None
 
     # --- step 2, for one folder ---------------------------------------------------------------
 
@@ -370,8 +345,7 @@ class DotenvDelivery:
             self._tox_folders += [layout.table.directory, layout.search_root]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
 
-        undeclared_values = yield from self._deliver_undeclared(resolver, layout, plain)
-        known_values = {**values, **undeclared_values}
+        known_values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
 
         self.router.warn_of_op_references(layout, plain)
         yield from self._report_hidden_values(resolver, layout)
@@ -392,100 +366,36 @@ class DotenvDelivery:
     def _deliver_undeclared(
         self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
     ) -> Flow[dict[str, str]]:
-        """Return the secrets that have a line but no declaration, and add those to ``plain`` that belong there.
-
-        Such a secret was imported on another git branch: the untracked dotenv file has its line, and the manifest of
-        this branch does not know it.
-        """
+        """Return the secrets that have a line but no declaration, and add those to ``plain`` that belong there."""
         lines = resolver.dotenv.list_undeclared(layout)
         if not lines:
             return {}
-        declared_entries = set(resolver.list_entries(resolver.manifest.declarations))
+        from .undeclared import read_undeclared
+
+        values = yield from read_undeclared(resolver, layout, lines, self._request)
+        self._secrets_to_mask.extend(values.items())
         is_member = resolver is not self._resolver
-
-        values = {}
-        for line in lines:
-            name = line.name
-            is_reference = line.form == "reference"
-            has_caller_value = self._has_caller_value(layout, name)
-            if has_caller_value and not is_reference:
+        for name, value in values.items():
+            if self._request.has_caller_value(layout, name):
                 continue
-
-            # A line may reach only this project's entries, like a manifest without `fw allow`. It may not reach the
-            # entry of a declared variable, because that declaration may withhold the value.
-            entries = []
-            for service in resolver.manifest.services:
-                entries.append(Ref(service, variable_to_entry_name(name)))
-                entries.append(Ref(service, name))
-            entries = [entry for entry in entries if entry not in declared_entries]
-            if not is_reference:
-                entries = _select_entries_named_by(line, entries)
-            if not entries or not self._request.may_deliver(name):
-                continue
-
-            value = yield from self._read_undeclared(resolver, line, entries)
-            if value is None:
-                continue
-            values[name] = value
-
-            if has_caller_value:
-                continue
-            if is_member and _is_reference_enough(layout, line):
+            if is_member and _is_reference_enough(layout, layout.find_line(name)):
                 continue
             if self.router.can_set_directly(layout, name, value, is_stored=True):
                 plain[name] = value
-
-        self._secrets_to_mask.extend(values.items())
         return values
 
-    def _read_undeclared(self, resolver: Resolver, line: DotenvLine, entries: Sequence[Ref]) -> Flow[str | None]:
-        """Return the value of the first entry that exists, or tell the user how to fix the line and return ``None``.
-
-        Nothing is read for the shell hook, or for a restricted variable, which is one that decides what programs run.
-        """
-        from .settings import is_restricted
-
-        value = None
-        problem = f"{line.name} has a line in the dotenv file, but is not declared in the manifest"
-        if not self._request.is_hook and not is_restricted(line.name):
-            try:
-                value = yield from read_first(resolver.operations, entries)
-            except FactoryWagerError as error:
-                problem += f", and could not be read: {error.message}"
-        # `LineReader.read_lines` reports an undeclared reference later.
-        if value is None and line.form != "reference":
-            self._request.advise(f"{problem}; run `fw import` to declare it, or remove the line")
-        return value
-
     def _report_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
-        """Tell the user of stored values that the program does not get because of a line, or the lack of one.
-
-        A value can be newer than its line, for example after `git pull` has brought a teammate's secret.
-        """
-        unlinked_names = _list_unlinked_names(layout)
-        # A loader would fall back on the base file when a profile's line is commented out, but `fw` does not.
-        commented_out_names = []
-        for profile_file in layout.selected:
-            commented_out_names += [name for name in profile_file.disabled if layout.find_base_file(name)]
+        """Tell the user of stored values that the program does not get. A quick check spares most runs the full one."""
         if self._request.mention is None:
             return
-        if not unlinked_names and not commented_out_names:
-            return
-        from .hiding import describe_broken_uses, find_hidden_values
+        unlinked_names = _list_unlinked_names(layout)
+        # A loader would fall back on the base file when a profile's line is commented out, but `fw` does not.
+        disabled_names = [name for file in layout.selected for name in filter(layout.find_base_file, file.disabled)]
+        if unlinked_names or disabled_names:
+            from .hiding import report_hidden_values
 
-        def is_wanted(name: str) -> bool:
-            return self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
-
-        for name in unlinked_names:
-            warning = describe_broken_uses(layout, name)
-            if warning:
-                self._request.warn(warning)
-
-        argv = self._request.argv
-        lines = yield from find_hidden_values(resolver, filter(is_wanted, unlinked_names), ["sample", "unlinked"], argv)
-        lines += yield from find_hidden_values(resolver, filter(is_wanted, commented_out_names), ["disabled"])
-        for line in lines:
-            self._request.warn(line.warning)
+            yield from report_hidden_values(resolver, layout, self._request, unlinked_names, ["sample", "unlinked"])
+            yield from report_hidden_values(resolver, layout, self._request, disabled_names, ["disabled"])
 
     def _deliver_file(
         self,
@@ -516,7 +426,7 @@ class DotenvDelivery:
         # value, because some loaders prefer the file to the environment.
         lines_to_read = []
         for line in references:
-            if line.name not in file_values or self._is_set_by_caller(resolver, line.name):
+            if line.name not in file_values or self._request.is_set_by_caller(resolver, line.name):
                 lines_to_read.append(line)
         stored_values = yield from self._reader.read_lines(resolver, layout, file, lines_to_read)
         file_values.update(stored_values)
@@ -540,7 +450,7 @@ class DotenvDelivery:
 
         lines_to_read = []
         for line in comments:
-            if not layout.is_set_by_profile(line.name) and not self._is_set_by_caller(resolver, line.name):
+            if not layout.is_set_by_profile(line.name) and not self._request.is_set_by_caller(resolver, line.name):
                 lines_to_read.append(line)
         if lines_to_read and file.mode:
             self.modes.add(file.mode)
@@ -575,7 +485,7 @@ class DotenvDelivery:
         loaders = layout.loaders
         name = line.name
         reference_variable = line.text
-        has_caller_value = self._has_caller_value(layout, name)
+        has_caller_value = self._request.has_caller_value(layout, name)
 
         # Some loaders expand a $ in a plain variable. Only the reference's variable can be escaped against that.
         would_alter_plain = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
@@ -603,10 +513,9 @@ class DotenvDelivery:
 
         unsupported_loaders = [loader for loader in loaders_to_preload if not loader.preloadable]
         if unsupported_loaders and value:
-            request.warn(
-                f"{unsupported_loaders[0].title} cannot expand the reference for {name} in {format_path(file.path)}, "
-                "so it gets no value"
-            )
+            fact = f"{unsupported_loaders[0].title} cannot expand the reference for"
+            result = f"in {format_path(file.path)}, so it gets no value"
+            request.warn(VariableWarning(name, lambda names: f"{fact} {join_first(names)} {result}"))
 
         encoded_value = encode_value(loaders, value, preload=bool(loaders_to_preload))
         if encoded_value is None:
@@ -640,7 +549,7 @@ class DotenvDelivery:
         # The user's own choices hold for every member. Only the other plain variables may yield to a member's value.
         shared_values = {}
         for name, value in plain.items():
-            if name not in request.requested and not self._is_set_by_caller(self._resolver, name):
+            if name not in request.requested and not self._request.is_set_by_caller(self._resolver, name):
                 shared_values[name] = value
         member_variables = MemberVariables(self._resolver.project, request, shared_values)
 
@@ -686,7 +595,7 @@ class DotenvDelivery:
 
         plain: dict[str, str] = {}
         for name, value in values.items():
-            if self._is_set_by_caller(member, name):
+            if self._request.is_set_by_caller(member, name):
                 continue
             if name in self._request.requested:
                 plain[name] = value
@@ -713,37 +622,31 @@ class DotenvDelivery:
             kept: the caller's variables that win even if `DeliveryRequest.callers_first` is false.
         """
         kept = kept or {}
-        settings = self._choose_settings(secrets, kept)
+        settings = self._choose_settings(self._resolver.dotenv.settings, secrets, kept)
         if self._resolver.manifest.has_selected_profile:
             delivered = {**kept, **secrets, **self.variables, **settings}
             for layout in self._resolver.dotenv.layouts:
                 self._report_undelivered(layout, delivered, is_member=False)
         return settings
 
-    def _choose_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
-        """Return the settings that the program gets, with the variables in their values expanded."""
+    def _choose_settings(
+        self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str], kept: Mapping[str, str]
+    ) -> dict[str, str]:
+        """Return those of the settings that the program gets, with the variables in their values expanded."""
         request = self._request
-        dotenv = self._resolver.dotenv
-        files = chain.from_iterable(layout.files for layout in dotenv.layouts)
-        if not any(file.has_form("value") for file in files):
-            return {}
-        from .settings import describe_own_settings, expand_settings, is_left_to_loader, is_restricted
-
         # A dotenv file cannot configure `fw` itself, so the user is told of the lines that try to.
-        for advice in describe_own_settings(dotenv.settings, request.environment):
+        for advice in describe_own_settings(self._resolver.dotenv.settings, request.environment):
             request.advise(advice)
 
         caller_variables = request.environment if request.callers_first else kept
         layout_by_setting = {}
-        for name, layout in dotenv.settings.items():
+        for name, layout in candidates.items():
             if name in caller_variables or name in self.variables or is_restricted(name):
                 continue
-            if name in request.requested:
-                layout_by_setting[name] = layout
-                continue
-            if not self.router.allows_setting(layout, name):
-                continue
-            if not is_left_to_loader(layout, name, caller_variables, secrets):
+            if name in request.requested or (
+                self.router.allows_setting(layout, name)
+                and not is_left_to_loader(layout, name, caller_variables, secrets)
+            ):
                 layout_by_setting[name] = layout
         return expand_settings(layout_by_setting, caller_variables, secrets)
 
@@ -791,13 +694,6 @@ class DotenvDelivery:
         return secret_by_label
 
 
-def _select_entries_named_by(line: DotenvLine, entries: Sequence[Ref]) -> list[Ref]:
-    """Return the entries that match the line's ``fw://[PROVIDER@]SERVICE/NAME``, whatever its provider is."""
-    address = line.text.strip("'\"").removeprefix(SCHEME)
-    service_and_name = address.rpartition("@")[2]
-    return [entry for entry in entries if format_reference(entry) == SCHEME + service_and_name]
-
-
 def _is_reference_enough(layout: DotenvLayout, line: DotenvLine | None) -> bool:
     """Return whether the line is a reference that every loader expands, by itself or with a preload script.
 
@@ -809,10 +705,7 @@ def _is_reference_enough(layout: DotenvLayout, line: DotenvLine | None) -> bool:
 
 
 def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
-    """Return the declared variables whose line, or the lack of one, may keep a stored value from the program.
-
-    This quick check spares most runs the full one in `hiding`.
-    """
+    """Return the declared variables whose line, or the lack of one, may keep a stored value from the program."""
     has_turbo = TURBO in layout.table.loaders
     needs_references = has_turbo or any(loader.ignores_environment for loader in layout.loaders)
     names = []

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from ...model.plurals import join_first
+
 
 class VariableWarning(str):
     """The text of a warning about one variable, which `group_warnings` can merge with others of the same cause.
@@ -22,6 +24,16 @@ class VariableWarning(str):
         warning.variable = variable
         warning.describe = describe
         return warning
+
+
+def format_subject(names: Sequence[str]) -> str:
+    """Return the start of a sentence: ``A is``, or ``A, B are``."""
+    return f"{join_first(names)} {'is' if len(names) == 1 else 'are'}"
+
+
+def state_fact(variable: str, fact: str) -> VariableWarning:
+    """Return the warning "VARIABLE is FACT"."""
+    return VariableWarning(variable, lambda names: f"{format_subject(names)} {fact}")
 
 
 def group_warnings(warnings: Iterable[str]) -> list[str]:

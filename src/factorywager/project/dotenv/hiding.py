@@ -10,14 +10,15 @@ from ...model.paths import format_path
 from ...model.plurals import join_first
 from ..location import get_current_directory, is_within
 from .compose import list_involved_loaders
-from .grouping import VariableWarning
+from .grouping import VariableWarning, format_subject
 from .lines import index_lines
 from .loaders import TURBO
-from .values import is_sample, list_used_variables
+from .values import is_sample, list_example_values, list_used_variables
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..resolver import Resolver
+    from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
 
 HidingKind: TypeAlias = Literal["sample", "typed", "disabled", "unlinked"]
@@ -87,6 +88,37 @@ def describe_broken_uses(layout: DotenvLayout, variable: str) -> str | None:
     )
 
 
+def report_hidden_values(
+    resolver: Resolver,
+    layout: DotenvLayout,
+    request: DeliveryRequest,
+    names: Sequence[str],
+    kinds: Collection[HidingKind],
+) -> Flow[None]:
+    """Warn of the stored values that a program does not get because of a line, or the lack of one.
+
+    A value can be newer than its line, for example after `git pull` has brought a teammate's secret.
+    """
+    for name in names:
+        if warning := describe_broken_uses(layout, name):
+            request.warn(warning)
+    wanted = [name for name in names if request.may_deliver(name) and not request.is_set_by_caller(resolver, name)]
+    lines = yield from find_hidden_values(resolver, wanted, kinds, request.argv)
+    assert request.mention is not None
+    for line in lines:
+        show = request.mention if _is_users_choice(layout, line) else request.warn
+        show(line.warning)
+
+
+def _is_users_choice(layout: DotenvLayout, line: HidingLine) -> bool:
+    """Whether the user has typed a sample or an empty value into an imported file, and not copied the example's."""
+    from .linking import is_fresh
+
+    if line.kind != "sample" or is_fresh(line.file):
+        return False
+    return line.file.lines[line.variable].text.strip("'\"`") not in list_example_values(layout, line.variable)
+
+
 def _list_hiding_lines(
     resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None, argv: Sequence[str]
 ) -> list[HidingLine]:
@@ -108,7 +140,7 @@ def _find_local_override(layout: DotenvLayout, variable: str) -> DotenvFile | No
 def _describe_disabled(file: DotenvFile, variable: str) -> HidingLine:
     def describe(names: Sequence[str]) -> str:
         return (
-            f"{_state_fact(names, 'commented out', file)}, so `fw run` does not pass the stored value; "
+            f"{_locate(names, 'commented out', file)}, so `fw run` does not pass the stored value; "
             "remove one # to use it again"
         )
 
@@ -126,20 +158,20 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
     def describe(names: Sequence[str]) -> str:
         setup = _advise_command(resolver, layout, "setup", *names)
         if has_sample and is_editable:
-            fact = _state_fact(names, state if len(names) == 1 else "empty or samples", file)
+            fact = _locate(names, state if len(names) == 1 else "empty or samples", file)
             if is_inherited:
                 return f"{fact}, and the profile {file.mode} has no stored value of its own; {setup} to enter one"
             return f"{fact}, so `fw run` does not pass the stored value; {_advise_setup(resolver, layout, names)}"
         fix = "remove that line"
         if is_editable and any(loader.ignores_environment for loader in layout.loaders):
             fix += f" and {setup}"
-        return f"{_state_fact(names, state, file)}, so `fw run` does not pass the stored value; {fix} to use it"
+        return f"{_locate(names, state, file)}, so `fw run` does not pass the stored value; {fix} to use it"
 
     return HidingLine(variable, "sample" if has_sample else "typed", file, VariableWarning(variable, describe))
 
 
-def _state_fact(names: Sequence[str], state: str, file: DotenvFile) -> str:
-    return f"{join_first(names)} {'is' if len(names) == 1 else 'are'} {state} in {file.format_location(*names)}"
+def _locate(names: Sequence[str], state: str, file: DotenvFile) -> str:
+    return f"{format_subject(names)} {state} in {file.format_location(*names)}"
 
 
 def _find_missing_reference(
@@ -178,8 +210,8 @@ def _advise_setup(resolver: Resolver, layout: DotenvLayout, names: Sequence[str]
     """`setup` replaces every sample in a copy of the example, and elsewhere only those that it is given."""
     from .linking import is_fresh
 
-    is_copy = all(is_fresh(file) for file in layout.list_profile_files() or layout.imported)
-    return _advise_command(resolver, layout, "setup", *(() if is_copy else names))
+    is_copy = len(names) != 1 and all(map(is_fresh, layout.list_profile_files()))
+    return _advise_command(resolver, layout, "setup", *(names if layout.is_set_up and not is_copy else ()))
 
 
 def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str, *names: str) -> str:

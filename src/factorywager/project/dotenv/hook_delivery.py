@@ -10,6 +10,7 @@ import os
 from typing import TYPE_CHECKING
 
 from .delivery import DotenvDelivery
+from .grouping import state_fact
 from .settings import expand_settings, is_restricted
 from .values import list_used_variables, read_caller_value, unquote_template
 
@@ -37,22 +38,23 @@ class StartHookDelivery(DotenvDelivery):
             if len(candidates) == 1:
                 self.variables[name] = candidates.pop()
             else:
-                self._request.warn(f"{name} has different values in different apps; start the app in its own folder")
+                self._request.warn(state_fact(name, "different in different apps; start the app in its own folder"))
         self.unset = [name for name in self.unset if name not in self.variables]
 
-    def _choose_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
+    def _choose_settings(
+        self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str], kept: Mapping[str, str]
+    ) -> dict[str, str]:
         """Leave the settings to a Node or Python loader, which may read them again. It cannot select a profile."""
-        settings = super()._choose_settings(secrets, kept)
         left = {
             name: unquote_template(line.text) or ""
-            for name, layout in self._resolver.dotenv.settings.items()
+            for name, layout in candidates.items()
             if any(loader.runtime for loader in layout.loaders) and (line := layout.find_line(name))
         }
         self.loader_values |= {**left, **secrets}
-        if self._resolver.manifest.has_selected_profile:
-            return settings
-        # One that an outer `fw` has set would otherwise be removed.
-        return {name: text for name, text in settings.items() if name not in left or name in os.environ}
+        if not self._resolver.manifest.has_selected_profile:
+            # One that an outer `fw` has set would otherwise be removed.
+            candidates = {name: each for name, each in candidates.items() if name not in left or name in os.environ}
+        return super()._choose_settings(candidates, secrets, kept)
 
     def _set_reference(
         self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]

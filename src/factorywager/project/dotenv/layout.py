@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Final
@@ -12,7 +11,6 @@ from typing import TYPE_CHECKING, Final
 from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path, identify_path
-from ...system.files.descriptor import is_link
 from ...system.files.reading import decode_file_text, read_regular_file
 from ..location import is_within
 from ..manifest.compiled import DEFAULT_PROFILE
@@ -20,13 +18,13 @@ from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_name, is_example
 from .lines import DotenvLine, index_lines, list_disabled
 from .loaders import ANY_MODE, LOADERS, DotenvLoader
 from .source_files import (
-    MAX_ENTRIES,
     MAX_FOLDERS,
     MAX_SOURCE_FILES,
     YAML_SUFFIXES,
+    SourceFolder,
     may_set_defaults,
+    read_folder,
     read_source,
-    should_search_folder,
 )
 
 if TYPE_CHECKING:
@@ -105,8 +103,7 @@ class DotenvLayout:
         self.ignored: str | None = None  # the real path of a file that this process serves itself
         self.profiles: Sequence[str] = ()  # the selected ones, weakest first; set it before any other use
         self.entry_profiles: dict[str, str] = {}  # the strongest profile with an entry, once `inventory` has looked
-        self._sources: dict[str, str] = {}
-        self._defaults: dict[str, set[str]] = {}  # the variables that each of those files gives a default
+        self._defaults: dict[str, set[str]] = {}  # the variables that each file of code gives a default
         self._is_unread: dict[str, bool] = {}
 
     @cached_property
@@ -146,7 +143,9 @@ class DotenvLayout:
         """The example files beside the imported ones, such as ``.env.example``."""
         imported_paths = [self.resolve_path(file) for file in self.table.files]
         folders = dict.fromkeys(map(os.path.dirname, imported_paths))
-        paths = [path for folder in folders for path in _list_folder(folder)[0] if path not in imported_paths]
+        paths = [
+            path for folder in folders for path in _select_files(read_folder(folder)) if path not in imported_paths
+        ]
         paths = [path for path in paths if is_dotenv_name(os.path.basename(path)) and is_example(path)]
         return list(filter(None, map(self.read_file, paths)))
 
@@ -189,16 +188,11 @@ class DotenvLayout:
             vars(self).pop(name, None)
         self._is_unread.clear()
 
-    def select_modes(self, profiles: Sequence[str]) -> DotenvLayout:
-        """Return the layout in which the mode files of these profiles always count, and override the others."""
-        if not (modes := [each for each in reversed(profiles) if each != DEFAULT_PROFILE]):
-            return self
-        folders = self._own_folders
-        mode_files = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
-        mode_files.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
+    def select_modes(self, _profiles: Sequence[str] = ()) -> DotenvLayout:
+        """Return the layout in which the files of the selected profiles always count, and override the others."""
         layout = DotenvLayout(self.table, self.search_root)
-        layout.files, layout._nearby, layout._sources = self.files, self._nearby, self._sources
-        layout.imported = [*(file._replace(mode=None) for file in mode_files), *self.imported]
+        layout.files, layout._nearby = self.files, self._nearby
+        layout.imported = [*(file._replace(mode=None) for file in self.selected), *self.imported]
         return layout
 
     def list_profile_files(self) -> list[DotenvFile]:
@@ -303,11 +297,8 @@ class DotenvLayout:
         Args:
             in_tests: whether to read the tests nearby as well, which takes longer.
         """
-        paths = [*self._configuration, *(self._tests if in_tests else ())]
-        for path in paths:
-            if path not in self._sources:
-                self._sources[path] = read_source(path)
-        if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
+        sources = self._configuration | self._tests if in_tests else self._configuration
+        if not (paths := [path for path, text in sources.items() if name in text]):
             return []
         from .defaults import find_defaults, is_served_by_dotenv
 
@@ -315,14 +306,12 @@ class DotenvLayout:
         paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
         for path in paths:
             if path not in self._defaults:
-                self._defaults[path] = find_defaults(path, self.table.directory, self._sources[path])
+                self._defaults[path] = find_defaults(path, self.table.directory, sources[path])
         return [path for path in paths if name in self._defaults[path]]
 
     def read_yaml_files(self) -> list[str]:
         """The texts of the Compose files nearby, and of any other YAML files that the manifest lists."""
-        paths = [path for path in self._configuration if path.endswith(YAML_SUFFIXES)]
-        self._sources |= {path: read_source(path) for path in paths if path not in self._sources}
-        return [self._sources[path] for path in paths]
+        return [text for path, text in self._configuration.items() if path.endswith(YAML_SUFFIXES)]
 
     def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""
@@ -379,19 +368,22 @@ class DotenvLayout:
         return any(list_values(each) == list_values(file) for each in self.examples)
 
     @cached_property
-    def _configuration(self) -> list[str]:
+    def _configuration(self) -> dict[str, str]:
+        """The text of each file that every run searches for defaults, by path."""
         listed = [
             path for path in map(self.resolve_path, self.table.others) if not is_dotenv_name(os.path.basename(path))
         ]
         nearby = [path for path in self._nearby if os.path.basename(path).startswith(_CONFIG_PREFIXES)]
-        return [path for path in [*listed, *nearby[:MAX_SOURCE_FILES]] if is_within(path, self.search_root)]
+        paths = [*listed, *nearby[:MAX_SOURCE_FILES]]
+        return {path: read_source(path) for path in paths if is_within(path, self.search_root)}
 
     @cached_property
-    def _tests(self) -> list[str]:
+    def _tests(self) -> dict[str, str]:
         from .modes import is_test_path
 
         paths = (path for path in self._nearby if may_set_defaults(path) and is_within(path, self.table.directory))
-        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), MAX_SOURCE_FILES))
+        tests = (path for path in paths if is_test_path(path, self.table.directory))
+        return {path: read_source(path) for path in islice(tests, MAX_SOURCE_FILES)}
 
     @cached_property
     def _nearby(self) -> Sequence[str]:
@@ -423,29 +415,26 @@ class DotenvLayout:
     def _search(self) -> Iterator[str]:
         """The files in the table's folder, one level below it, above it, and wherever the manifest points."""
         directory = self.table.directory
-        files, subfolders = _list_folder(directory)
-        yield from files
+        own = read_folder(directory)
+        yield from _select_files(own)
         above = []
         while directory != self.search_root and is_within(directory, self.search_root):
             directory = os.path.dirname(directory)
             above.append(directory)
-        for folder in dict.fromkeys([*subfolders[:MAX_FOLDERS], *self._folders, *above]):
+        for folder in dict.fromkeys([*own.list_searched_folders()[:MAX_FOLDERS], *self._folders, *above]):
             if folder != self.table.directory:
-                yield from _list_folder(folder)[0]
+                yield from _select_files(read_folder(folder))
         yield from map(self.resolve_path, self.table.others)
 
 
-def _list_folder(folder: str) -> tuple[list[str], list[str]]:
-    """The dotenv files, configuration and tests in a folder, and the folders in it that may have more."""
-    files, folders, is_tests = [], [], _is_env_or_test_name(os.path.basename(folder).lower())
-    with suppress(OSError), os.scandir(folder) as entries:
-        for entry in islice(entries, MAX_ENTRIES):
-            if entry.is_dir(follow_symlinks=False):
-                if should_search_folder(entry.name) and not is_link(entry):
-                    folders.append(entry.path)
-            elif is_tests or entry.name.startswith(_CONFIG_PREFIXES) or _is_env_or_test_name(entry.name.lower()):
-                files.append(entry.path)
-    return sorted(files), sorted(folders)
+def _select_files(folder: SourceFolder) -> list[str]:
+    """The paths of the dotenv files, configuration and tests in a folder."""
+    is_tests = _is_env_or_test_name(os.path.basename(folder.path).lower())
+    return [
+        os.path.join(folder.path, name)
+        for name in folder.files
+        if is_tests or name.startswith(_CONFIG_PREFIXES) or _is_env_or_test_name(name.lower())
+    ]
 
 
 def _is_env_or_test_name(name: str) -> bool:

@@ -11,6 +11,7 @@ from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ..outcome import ValueStatus, reveal_and_wipe
 from ..ownership.guard import ServiceGuard
+from .grouping import state_fact
 from .lines import get_shadowed_entry_name
 
 if TYPE_CHECKING:
@@ -60,9 +61,8 @@ class LineReader:
             declared = source.manifest.declarations
             for line in lines:
                 if line.name not in declared:
-                    self._request.warn(
-                        f"{format_path(file.path)} refers to {line.name}, which is not declared in the manifest"
-                    )
+                    fact = f"in {format_path(file.path)}, but not declared in the manifest"
+                    self._request.warn(state_fact(line.name, fact))
             lines = [
                 each
                 for each in lines
@@ -132,7 +132,7 @@ class LineReader:
             from ..hints import format_project_command
 
             missing = [name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED]
-            setup = format_project_command(resolver, "setup", *(missing if len(missing) == 1 else ()))
+            setup = format_project_command(resolver, "setup", *missing)
             self._request.warn(f"no value for {', '.join(missing)}; run `{setup}`")
         finally:
             values = reveal_and_wipe(outcomes)

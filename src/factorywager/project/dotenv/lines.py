@@ -14,9 +14,13 @@ from __future__ import annotations
 
 import os
 import re
-from typing import Final, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 from ...model.named_tuple import NamedTuple
+from ...model.reference import SCHEME, format_reference
+
+if TYPE_CHECKING:
+    from ...model import Ref
 
 GUARD_VARIABLE: Final = "FW_RUN"
 GUARD: Final = f"${{{GUARD_VARIABLE}?start with fw run}}"
@@ -74,6 +78,11 @@ class DotenvLine(NamedTuple):
         if self.form == "reference":
             return self.text[:-9].endswith(self.name.upper() + _SHADOWED)
         return self.form == "comment" and self.text.endswith(_SHADOWED_ENTRY)
+
+    def names_entry(self, entry: Ref) -> bool:
+        """Whether its ``fw://[PROVIDER@]SERVICE/NAME`` is that of an entry, whatever the provider is."""
+        address = self.text.strip("'\"").removeprefix(SCHEME)
+        return format_reference(entry) == SCHEME + address.rpartition("@")[2]
 
 
 def index_lines(text: str) -> dict[str, DotenvLine]:

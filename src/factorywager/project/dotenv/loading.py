@@ -49,7 +49,7 @@ def load_variables(
     variables = {**_read_profile_settings(resolver, {} if override else environment, values), **delivery.variables}
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
-        for file in layout.select_modes(resolver.manifest.profiles).imported:
+        for file in layout.select_modes().imported:
             if file.mode is not None or not file.lines or not is_within(file.real_path, layout.search_root):
                 continue
             known = {**outer, **values, **variables}

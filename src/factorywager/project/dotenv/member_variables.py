@@ -9,10 +9,12 @@ and the user is told to run `fw run` in the app's folder.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...model.paths import format_path
+from ...model.plurals import join_first
+from .grouping import VariableWarning
 
 if TYPE_CHECKING:
     from ..project import Project
@@ -93,10 +95,7 @@ class MemberVariables:
             folders = list(value_by_folder)
             if has_root_value:
                 folders += [folder for folder in self._owners.get(name, ()) if folder not in value_by_folder]
-            self._request.warn(
-                f"{name} has different values in different apps; run `fw run` in {' or '.join(folders)} to use that "
-                "app's value"
-            )
+            self._request.warn(_describe_conflict(name, "the apps have different values for", folders))
         return services
 
     def _withdraw_root_values(self, plain: dict[str, str]) -> list[str]:
@@ -120,11 +119,14 @@ class MemberVariables:
                 withdrawn_names.append(name)
             elif name not in self._needed_values:
                 # `merge_into` has its own warning for a variable that a member needs.
-                self._request.warn(
-                    f"an app that starts from the root may get the shared {name}; run `fw run` in "
-                    f"{' or '.join(overridden_folders)} to use that app's own value"
-                )
+                fact = "an app that starts from the root may get the shared"
+                self._request.warn(_describe_conflict(name, fact, overridden_folders))
         return withdrawn_names
+
+
+def _describe_conflict(name: str, fact: str, folders: Sequence[str]) -> VariableWarning:
+    fix = f"run `fw run` in {' or '.join(folders)} to use that app's own value"
+    return VariableWarning(name, lambda names: f"{fact} {join_first(names)}; {fix}")
 
 
 def _is_overridden_by_root(member: Resolver, name: str, root_value: str, stored_value: str | None) -> bool:

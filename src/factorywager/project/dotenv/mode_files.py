@@ -8,22 +8,20 @@ from __future__ import annotations
 
 import os
 import re
-from collections import deque
 from collections.abc import Iterator
-from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from ...system.files.descriptor import is_link
 from ..location import is_within
 from .source_files import (
     MAX_ENTRIES,
     MAX_FOLDERS,
     MAX_SOURCE_FILES,
     may_set_defaults,
+    read_folder,
     read_source,
     remove_comments,
-    should_search_folder,
+    walk_sources,
 )
 
 _OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
@@ -70,32 +68,14 @@ def _is_likely(path: str, directory: str) -> bool:
 
 def _list_sources(directory: str, top: str) -> Iterator[str]:
     """The code, scripts and configuration in the folders above a folder, and then breadth-first below it."""
-    parent = directory
+    parent, above = directory, []
     while parent != top and is_within(parent, top):
         parent = os.path.dirname(parent)
-        yield from _list_folder(parent)[0]
-    pending = deque([directory])
-    for _ in range(MAX_FOLDERS):
-        if not pending:
-            break
-        files, folders = _list_folder(pending.popleft())
-        yield from files
-        pending += folders
-
-
-def _list_folder(folder: str) -> tuple[list[str], list[str]]:
-    files: list[str] = []
-    folders: list[str] = []
-    with suppress(OSError), os.scandir(folder) as entries:
-        for entry in islice(entries, MAX_ENTRIES):
-            if entry.name == "pyvenv.cfg":
-                return [], []
-            if entry.is_dir(follow_symlinks=False):
-                if should_search_folder(entry.name) and not is_link(entry):
-                    folders.append(entry.path)
-            elif _is_source(entry.name):
-                files.append(entry.path)
-    return sorted(files), sorted(folders)
+        above.append(read_folder(parent))
+    # Unlike the other searches, this one enters nested repositories and conda environments.
+    below = islice(walk_sources(directory, MAX_ENTRIES, marks=["pyvenv.cfg"]), MAX_FOLDERS)
+    for folder in (*above, *below):
+        yield from (os.path.join(folder.path, name) for name in filter(_is_source, folder.files))
 
 
 def _is_source(name: str) -> bool:

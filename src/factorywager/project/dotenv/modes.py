@@ -19,11 +19,12 @@ TEST: Final = "test"
 MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
 _ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
 _TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
-_TEST_PATTERN: Final = (
+# These two are compiled on import, because the daemon would otherwise do that again for each start.
+_TEST_PATTERN: Final = re.compile(
     r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
 )
 # A folder such as /tmp/test, or the shell's own `test`.
-_NOT_A_TEST: Final = r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s"
+_NOT_A_TEST: Final = re.compile(r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s")
 _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
 _NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
@@ -35,10 +36,10 @@ def find_modes(argv: Sequence[str], environment: Mapping[str, str], directory: s
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
-    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*short_words, *find_scripts(short_words, directory)])
+    text = " ".join(_NOT_A_TEST.sub(" ", each) for each in [*short_words, *find_scripts(short_words, directory)])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
-    if re.search(_TEST_PATTERN, text) or short_words[:2] == ["npm", "t"]:
+    if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     return normalize_modes(modes)
 
@@ -59,7 +60,7 @@ def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
 def is_test_path(path: str, directory: str) -> bool:
     """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
     words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", make_relative_path(path, directory)).lower())
-    return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TEST_PATTERN, word) for word in words)
+    return any(word in ("conftest", "playwright", "cypress") or _TEST_PATTERN.fullmatch(word) for word in words)
 
 
 def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:

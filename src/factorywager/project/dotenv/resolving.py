@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import cycle
 from typing import TYPE_CHECKING
 
 from ...model import Secret
+from ...model.plurals import join_first
 from ...model.reference import is_reference
 from ...system.repositories import find_worktree_root
 from ..location import get_current_directory
 from ..manifest.compiled import DEFAULT_PROFILE, Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .forms import is_store_first
+from .grouping import VariableWarning
 from .layout import DotenvFile, DotenvLayout
 from .values import (
     DotenvExpander,
@@ -41,6 +43,7 @@ class DotenvSources:
     Attributes:
         layouts: one for each table, from the repository's root down.
         template_inputs: the variables from which each stored template was built.
+        environment: the caller's variables.
         watched: the files of the apps below that a delivery was made from.
     """
 
@@ -48,7 +51,7 @@ class DotenvSources:
         manifest = project.manifest
         self._manifest = manifest
         self._declarations = manifest.declarations
-        self._environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
+        self.environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
         self._profiles = manifest.profiles
         self._has_profile = list(self._profiles) != [DEFAULT_PROFILE]
         top = find_worktree_root(project.root) or project.root
@@ -86,12 +89,12 @@ class DotenvSources:
     def read_caller_value(self, name: str) -> str | None:
         """The caller's value, if it wins over the stored one."""
         layout = self.layout_by_variable.get(name)
-        if layout is None or name not in self._environment:
+        if layout is None or name not in self.environment:
             return None
         line = layout.find_base_line(name)
         if is_store_first(layout.loaders) and line is not None and line.form == "comment":
             return None
-        return read_caller_value(layout, name, self._environment)
+        return read_caller_value(layout, name, self.environment)
 
     def select_caller_variables(self, environment: Mapping[str, str], *, callers_first: bool) -> Mapping[str, str]:
         """The caller's variables that count; a shell may still have values that an earlier `export` gave it."""
@@ -173,7 +176,7 @@ class DotenvSources:
             from .profiles import find_own_entries
 
             yield from find_own_entries(resolver, [each.variable for each in declarations])
-        is_decided = self._is_decided_by_line if files_first else self.replaces_inherited_entry
+        is_decided = self.is_decided_by_line if files_first else self.replaces_inherited_entry
         decided = [each for each in declarations if is_decided(each.variable)]
         unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
         return unset | self.resolve_from_caller(decided if files_first else ())
@@ -235,9 +238,9 @@ class DotenvSources:
     def is_stale(self, name: str) -> bool:
         """Whether the caller's variable only has what a shell made of the file without its secrets."""
         layout = self.layout_by_variable.get(name)
-        if layout is None or name not in self._environment or is_reference(self._environment[name]):
+        if layout is None or name not in self.environment or is_reference(self.environment[name]):
             return False
-        return read_caller_value(layout, name, self._environment) is None
+        return read_caller_value(layout, name, self.environment) is None
 
     def skip_stale(self, declaration: Declaration) -> Declaration:
         """The same declaration, without the source ``env`` if the caller's variable is stale."""
@@ -270,7 +273,7 @@ class DotenvSources:
             while pending := [name for name in self._list_parts(pending, known) if name not in known]:
                 extra |= yield from search(pending)
                 known |= extra
-            environment = self.select_caller_variables(self._environment, callers_first=callers_first)
+            environment = self.select_caller_variables(self.environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
             completed = {
                 name: self._find_unreadable_part(name, known)
@@ -282,7 +285,8 @@ class DotenvSources:
         finally:
             wipe_outcomes(extra)
 
-    def _is_decided_by_line(self, name: str) -> bool:
+    def is_decided_by_line(self, name: str) -> bool:
+        """Whether a line overrides a variable's stored value, or switches it off."""
         return bool(self.find_overriding_file(name) or self.find_disabling_file(name))
 
     def _list_active(self, layout: DotenvLayout) -> list[DotenvFile]:
@@ -351,6 +355,21 @@ class DotenvSources:
         if primary is None or not text:
             return outcome
         return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=primary.path)
+
+
+def describe_absent(resolver: Resolver, outcomes: Iterable[ValueOutcome]) -> Iterator[VariableWarning]:
+    """Yield a warning for each required secret that a program goes without, unless a line says that it should."""
+
+    def describe(names: Sequence[str]) -> str:
+        from ..hints import format_project_command
+
+        setup = format_project_command(resolver, "setup", *names)
+        return f"no value for {join_first(names)}; run `{setup}` if your app needs it"
+
+    for outcome in outcomes:
+        is_absent = outcome.status is ValueStatus.MISSING_OPTIONAL and resolver.manifest.requires(outcome.declaration)
+        if is_absent and not resolver.dotenv.is_decided_by_line(outcome.name):
+            yield VariableWarning(outcome.name, describe)
 
 
 def _is_typed(layout: DotenvLayout, above: DotenvLayout, name: str) -> bool:

@@ -12,7 +12,7 @@ from ...model.paths import format_path
 from ...model.plurals import join_first
 from .file_names import LOCAL_SUFFIX
 from .forms import choose_form, find_reference_obstacle, is_store_first
-from .grouping import VariableWarning
+from .grouping import VariableWarning, state_fact
 from .loaders import UNKNOWN
 from .values import collect_dependencies, has_1password_reference, is_sample, list_used_variables, unquote_template
 
@@ -109,10 +109,8 @@ class VariableRouter:
             is_contested = self._list_other_files(layout, name, primary) or self._list_setters(layout, name)
             return not (is_contested or self._is_skipped(layout, primary))
         if line.is_uncommented_uri:
-            self._advise(
-                f"{primary.format_location(name)} sets {name} to the text fw://…, "
-                "which a dotenv loader may take for the value; put the # back"
-            )
+            where = _format_path(primary)
+            self._advise(state_fact(name, f"set to the text fw://… in {where}, which a loader may use; put the # back"))
         elif line.form == "value" and not is_stored:
             if is_secret and (is_required or not _is_setting(layout, name, value)):
                 self._mention_plaintext(layout, primary, line, value)
@@ -128,19 +126,14 @@ class VariableRouter:
     def needs_reference(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Whether a variable's comment should be a reference, because another dotenv file has come to set it too."""
         primary = layout.find_base_file(name)
-        if (
-            primary is None
-            or primary.lines[name].form != "comment"
-            or primary.lines[name].is_shadowed
-            or not layout.loaders
-        ):
+        rivals = self._find_rivals(layout, name, primary)
+        if not rivals or not layout.loaders or primary is None:
             return False
-        competitors = [
-            file
-            for file in self._find_rivals(layout, name, primary)
-            if not (layout.may_override(file) or primary.overrides(file) or file in layout.selected)
-        ]
-        return bool(competitors) and find_reference_obstacle(layout.loaders, value, has_plain=False) is None
+        if primary.lines[name].form != "comment" or primary.lines[name].is_shadowed:
+            return False
+        if all(layout.may_override(file) or primary.overrides(file) or file in layout.selected for file in rivals):
+            return False
+        return find_reference_obstacle(layout.loaders, value, has_plain=False) is None
 
     def allows_setting(self, layout: DotenvLayout, name: str) -> bool:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
@@ -271,41 +264,40 @@ class VariableRouter:
         """Return whether to set a variable that no reference can deliver. No, if the command evidently uses another
         value.
         """
-        competitors = [
-            file for file in self._find_rivals(layout, name, primary) if primary is None or not primary.overrides(file)
-        ]
+        rivals = self._find_rivals(layout, name, primary)
+        setters = self._list_setters(layout, name)
+        if not rivals and not setters:
+            return True
+        competitors = [file for file in rivals if primary is None or not primary.overrides(file)]
         winners = [
             file.path
             for file in competitors
             if (primary and file.overrides(primary) and not layout.may_override(file)) or self.is_loaded(layout, file)
         ]
-        if primary is None:  # the line is gone from .env.local, and the committed .env has a default
+        if primary is None and layout.is_set_up:  # the line is gone from .env.local, and .env has a default
             base_paths = {layout.resolve_path(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
-            base = [
-                file for file in competitors if file.path in base_paths and file.mode is None and file.lines[name].text
-            ]
-            winners += [file.path for file in base if layout.is_set_up]
+            base = [file for file in competitors if file.path in base_paths and file.mode is None]
+            winners += [file.path for file in base if file.lines[name].text]
         if (setter := self._find_test_setter(layout, name)) and self._is_development(layout):
             winners.append(setter)
         if winners:
-            self._warn(
-                f"{name} is set in {format_path(winners[0])}, which takes precedence; use `fw run --only {name}` "
-                f"to pass the stored value instead"
-            )
+            self._warn(state_fact(name, f"set in {format_path(winners[0])}, so the stored value is not passed"))
             return False
-        paths = [*(file.path for file in competitors if layout.loaders), *self._list_setters(layout, name)]
+        paths = [*(file.path for file in competitors if layout.loaders), *setters]
         if paths := [path for path in paths if path not in map(layout.resolve_path, layout.table.hides)]:
-            text = f"{name} is also set in {format_path(paths[0])}, and this command gets the stored value"
-            if (
-                layout.loaders
-                and layout.is_set_up
-                and find_reference_obstacle(layout.loaders, "", has_plain=False) is None
-            ):
-                fix = "fw import" if primary is not None and primary.lines[name].refers_to_store else "fw setup"
-                self._advise(f"{text}; run `{fix}` to let your dotenv loader decide")
-            else:
-                self._mention(f"{text}; use `fw run --except {name}` for a command that needs the other one")
+            self._report_overridden(layout, name, paths[0])
         return True
+
+    def _report_overridden(self, layout: DotenvLayout, name: str, path: str) -> None:
+        """Say that the stored value wins over that of a file which the command may load."""
+        fact = f"also set in {format_path(path)}, and this command gets the stored value"
+        loaders = layout.loaders
+        if loaders and layout.is_set_up and find_reference_obstacle(loaders, "", has_plain=False) is None:
+            line = layout.find_line(name)
+            fix = "fw import" if line is not None and line.refers_to_store else "fw setup"
+            self._advise(state_fact(name, f"{fact}; run `{fix}` to let your dotenv loader decide"))
+        else:
+            self._mention(state_fact(name, fact))
 
     def _is_development(self, layout: DotenvLayout) -> bool:
         """Whether this is a developer's checkout.  A CI job has stored values in order to give them to its tests."""
@@ -364,18 +356,14 @@ def _advise_copy(path: str) -> str | None:
 
 def _is_setting(layout: DotenvLayout, name: str, value: str) -> bool:
     """Whether an import leaves an optional variable's line alone. Without the profile's file, the value must tell."""
-    if _is_moved_in_mode(layout, name):
+    mode_files = [file for file in layout.imported if file.mode is not None and name in file.lines]
+    if any(file.lines[name].refers_to_store for file in mode_files):
         return True
     if len(layout.imported) == len(layout.table.files):
         return False
     from ...formats.classification import find_suspicion
 
     return find_suspicion(name, value) is None
-
-
-def _is_moved_in_mode(layout: DotenvLayout, name: str) -> bool:
-    files = (file for file in layout.imported if file.mode is not None and name in file.lines)
-    return any(file.lines[name].refers_to_store for file in files)
 
 
 def _is_built(line: DotenvLine) -> bool:

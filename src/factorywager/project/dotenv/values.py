@@ -21,7 +21,7 @@ from .loaders import is_expanded_again
 if TYPE_CHECKING:
     from .lines import DotenvLine
 
-MAKEFILE: Final = "a Makefile"
+MAKEFILE: Final = "make"
 
 _PART: Final = r"(?<!\\)\$\{?([A-Za-z_][A-Za-z0-9_]*)"
 _SUBSTITUTION: Final = r"\$\{([A-Za-z_][A-Za-z0-9_]*)(?::-([^${}]*))?\}|\$([A-Za-z_][A-Za-z0-9_]*)|\$"
@@ -260,7 +260,7 @@ def overrides_stored_value(layout: DotenvLayout, line: DotenvLine) -> bool:
         return False
     if layout.is_set_up or not is_sample(layout, line):
         return True
-    examples = _list_example_values(layout, line.name)
+    examples = list_example_values(layout, line.name)
     return bool(examples) and line.text.strip("'\"`") not in ("", *examples)
 
 
@@ -271,8 +271,9 @@ def is_sample(layout: DotenvLayout, line: DotenvLine) -> bool:
     text = line.text.strip("'\"`")
     if not text or list_used_variables(text):
         return not text
-    return text in _list_example_values(layout, line.name) or is_placeholder(text)
+    return text in list_example_values(layout, line.name) or is_placeholder(text)
 
 
-def _list_example_values(layout: DotenvLayout, name: str) -> list[str]:
+def list_example_values(layout: DotenvLayout, name: str) -> list[str]:
+    """A variable's values in the example files, without their quotes."""
     return [file.lines[name].text.strip("'\"`") for file in layout.examples if name in file.lines]

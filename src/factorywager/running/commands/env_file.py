@@ -30,9 +30,6 @@ if TYPE_CHECKING:
 
     from ...system.supervision.named_pipe import NamedPipe
 
-_PIPE_LIMITS_NOTE = "python-decouple and Bun without --env-file ignore pipes; use --link for them"
-if not hasattr(os, "memfd_create"):  # which --link needs
-    _PIPE_LIMITS_NOTE = "python-decouple and Bun without --env-file ignore pipes; start them with `fw run`"
 _FORMATS = ("dotenv", "dotenv-expand")
 
 
@@ -164,8 +161,7 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
 
 
 def _print_serving_note(session: Session, options: Options, snapshot: _Snapshot) -> None:
-    message = f"Serving {options.path}; press Ctrl-C to stop"
-    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.warnings]) + ".")
+    session.output.note("; ".join([f"Serving {options.path}; press Ctrl-C to stop", *snapshot.warnings]) + ".")
     if not snapshot.text:
         from .export import explain_empty_export
 

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection, Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -32,8 +32,8 @@ from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...model.msys import build_msys_exclusions
+from ...model.plurals import format_count
 from ...project.delivery_record import EXTENDED_VARIABLES, STEP_PREFIX, describe_step
-from ...project.dotenv.grouping import group_warnings
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import reveal_and_wipe
 from ..export_environment import list_callers_settings, list_earlier_variables
@@ -42,6 +42,7 @@ from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
 from ..exports.reserved_names import describe_reserved, select_reserved
 from ..redirection import stat_redirected_file, warn_of_emptied_input
+from ..run_notes import print_warnings
 from ..selection import VariableSelection
 from .export_file import write_output
 
@@ -92,9 +93,10 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     with closing(_open_resolver(session)) as resolver:
         warn_of_emptied_input(resolver, session.output.warning)
         selection = VariableSelection(resolver, options.scope, options.only, options.besides)
-        for warning in selection.warnings:
-            session.output.warning(warning)
-        values, text, notes = (_unset if options.unset else _export)(session, options, selection)
+        try:
+            values, text, notes = (_unset if options.unset else _export)(session, options, selection)
+        finally:
+            print_warnings(session.output, selection.warnings)
     if options.output is not None and options.format != _GITHUB:
         write_output(session, options, text)
         text, notes = "", [f"wrote {options.output}", *notes]
@@ -126,22 +128,20 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
     if _sets_environment(options):
         earlier = list_earlier_variables(resolver, selection, with_secrets=options.secrets)
         earlier = [name for name in earlier if name not in options.besides]
-    dotenv_warnings: list[str] = []
-    delivery = _begin_delivery(options, selection, earlier, dotenv_warnings.append)
+    delivery = _begin_delivery(options, selection, earlier)
     chosen = _resolve_declared(session, options, selection, delivery)
     is_login = any(each.name == options.format for each in logins.EXPORTS)  # these hold only URLs
     if delivery is None and (options.only or not is_login):
         unlock = _may_print_secrets(options)
         chosen |= session.run(
-            selection.read_settings(session.output.warning, unlock=unlock, callers_first=keeps_settings)
+            selection.read_settings(selection.warnings.append, unlock=unlock, callers_first=keeps_settings)
         )
     secret = [name for name, each in chosen.items() if each.declaration.secret]
     notes = [f"skipped {', '.join(kept)}, which your environment sets"] if kept else []
     if not options.secrets:
         chosen = {name: outcome for name, outcome in chosen.items() if name not in secret}
         if secret:
-            noun, it = ("secret", "it") if len(secret) == 1 else ("secrets", "them")
-            notes.append(f"skipped {len(secret)} {noun}; add --secrets to include {it}")
+            notes.append(f"skipped {format_count(len(secret), 'secret')}; add --secrets to include secrets")
     elif (secret or delivery or manifest.dotenvs) and not _may_print_secrets(options):
         raise ArgumentValueError(
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
@@ -153,8 +153,6 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
     values = reveal_and_wipe({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
         values = _deliver_imported(session, selection, delivery, values, kept, secret, notes)
-        for warning in group_warnings(dotenv_warnings):
-            session.output.warning(warning)
     values = {name: value for name, value in values.items() if name not in kept}
     if not (notes or values):
         notes.append(explain_empty_export(manifest))
@@ -165,8 +163,7 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
         return {}, _export_to_github(session, options, selection, values, secret, stale), notes
     export_format = EXPORTS[options.format]
     supported, warnings = export_format.select_supported(values)
-    for remark in warnings:
-        session.output.warning(remark)
+    selection.warnings += warnings
     if export_format.unset is None or options.json:
         return values, export_format.write(supported), notes
     supported |= _build_record(selection, supported, modes=delivery.modes if delivery else ())
@@ -267,9 +264,7 @@ def explain_empty_export(manifest: Manifest) -> str:
     return "factorywager.toml declares no variables; run `fw project add NAME` to declare one"
 
 
-def _begin_delivery(
-    options: Options, selection: VariableSelection, earlier: Collection[str], warn: Callable[[str], None]
-) -> DotenvDelivery | None:
+def _begin_delivery(options: Options, selection: VariableSelection, earlier: Collection[str]) -> DotenvDelivery | None:
     """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
     resolver, only = selection.resolver, options.only
     manifest = resolver.manifest
@@ -282,6 +277,7 @@ def _begin_delivery(
     )
     # A job cannot unset a variable, so its loader cannot decide on one that an earlier step has set.
     requested = (*only, *earlier) if options.format == _GITHUB else only
+    warn = selection.warnings.append
     request = DeliveryRequest(
         resolver.environment, warn, requested=requested, may_deliver=may_deliver, callers_first=False
     )
@@ -308,11 +304,10 @@ def _resolve_declared(
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
     resolver.require(found if delivery is None else delivery.relax_requirements(found))
-    absent = [
-        name for name, each in found.items() if each.value is None and resolver.manifest.requires(each.declaration)
-    ]
-    if layouts and (names := [name for name in absent if resolver.dotenv.find_disabling_file(name) is None]):
-        session.output.warning(f"skipped {', '.join(names)}: no value; run `fw setup` if your app needs it")
+    if layouts:
+        from ...project.dotenv.resolving import describe_absent
+
+        selection.warnings += describe_absent(resolver, found.values())
     return {name: each for name, each in found.items() if each.value is not None} | locked
 
 

@@ -19,6 +19,7 @@ from ...errors import (
     NotFoundError,
 )
 from ...model import Ref, Secret
+from ...model.plurals import format_count
 from ..exports.managers import MANAGER_FORMATS, MANAGERS, ExportedEntry, PasswordManager, describe_steam_seed
 from ..exports.seeds import find_seed
 from .export_file import write_output
@@ -205,7 +206,7 @@ def _build_result(
     }
     for ref, how in altered:
         session.output.warning(f"{ref}: {how}")
-    notes = [f"Exported {count} {'secret' if count == 1 else 'secrets'}"]
+    notes = [f"Exported {format_count(count, 'secret')}"]
     notes[0] += "." if output is None else f" to {output}. The file is not encrypted, so delete it after importing."
     if skipped:
         notes.append("Not exported:")

@@ -36,12 +36,7 @@ def write_output(session: Session, options: Options, text: str) -> None:
 
 
 def _warn_if_committable(session: Session, path: str) -> None:
-    from ...system.git import is_committable, is_tracked
+    from ...system.git import is_committable
 
-    deadline = Deadline(session.operations.timeout)
-    if not session.run(is_committable(path, deadline)):
-        return
-    if session.run(is_tracked(path, deadline)):
-        session.output.warning(f"git tracks {path}, which has plaintext secrets; do not commit it")
-    else:
-        session.output.warning(f"git does not ignore {path}, which has plaintext secrets; add it to .gitignore")
+    if session.run(is_committable(path, Deadline(session.operations.timeout))):
+        session.output.warning(f"git does not ignore {path}, which has plaintext secrets; do not commit it")

@@ -23,6 +23,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...flow import Deadline
+from ...model.plurals import format_count
 from ..template import TemplateError, TemplateSlot, parse_template, render_template
 
 if TYPE_CHECKING:
@@ -82,7 +83,7 @@ def run(session: Session, options: Options) -> Result[Injected]:
         if not session.output.as_json:
             write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
-    count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
+    count = format_count(len(values), "value")
     verb = options.past_or_would("filled in", "fill in").capitalize()
     done = f"{verb} {count} in {options.output or options.template}."
     return Result(document, note=[done, *notes])

@@ -82,6 +82,4 @@ def select_reserved(reader: str, names: Iterable[str]) -> list[str]:
 
 def describe_reserved(names: Iterable[str], who: str) -> str:
     """A remark about names that are left out."""
-    skipped = list(names)
-    it, this = ("them", "these names") if len(skipped) > 1 else ("it", "this name")
-    return f"skipped {', '.join(skipped)} because {who} reserves {this}; use `fw run` to set {it}"
+    return f"skipped {', '.join(names)} (reserved by {who}); use `fw run` instead"

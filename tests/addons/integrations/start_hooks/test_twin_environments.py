@@ -89,7 +89,7 @@ def test_program_in_another_home_says_that_it_gets_nothing(user):
     assert done.err.count("no start hook is set up in this home directory") == 1
 
 
-@pytest.mark.parametrize(("line", "reader"), [("make test", "a Makefile"), ("./test.sh", "a shell script")])
+@pytest.mark.parametrize(("line", "reader"), [("make test", "make"), ("./test.sh", "a shell script")])
 def test_script_that_reads_the_file_is_told_to_use_run(scripted, twin, line, reader):
     [warning] = scripted.type(line).err.splitlines()
     assert all(part in warning for part in (reader, "API_TOKEN, DATABASE_URL", "`fw run`"))

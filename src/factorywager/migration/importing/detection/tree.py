@@ -5,14 +5,12 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections import deque
 from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
-from ....project.dotenv.source_files import should_search_folder
-from ....system.files.descriptor import is_link
+from ....project.dotenv.source_files import walk_sources
 from ....system.files.reading import convert_to_utf8, read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
@@ -106,27 +104,15 @@ class RepositoryTree:
         self.dotenv_files = sorted(path for paths in self._dotenv.values() for path in paths)
 
     def _walk(self) -> None:
-        queue, entries_left = deque([self.top]), MAX_ENTRIES
-        while queue and entries_left > 0:
-            folder = queue.popleft()
-            files: list[str] = []
-            subfolders: list[str] = []
-            try:
-                with os.scandir(folder) as entries:
-                    for _, entry in zip(range(entries_left), entries, strict=False):
-                        (subfolders if not is_link(entry) and entry.is_dir() else files).append(entry.name)
-            except OSError:
-                continue
-            entries_left -= len(files) + len(subfolders)
-            if folder != self.top and (
-                ".git" in subfolders or "conda-meta" in subfolders or {".git", "pyvenv.cfg"} & {*files}
-            ):
-                continue
-            self.folders[folder] = sorted(files)
-            paths = [os.path.join(folder, name) for name in files if is_dotenv_name(name)]
-            self._dotenv[folder] = [path for path in paths if not os.path.isdir(path)]
-            queue += [os.path.join(folder, name) for name in sorted(subfolders) if should_search_folder(name)]
-        self.is_partial = entries_left <= 0
+        entries_left = MAX_ENTRIES
+        for folder in walk_sources(self.top, MAX_ENTRIES):
+            self.folders[folder.path] = folder.files
+            paths = [os.path.join(folder.path, name) for name in filter(is_dotenv_name, folder.files)]
+            self._dotenv[folder.path] = [path for path in paths if not os.path.isdir(path)]
+            entries_left -= len(folder.files) + len(folder.folders)
+            if entries_left <= 0:
+                self.is_partial = True
+                return
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """The start of a file; empty if it is not a readable regular file, or the limit is reached."""
