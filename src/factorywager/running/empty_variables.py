@@ -47,7 +47,7 @@ def describe_script_readers(resolver: Resolver, read_commands: Callable[[], Iter
         if script is None or (script != MAKEFILE and _has_other_reader(environment, read_commands())):
             continue
         if lacking := _list_empty(layout, environment) | _list_skipped(layout, environment):
-            yield f"{script} did not get {join_first(sorted(lacking))}; start it with `fw run --`"
+            yield f"{script} did not get {join_first(sorted(lacking))}; start it with `fw run`"
 
 
 def _list_empty(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:

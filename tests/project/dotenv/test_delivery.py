@@ -312,7 +312,7 @@ def test_a_copied_example_is_blamed_only_for_the_loaders_of_the_command(
 
 @pytest.mark.parametrize(("line", "kind"), [("KEY=changeme", "warning"), ("KEY=dummy", "note")])
 def test_only_a_sample_that_the_user_has_typed_is_a_note(shop: Checkout, line: str, kind: str) -> None:
-    shop.add({".env": f"{line}\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
+    shop.add({".env": f"{line}\nA=a # comment\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
     shop.deliver().assert_messages(f"{kind}: KEY is set in .env:3")
 
 

@@ -106,17 +106,20 @@ def report_hidden_values(
     lines = yield from find_hidden_values(resolver, wanted, kinds, request.argv)
     assert request.mention is not None
     for line in lines:
-        show = request.mention if _is_users_choice(layout, line) else request.warn
+        show = request.mention if _is_users_choice(resolver, layout, line) else request.warn
         show(line.warning)
 
 
-def _is_users_choice(layout: DotenvLayout, line: HidingLine) -> bool:
+def _is_users_choice(resolver: Resolver, layout: DotenvLayout, line: HidingLine) -> bool:
     """Whether the user has typed a sample or an empty value into an imported file, and not copied the example's."""
     from .linking import is_fresh
 
     if line.kind != "sample" or is_fresh(line.file):
         return False
-    return line.file.lines[line.variable].text.strip("'\"`") not in list_example_values(layout, line.variable)
+    text = line.file.lines[line.variable].text.strip("'\"`")
+    if not text:  # in a team, it may have been empty before a teammate added the value
+        return not resolver.manifest.reads_team
+    return text not in list_example_values(layout, line.variable)
 
 
 def _list_hiding_lines(
