@@ -9,6 +9,7 @@ import pytest
 from factorywager.cli.output import describe_error
 from factorywager.errors import AuthenticationError
 from harness.command_line import CommandLine
+from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
 
@@ -111,12 +112,11 @@ def test_list_names_the_secrets_that_a_profile_only_inherits(command: CommandLin
     (command.directory / ".env").write_text("API_TOKEN=q8Zr4Lm2Xv9Tb7Kd1Wn5\n")
     (command.directory / ".env.production").write_text("API_TOKEN=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")
     assert command("import", ".env", ".env.production").status == 0
-    assert "Inherited" not in command("list", "--profile", "production").err
     assert command("set", "MAIL_TOKEN", stdin=b"example-value").status == 0
     assert command("import", "--undo", "--all").status == 0
-    note = "Inherited, and not stored for the profile production: mail-token."
-    assert note in command("list", "--profile", "production").err
-    assert "Inherited" not in command("list").err
+    terminal = at_terminal(command, "list", "--profile", "production")
+    assert terminal.end() == 0
+    assert [row.split()[:2] for row in terminal.screen.splitlines()] == [["NAME", "FROM"], ["MAIL_TOKEN", "default"]]
 
 
 @pytest.mark.parametrize("line", ["secret migrate - --declare --all", "import - --all"])

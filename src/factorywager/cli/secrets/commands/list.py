@@ -5,8 +5,8 @@ variables that `fw run` takes from the team file or another source, unless you p
 profiles and apps that have values, and the command fails if it cannot read a source. `--names` and `--count` cover
 only the store's own entries, which `fw delete` and `fw secret copy` accept.
 
-At a terminal, a project's secrets appear under their variable names; piped output, `--names` and `--json` use the
-stored names. PATTERN matches either.
+At a terminal, a project's secrets appear under their variable names and profiles; piped output, `--names` and `--json`
+use the stored names. PATTERN matches either.
 
 The table also marks protected secrets, and shows rotations in progress and the date when each secret is due for
 rotation.
@@ -32,6 +32,7 @@ from ...project import current
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_age, format_iso, format_local
+from ..labels import label_service
 from ..naming import find_manifest, find_variable, match_name, open_for_hints
 
 if TYPE_CHECKING:
@@ -119,7 +120,6 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
     scope = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
     scope = scope if inventory is None else "this project"
     notes = [] if rows else [f"No secrets{matching} in {scope} (store: {session.store})."]
-    notes += _describe_inherited(session, options, rows)
     if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
@@ -216,16 +216,6 @@ def _read_place(session: Session, inventory: Inventory, place: ValueLocation) ->
         session.output.warning(f"{place.variable}: {error}")
         return None
     return None if secret is None else _reveal_text(session, session.service, place.declaration.entry, secret)
-
-
-def _describe_inherited(session: Session, options: Options, rows: Sequence[_Row]) -> list[str]:
-    """The note about the rows that the selected profile takes from another one."""
-    profiles = [profile for profile in session.settings.profiles if profile != "default"]
-    if options.all or not profiles or not session.in_project:
-        return []
-    others = {service for service in session.services if service.rpartition("/")[2] not in profiles}
-    names = [_label_entry(session, options, row) for row in rows if row.entry.service in others]
-    return [f"Inherited, and not stored for the profile {profiles[-1]}: {', '.join(names)}."] if names else []
 
 
 def _list_other_profiles(inventory: Inventory) -> list[str]:
@@ -361,7 +351,11 @@ def _label_entry(session: Session, options: Options, row: _Row) -> str:
 def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
     columns = {"NAME": [_label_entry(session, options, row) for row in rows]}
     if options.all or {row.entry.service for row in rows} != {session.service}:
-        columns = {"SERVICE": [row.entry.service for row in rows]} | columns
+        services = [row.entry.service for row in rows]
+        if session.in_project and not options.all and os.isatty(STDOUT):
+            columns["FROM"] = [label_service(session, service) for service in services]
+        else:
+            columns = {"SERVICE": services} | columns
     if options.all_writers:
         columns["WRITER"] = [row.writer for row in rows]
     columns["MODIFIED"] = [format_local(row.entry.modified) for row in rows]
