@@ -16,8 +16,11 @@ from .test_linking import read
 
 pytestmark = pytest.mark.external
 
-PUBLIC = "[secrets.ID]\nsecret = false\nrequired = false\n"
-SETTINGS = {".env": "KEY=dev # comment\nPORT=3000\nID=pk7Hs3Jc6VbZ1Qx2Lm\nNAME=change-me", ".env.example": "PORT=3000"}
+PUBLIC = "[secrets.MAP_TOKEN]\nsecret = false\nrequired = false\n"
+SETTINGS = {
+    ".env": "KEY=dev # comment\nPORT=3000\nMAP_TOKEN=pk7Hs3Jc6VbZ1Qx2Lm\nNAME=change-me",
+    ".env.example": "PORT=3000",
+}
 
 
 def test_a_value_that_the_vault_keeps_is_replaced_without_a_question(ada, shop):
@@ -70,7 +73,7 @@ def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, na
     ("line", "value", "status"),
     [
         ("set PORT", "4000", 2),
-        ("set ID", NEW, 2),
+        ("set MAP_TOKEN", NEW, 2),
         ("set PORT --yes", "4000", 0),
         ("set PORT --profile production", "4000", 0),
         ("set PORT", "postgres://shop:k4Fg6Hj8Aa2@db/shop", 0),
