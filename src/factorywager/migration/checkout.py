@@ -97,7 +97,7 @@ def find_worktree_users(journal: Journal[FileRecord]) -> dict[str, str]:
         top = None if file.path is None or file.after is None else find_worktree_root(os.path.dirname(file.path))
         if file.path is None or top is None:
             continue
-        for worktree in _list_worktrees(top):
+        for worktree in list_worktrees(top):
             path = os.path.join(worktree, make_relative_path(file.path, top))
             declares = any(map(_has_manifest, list_search_path(os.path.dirname(path))))
             with suppress(FactoryWagerError):
@@ -109,7 +109,7 @@ def find_worktree_users(journal: Journal[FileRecord]) -> dict[str, str]:
     return shared
 
 
-def _list_worktrees(top: str) -> Iterator[str]:
+def list_worktrees(top: str) -> Iterator[str]:
     """The other worktrees of a repository (gitrepository-layout(5))."""
     link = os.path.join(top, ".git")
     links = []

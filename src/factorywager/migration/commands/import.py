@@ -14,9 +14,11 @@ read with `op`, after you confirm them.
 For an MCP configuration file, such as `.mcp.json` or `~/.codex/config.toml`, it moves each server's tokens and wraps
 that server's command in `fw run`.
 
-`--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
-`import` is the same as `fw secret migrate --replace --declare`. With `-`, it stores and declares the secrets that
-another tool prints, as in `COMMAND | fw import -`.
+`--undo` undoes the latest import, and `--undo --all` puts every secret back. `--undo --only NAME` puts one
+variable back and marks it as not secret, so that later imports leave it alone.
+
+For other file formats, such as JSON, `import` is the same as `fw secret migrate --replace --declare`. With `-`, it
+stores and declares the secrets that another tool prints, as in `COMMAND | fw import -`.
 """
 
 # ruff: noqa: N999 - the registry imports it by the command's name
@@ -25,7 +27,7 @@ from __future__ import annotations
 
 import os
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any
 
 from ...cli.intent import Intent
@@ -33,7 +35,7 @@ from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
 from ...cli.terminal import progress as line
-from ...errors import ArgumentValueError, NotFoundError
+from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
 from ...formats.recognition import detect_format
@@ -47,10 +49,11 @@ from ...system.files.reading import STDIN
 from ..importing.batch import ImportBatch, plan_batch, verify_batch
 from ..importing.choosing import ImportSelection
 from ..importing.gathering import ImportInput, gather_input
+from ..importing.manifests import declare_settings
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
 from ..importing.plaintext import describe_other_secret_files
 from ..importing.planning import ImportContext
-from ..importing.targets import ServiceDefaults
+from ..importing.targets import ServiceDefaults, find_existing_target
 from ..mcp.configs import is_mcp_file
 from ..mcp.tokens import list_files_with_tokens
 from ..migrations import Migrator
@@ -67,22 +70,30 @@ if TYPE_CHECKING:
 
 
 class Options(DryRunOptions):
-    EXCLUSIVE = (("undo", "only"), ("undo", "without"), ("undo", "resolve_op"), ("undo", "yes"), ("all", "only"))
+    EXCLUSIVE = (("undo", "without"), ("undo", "resolve_op"), ("undo", "yes"), ("all", "only"))
 
     files: tuple[str, ...] = remaining("FILES", "files to import (default: .env and .env.local)")
     all: bool = flag("--all", help="move settings too; with --undo, undo every import")
-    only: tuple[str, ...] = repeated("--only", "VARIABLE", "move only this variable (repeatable)")
-    without: tuple[str, ...] = repeated("--except", "VARIABLE", "keep this variable in the file (repeatable)")
+    only: tuple[str, ...] = repeated(
+        "--only", "VARIABLE", "move only this variable; with --undo, move it back as not secret (repeatable)"
+    )
+    without: tuple[str, ...] = repeated(
+        "--except", "VARIABLE", "keep this variable in the file, also in later imports (repeatable)"
+    )
     force: bool = flag("--force", help="overwrite stored secrets that have a different value")
     resolve_op: bool = flag("--resolve-op", help="read 1Password references (op://…) with op, without asking")
     yes: bool = flag("--yes", "-y", help="move the detected secrets without asking")
     undo: bool = flag("--undo", help="undo the latest import of this project")
 
     def get_intent(self) -> Intent:
-        return Intent(checks_itself=True, is_import=True, is_leaving=self.undo and self.all)
+        return Intent(checks_itself=True, is_import=True, is_leaving=self.undo and (self.all or bool(self.only)))
 
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns | UndoneImport]:
+    if options.undo and options.only:
+        from .import_keep import keep_in_files
+
+        return keep_in_files(session, options)
     if options.undo:
         from .undo_hooks import remove_unneeded_hooks
         from .undo_import import undo_import
@@ -174,7 +185,9 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     is_asked = may_ask and not (options.all or options.only)
     may_offer = is_asked and not is_in_own_checkout(gathered.root.folder)
     if is_asked and (chosen := ask_to_move(session, report.batch)) is not None:
-        context = context._replace(selection=context.selection._replace(only=chosen))
+        proposed = {move.found.key for each in report.batch.plans for move in each.moves} if chosen else set()
+        without = {*options.without, *proposed - chosen}
+        context = context._replace(selection=context.selection._replace(only=chosen, without=without))
         report = ImportReport(session, options, gathered, plan(context), profile=context.profile, is_answered=True)
         report.print_cautions()
     force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force
@@ -202,6 +215,15 @@ def _carry_out(
                 session.run(migrations.migrate(job, job_progress, progress=progress))
         session.run(verify_batch(migrations, context, batch, report.job_progresses, report.warn))
         ownership.claim_services(each.target for each in batch.plans if each.moves)
+    for plan in batch.plans:
+        if plan.settings and plan.target.dotenv_table.files and not plan.contents:
+            with suppress(FactoryWagerError):  # the import does not depend on it
+                target = find_existing_target(plan.target.folder)
+                if change := declare_settings(target, plan.settings, is_attended=plan.is_attended):
+                    change.write(dry_run=session.dry_run)
+                report.settings += plan.settings
+        elif plan.contents:
+            report.settings += plan.settings
 
 
 def _import_encrypted(
@@ -261,11 +283,12 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
     other = session.store_override
     provider = None if "://" in (other or "") else other  # a comment cannot hold a store address
     profile = None if gathered.root.manifest_file is None else _get_profile(session)
+    is_attended = session.can_prompt_at_terminal and not (options.yes or options.json)
     survey = gathered.survey
     files = survey.list_loadable_files()
     return ImportContext(
         session.operations,
-        _read_selection(options),
+        _read_selection(options)._replace(is_attended=is_attended),
         survey.top,
         files,
         provider=provider,

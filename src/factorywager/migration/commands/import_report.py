@@ -83,6 +83,7 @@ class ImportReport:
     Attributes:
         job_progresses: the progress of each job.
         warnings: those about secrets that stay, and about values that the app may not get.
+        settings: the variables that the manifest now keeps in the files.
     """
 
     def __init__(
@@ -98,6 +99,7 @@ class ImportReport:
         self.batch = batch
         self.job_progresses = [MigrationProgress() for _ in batch.jobs]
         self.warnings: list[str] = []
+        self.settings: list[str] = []
         self._session = session
         self._only = options.only
         self._without = options.without
@@ -295,6 +297,7 @@ class ImportReport:
         if self._waiting:
             files = join_names(each.file.display_path for each in self._waiting)
             yield f"No secrets to move in {files} yet. The project is now set up."
+        yield from self._describe_settings()
         if self._moved:
             yield f"Moved {format_count(len(self._moved), 'secret')}{checked}."
 
@@ -305,8 +308,13 @@ class ImportReport:
         else:
             secrets = "secrets" if self.batch.root.manifest_file is None else "new secrets"
             yield f"No {secrets} to move in {files}. Nothing was changed."
+        yield from self._describe_settings()
         if defaults := [each.name for each in self._left if each.is_committed_default]:
             yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
+
+    def _describe_settings(self) -> Iterator[str]:
+        if self.settings and self.batch.plans[0].is_attended:
+            yield f"Marked {join_names(self.settings)} as not secret."
 
     def _describe_other_files(self) -> Iterator[str]:
         """How to import the encrypted files that were skipped."""

@@ -17,6 +17,7 @@ from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
 from ...system.files.reading import decode_file_text
 from ..selection import ChosenValue, classify_value, list_skipped_values
+from .kept import find_kept_variables
 from .onepassword import OP_REASON, OpValue
 from .reading import ImportFile, ParsedValue, has_literal_secret, read_line
 
@@ -30,6 +31,9 @@ COMMITTED_SKIP_REASON: Final = "a committed default"  # `ImportCandidate.skip_re
 EXAMPLE_SKIP_REASON: Final = "the same as the committed example"
 
 
+_SETTING_SKIP_REASON: Final = "--except"
+
+
 class ImportSelection(NamedTuple):
     """Which variables the user wants to import.
 
@@ -38,12 +42,14 @@ class ImportSelection(NamedTuple):
         only: just these variables; ``None`` for no such limit.
         without: these stay.
         committed: take lines that git's last commit has too.
+        is_attended: whether a user at a terminal has chosen; see `kept`.
     """
 
     include_all: bool = False
     only: Collection[str] | None = None
     without: Collection[str] = ()
     committed: bool = True
+    is_attended: bool = False
 
 
 class ImportCandidate(NamedTuple):
@@ -120,7 +126,9 @@ def list_candidates(
     """Every value that these files still have, in their order, with the user's choice."""
     lines = {file.path: file.lines for file in layout.imported}
     candidates = []
-    for each in classify_files(files, layout, op_values, target):
+    named = {*selection.without, *(selection.only or ())}
+    settings = set() if selection.include_all else find_kept_variables(target.project, target.dotenv_table) - named
+    for each in apply_settings(classify_files(files, layout, op_values, target), settings):
         is_overridden = each.name in lines.get(each.file.path + LOCAL_SUFFIX, ())
         is_default = each.is_committed and (
             (each.secret_reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
@@ -128,6 +136,14 @@ def list_candidates(
         candidate = each._replace(skip_reason=COMMITTED_SKIP_REASON, must_stay=True) if is_default else each
         candidates.append(candidate._replace(is_wanted=_is_wanted(candidate, selection)))
     return candidates
+
+
+def apply_settings(candidates: Sequence[ImportCandidate], settings: Collection[str]) -> list[ImportCandidate]:
+    """Return the candidates with these variables as settings, whatever they look like."""
+    return [
+        each._replace(secret_reason=None, skip_reason=_SETTING_SKIP_REASON) if each.name in settings else each
+        for each in candidates
+    ]
 
 
 def list_waiting_lines(skipped: Sequence[ImportCandidate], selection: ImportSelection) -> list[ImportCandidate]:

@@ -17,6 +17,7 @@ from ...project.manifest.team_source import add_team_source
 from ...project.manifest.writing import UneditableManifestError, add_declarations, add_profile, set_keys
 from ...project.manifest_file import ManifestChange
 from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
+from .kept import SETTING_KEYS, add_comments, remove_comments
 
 if TYPE_CHECKING:
     from .planning import FolderPlan
@@ -68,6 +69,29 @@ def declare_variables(
         return add_declarations(text, new, table_path, compact=True) if new else text
 
     return _edit_manifest(target, edit)
+
+
+def declare_settings(target: ImportTarget, names: Sequence[str], *, is_attended: bool) -> ManifestChange | None:
+    """The manifest of an imported folder that keeps these variables in the files; raises as `draft_manifest`."""
+    return _edit_manifest(target, lambda text, path: _add_settings(text, path, names, is_attended=is_attended))
+
+
+def _add_settings(text: str, table_path: tuple[str, ...], names: Sequence[str], *, is_attended: bool) -> str:
+    import tomllib
+
+    if not is_attended:
+        return add_comments(text, names)
+    tables = tomllib.loads(text)
+    for name in table_path:
+        tables = tables[name]
+    for name in names:
+        if name in tables.get("secrets", {}):
+            text = set_keys(text, (*table_path, "secrets", name), SETTING_KEYS)
+        else:
+            text = add_declarations(text, {name: SETTING_KEYS}, table_path, compact=True)
+    if (listed := tables["dotenv"].get("variables")) is not None:
+        text = set_keys(text, (*table_path, "dotenv"), {"variables": list(dict.fromkeys([*listed, *names]))})
+    return remove_comments(text, names)
 
 
 def _edit_manifest(target: ImportTarget, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
@@ -122,8 +146,13 @@ def _add_secrets(text: str, table_path: tuple[str, ...], plan: FolderPlan) -> st
     for name, setting in declarations.items():
         if name in declared and bool(declared[name].get("expand")) != ("expand" in setting):
             text = set_keys(text, (*table_path, "secrets", name), {"expand": "expand" in setting})
-    new = {name: setting for name, setting in declarations.items() if name not in declared}
-    return add_declarations(text, new, table_path, compact=True) if new else text
+    for name in declared.keys() & plan.promoted:
+        text = set_keys(text, (*table_path, "secrets", name), {"required": True, **declarations[name]})
+    if new := {name: setting for name, setting in declarations.items() if name not in declared}:
+        text = add_declarations(remove_comments(text, new), new, table_path, compact=True)
+    if plan.settings and plan.contents:  # if no file changes, there is nothing to undo, and `import` adds them later
+        text = _add_settings(text, table_path, plan.settings, is_attended=plan.is_attended)
+    return text
 
 
 def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
@@ -145,6 +174,8 @@ def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
     for name, seen in modes.items():
         if None not in seen:
             drafts[name]["required"] = list(dict.fromkeys(seen))
+    for name in plan.promoted:  # an app would inherit the root's key
+        drafts[name]["secret"] = True
     return drafts | {
         name: {}
         for name in plan.derived_variables

@@ -24,10 +24,12 @@ from ...project.dotenv.values import is_sample
 from ...project.location import COMMON_DOTENV_NAMES
 from ...system.git import read_committed_file
 from ...system.repositories import find_worktree_root
+from ..checkout import load_project
 from ..selection import find_secret_reason
 from ..unparsed import find_unparsed_secrets
 from .cautions import join_names
-from .choosing import ImportCandidate, classify_files
+from .choosing import ImportCandidate, apply_settings, classify_files
+from .kept import find_kept_variables
 from .reading import ImportFile
 
 if TYPE_CHECKING:
@@ -55,7 +57,8 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     for path in paths:
         if (file := (yield from _read_file(path, examples, is_selected=path in imported))) is not None:
             files.append(file)
-    candidates = classify_files(files, layout)
+    settings = find_kept_variables(load_project(layout.table.directory), layout.table)
+    candidates = apply_settings(classify_files(files, layout), settings)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
     warnings = [
         f"{file.display_path} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"

@@ -37,6 +37,7 @@ from ...project.location import is_within
 from ..plan import read_value_to_store
 from .choosing import ImportCandidate, ImportSelection, list_candidates, list_waiting_lines
 from .entry_names import UNREAD_VALUE, EntryNamer
+from .kept import can_keep
 from .obstacles import find_reason_to_stay
 from .reading import DOCKER_LOADER, ImportFile, list_dependents
 from .rewriting import replace_values
@@ -106,6 +107,9 @@ class FolderPlan(NamedTuple):
         cautions: the variables that will behave differently, by a clause that says how.
         waiting: the lines that still lack their secret. For them, a folder without secrets gets its first manifest, so
             that a later `set` reaches the app.
+        settings: the undeclared variables that look like secrets, and that the user keeps in the files.
+        is_attended: whether they are declared as not secret, or only get a comment; see `kept`.
+        promoted: the variables that were marked as not secret, and that move as secrets now.
     """
 
     target: ImportTarget
@@ -118,6 +122,9 @@ class FolderPlan(NamedTuple):
     replaceable_entries: frozenset[str]
     cautions: Mapping[str, Sequence[str]]
     waiting: Sequence[ImportCandidate]
+    settings: Sequence[str]
+    is_attended: bool
+    promoted: Collection[str]
 
     def __repr__(self) -> str:
         return f"FolderPlan({self.target.folder!r}, {len(self.moves)} secrets)"
@@ -459,7 +466,22 @@ class _FolderPlanner:
             replaceable_entries=frozenset(self._replaceable_entries),
             cautions=self._cautions,
             waiting=waiting,
+            settings=[name for name in self._list_kept() if name not in derived_variables],
+            is_attended=self._context.selection.is_attended,
+            promoted={move.found.key for move in moves if self._is_promoted(move)},
         )
+
+    def _list_kept(self) -> list[str]:
+        excluded = set(self._context.selection.without).difference(self._target.declarations)
+        secrets = [each.name for each in self._skipped if each.is_own_secret and not each.must_stay]
+        return _remove_duplicates([name for name in secrets if name in excluded and can_keep(name)])
+
+    def _is_promoted(self, move: SecretMove) -> bool:
+        """Whether a variable that the user has marked as not secret moves as a secret; ``--all`` moves settings too."""
+        declared = self._target.declarations.get(move.found.key)
+        if declared is None or declared.secret or declared.required or declared.default is not None:
+            return False
+        return move.is_new and (move.reason is not None or self._context.selection.only is not None)
 
     def _list_derived_variables(self, layout: DotenvLayout, secrets: Mapping[str, str]) -> list[str]:
         """Return the templates that stay in their files, and that get a value from these secrets."""

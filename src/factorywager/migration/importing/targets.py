@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ...errors import ConflictError, NotFoundError
 from ...model import __version__
 from ...model.paths import identify_path
+from ...model.settings import DEFAULT_SERVICE
 from ...project.location import may_have_project
 from ...project.manifest.compiled import DotenvTable
 from ...project.manifest_file import ManifestFile, find_manifest_in
@@ -125,6 +126,11 @@ def find_target(
             hint="run the command without --service",
         )
     return ImportTarget(folder, service, project, file, written)
+
+
+def find_existing_target(folder: str) -> ImportTarget:
+    """The target of a folder that has been imported, as its manifest is now."""
+    return find_target(folder, (), ServiceDefaults(DEFAULT_SERVICE, is_named=False, journals=()), ())
 
 
 def _choose_service(

@@ -1,0 +1,260 @@
+"""Saying that a variable is not a secret: `import --except`, `import --undo --only`, and what honors them."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import shutil
+from contextlib import closing
+
+import pytest
+
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.records.pushes import PushedSecret, PushRecord, PushRecords, PushTarget
+from harness.colleagues import Colleague
+from harness.command_line import CommandLine
+
+from .workshop import NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write
+
+MAP = "pub3Nw8Hs3Jc6VbQ1d"
+FILES = {
+    ".env": f"API_KEY={SECRET}\nMAP_TOKEN={MAP}\n",
+    ".env.production": f"API_KEY={OTHER}\nMAP_TOKEN={MAP}2\n",
+}
+SETTING = {"secret": False, "required": False}
+KEEP = ("--undo", "--only", "MAP_TOKEN")
+
+
+def list_names(command: CommandLine, *options: str) -> list[str]:
+    return [each["name"] for each in json.loads(command("list", "--json", *options).out) if each["store"] != "dotenv"]
+
+
+def read_all(command: CommandLine) -> list[object]:
+    return [*(read(command, name) for name in (*FILES, "factorywager.toml")), list_names(command)]
+
+
+def check_is_left_alone(command: CommandLine) -> None:
+    import_files(command, {}, *FILES)
+    assert (f"MAP_TOKEN={MAP}\n" in read(command, ".env"), f"={MAP}2\n" in read(command, ".env.production")) == (1, 1)
+    for words in ("check", "status", "setup", "run -- true", "run --profile production -- true"):
+        done = command(*words.split())
+        assert (done.status, "MAP_TOKEN" in done.err, "plaintext" in done.out.decode()) == (0, False, False), words
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("project", [{}, NEXT], ids=["no loader", "Next.js"])
+def test_value_goes_back_to_every_file_and_stays_there(command, project):
+    import_files(command, FILES | project, *FILES)
+    assert "back to .env, .env.production" in import_files(command, {}, *KEEP)
+    assert list_names(command) == list_names(command, "--profile", "production") == ["api-key"]
+    assert read_manifest(command)["secrets"]["MAP_TOKEN"] == SETTING
+    check_is_left_alone(command)
+    assert run_env(command, "--profile", "production")["MAP_TOKEN"] == f"{MAP}2"
+    assert run_env(command).get("MAP_TOKEN", MAP if project else None) == MAP
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("way", ["with the import", "later", "add --public"])
+def test_kept_variable_is_left_alone(command, way):
+    if way != "with the import":
+        import_files(command, {".env": f"API_KEY={SECRET}\n"})
+        write(command, {".env": f"{read(command, '.env')}MAP_TOKEN={MAP}\n"})
+    if way == "add --public":
+        assert command("project", "add", "MAP_TOKEN", "--public").status == 0
+    else:
+        import_files(command, FILES if way == "with the import" else {}, "--except", "MAP_TOKEN")
+    write(command, {".env.production": FILES[".env.production"]})
+    check_is_left_alone(command)
+    assert run_env(command)["MAP_TOKEN"] == MAP
+
+
+def test_except_is_undone_with_its_import_and_a_repeat_adds_no_import(command):
+    import_files(command, FILES, "--except", "MAP_TOKEN")
+    done = command("import", "--except", "MAP_TOKEN", "--json")
+    document = json.loads(done.out)
+    assert (document["entries"], [each["why"] for each in document["left"]]) == ([], ["--except"])
+    import_files(command, {}, "--undo")
+    assert not (command.directory / "factorywager.toml").exists()
+
+
+def test_except_does_not_make_a_declared_secret_public(command):
+    import_files(command, FILES)
+    import_files(command, {}, ".env.production", "--except", "API_KEY")
+    assert read(command, "factorywager.toml").count("API_KEY") == 1
+
+
+@pytest.mark.external
+def test_except_in_a_script_leaves_the_value_hidden(command):
+    import_files(command, FILES, "--except", "MAP_TOKEN")
+    for words in (("export", "--format", "dotenv"), ("run", "--mask", "--", "cat", ".env")):
+        done = command(*words)
+        assert (done.status, MAP.encode() in done.out) == (0, False)
+
+
+@pytest.mark.parametrize("options", [("--only", "MAP_TOKEN"), ("--all",)])
+@pytest.mark.parametrize("way", [("--except", "MAP_TOKEN"), KEEP])
+def test_import_by_name_makes_it_a_secret_again(command, way, options):
+    import_files(command, FILES, "--only", "API_KEY")
+    import_files(command, {}, *way)
+    import_files(command, {}, *options)
+    assert read_manifest(command)["secrets"]["MAP_TOKEN"] in ({}, {"secret": True, "required": True})
+    assert (MAP in read(command, ".env"), "--except" in read(command, "factorywager.toml")) == (False, False)
+
+
+def test_app_does_not_inherit_the_mark_for_its_own_secret(command):
+    import_files(command, FILES | {".git/HEAD": ""})
+    import_files(command, {}, *KEEP)
+    import_files(command, {"web/package.json": "{}", "web/.env": f"MAP_TOKEN={OTHER}\n"})
+    assert read_manifest(command, "web")["secrets"]["MAP_TOKEN"]["secret"] is True
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("way", [KEEP, ("--except", "MAP_TOKEN")])
+def test_clone_leaves_it_alone_too(tmp_path, way):
+    alice, bob = Colleague(tmp_path, "alice"), Colleague(tmp_path, "bob")
+    write(alice, FILES)
+    alice.do("import --only API_KEY")
+    alice.do(f"import {' '.join(way)}")
+    write(bob, FILES | {"factorywager.toml": read(alice, "factorywager.toml")})
+    assert "MAP_TOKEN" not in bob.do("import .env .env.production") + bob.fw("setup").err + bob.fw("check").err
+    assert MAP in read(bob, ".env")
+
+
+def test_changed_value_goes_back_and_a_dry_run_changes_nothing(command):
+    import_files(command, FILES, *FILES)
+    command("set", "MAP_TOKEN", stdin=b"a new#value")
+    before = read_all(command)
+    document = json.loads(command("import", *KEEP, "--dry-run", "--json").out)
+    assert (document["written"], len(document["undone"]), read_all(command)) == (["MAP_TOKEN"], 4, before)
+    import_files(command, {}, *KEEP)
+    assert "MAP_TOKEN='a new#value'\n" in read(command, ".env")
+
+
+@pytest.mark.parametrize("options", [(), ("--all",)])
+def test_later_undo_restores_the_other_secrets(command, options):
+    import_files(command, FILES, *FILES)
+    import_files(command, {}, *KEEP)
+    import_files(command, {}, "--undo", *options)
+    assert {name: read(command, name) for name in FILES} == FILES
+
+
+def test_both_values_of_a_local_file_go_back(command):
+    files = {".env": FILES[".env"], ".env.local": f"MAP_TOKEN={MAP}3\n"}
+    import_files(command, files | NEXT)
+    import_files(command, {}, *KEEP)
+    assert (read(command, ".env").endswith(f"MAP_TOKEN={MAP}\n"), read(command, ".env.local")) == (
+        1,
+        files[".env.local"],
+    )
+    assert list_names(command) == ["api-key"]
+
+
+def _type_other_value(command: CommandLine) -> None:
+    write(command, {".env": f"{read(command, '.env')}MAP_TOKEN=typed\n"})
+
+
+def _drop_profile_line(command: CommandLine) -> None:
+    write(command, {".env.production": ""})
+
+
+def _swap_profile_values(command: CommandLine) -> None:
+    command("set", "MAP_TOKEN", stdin=f"{MAP}2".encode())
+    write(command, {".env.production": "MAP_TOKEN=typed\n"})
+
+
+def _delete_value(command: CommandLine) -> None:
+    assert command("delete", "MAP_TOKEN", "--yes").status == 0
+
+
+def _add_rule(command: CommandLine) -> None:
+    text = read(command, "factorywager.toml").replace("MAP_TOKEN = {}", 'MAP_TOKEN = { deliver = "run" }')
+    write(command, {"factorywager.toml": text})
+
+
+def _add_app(command: CommandLine) -> None:
+    import_files(command, {".git/HEAD": "", "web/package.json": "{}", "web/.env": f"WEB_TOKEN={OTHER}\n"})
+
+
+def _share_with_team(command: CommandLine) -> None:
+    for words in (["init", "alice"], ["push", "MAP_TOKEN", "--profile", "production"]):
+        done = command("team", *words)
+        assert done.status == 0, done.err
+
+
+def _push_to_host(command: CommandLine) -> None:
+    target = PushTarget("vercel", ".", ("production",), "production", ())
+    secrets = {"MAP_TOKEN": PushedSecret("", None, "")}
+    record = PushRecord(target, "Vercel", str(command.directory), None, is_complete=True, secrets=secrets)
+    records = PushRecords.locate("vault", read_manifest(command)["project"]["service"])
+    with closing(run(records.lock(Deadline(5), lambda: None))):
+        records.save(record)
+
+
+@pytest.mark.parametrize(
+    ("prepare", "reason"),
+    [
+        (_type_other_value, "stored value for the profile default"),
+        (_drop_profile_line, "stored value for the profile production"),
+        (_swap_profile_values, "stored value for the profile production"),
+        (_delete_value, "not found in the store"),
+        (_add_rule, "rules of its own"),
+        (_add_app, "monorepo"),
+        (_share_with_team, "team file"),
+        (_push_to_host, "host"),
+    ],
+)
+def test_rare_case_is_rejected_and_nothing_changes(command, prepare, reason):
+    import_files(command, FILES, *FILES)
+    prepare(command)
+    before = read_all(command)
+    assert reason in import_files(command, {}, *KEEP, status=12)
+    assert read_all(command) == before
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_protected_value_is_rejected(tmp_path):
+    user = Colleague(tmp_path, "alice")
+    write(user, FILES)
+    user.do("import")
+    user.prepare_protection()
+    user.do("protect MAP_TOKEN")
+    done = user.fw("import --undo --only MAP_TOKEN")
+    assert (done.status, "it is protected" in done.err, MAP in read(user, ".env")) == (12, True, False)
+
+
+def test_wrong_arguments_change_nothing(command):
+    import_files(command, FILES, *KEEP, status=3)
+    import_files(command, {}, *FILES)
+    before = read_all(command)
+    import_files(command, {}, *KEEP, "--only", "ABSENT", status=3)
+    import_files(command, {}, *KEEP, ".env", status=2)
+    assert read_all(command) == before
+
+
+@pytest.mark.external
+def test_tracked_file_is_named_and_another_worktree_keeps_its_value(command):
+    import_files(command, FILES)
+    commit(command, ".env")
+    other = command.directory / "other"
+    write(command, {".git/worktrees/other/gitdir": f"{other}/.git\n", "other/.git": ""})
+    assert "git tracks .env" in import_files(command, {}, *KEEP)
+    assert list_names(command) == ["api-key", "map-token"]
+
+
+@pytest.mark.long
+def test_repeat_finishes_after_a_kill_at_any_write(tmp_path):
+    for number in itertools.count(1):
+        user = Colleague(tmp_path / "root", "alice")
+        write(user, FILES)
+        user.do("import .env .env.production")
+        if user.kill_at_write(number, "import --undo --only MAP_TOKEN") == 0:
+            break
+        user.do("import --undo --only MAP_TOKEN")
+        assert [read(user, name).splitlines()[-1] for name in FILES] == [f"MAP_TOKEN={MAP}", f"MAP_TOKEN={MAP}2"]
+        assert "MAP_TOKEN" not in user.do("list") + user.do("list --profile production")
+        shutil.rmtree(tmp_path / "root")
+    assert number > 4
