@@ -85,7 +85,7 @@ def test_what_cannot_be_started_is_reported_under_a_mask_too(command: CommandLin
 
 
 @pytest.mark.external
-def test_without_the_engine_values_are_masked_too_and_the_cost_is_said(command: CommandLine) -> None:
+def test_without_the_engine_values_are_masked_too(command: CommandLine) -> None:
     lines = []
     for number in range(6):
         assert command("set", f"t{number}", stdin=f"{VALUE}{number}".encode()).status == 0
@@ -97,7 +97,7 @@ def test_without_the_engine_values_are_masked_too_and_the_cost_is_said(command: 
         "run", "--mask", "--env-file", ".env", "sh", "-c", script, env={"PYTHONPATH": str(command.directory)}
     )
     assert done.out == b"[masked:T0] [masked:T1] [masked:T2]\n"
-    assert "without the `scan` extra" in done.err
+    assert done.err == ""
 
 
 @pytest.mark.long

@@ -15,10 +15,6 @@ from .child_environment import ChildEnvironment
 from .environment import looks_secret, respell_names
 
 _CALL_OVERHEAD: Final = 100  # the fixed cost of one search, as the number of bytes that could be searched in that time
-# Without the engine a megabyte takes 20 ms, and 1 ms more for each value (x86-64, CPython 3.11).
-_PER_MEGABYTE: Final = 0.020
-_PER_VALUE: Final = 0.001
-_MAX_WITHOUT_ENGINE: Final = 5  # values for which no engine is needed
 # With fewer texts Vectorscan makes smaller tables (`chooseEngine` in its fdr_engine_description.cpp), which rule out so
 # little that the search takes up to three times as long.
 _MIN_PATTERNS: Final = 300
@@ -51,17 +47,6 @@ class OutputMasking:
     def unmaskable_names(self) -> list[str]:
         """The names whose values are too short to mask: they could occur in any text by chance."""
         return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
-
-    @property
-    def slowness_note(self) -> str | None:
-        """A note on how slow masking is without the `scan` extra; ``None`` if installed or not needed."""
-        if len(self._values) <= _MAX_WITHOUT_ENGINE or find_spec("hyperscan") is not None:
-            return None
-        speed = max(1, round(1 / (_PER_MEGABYTE + _PER_VALUE * len(self._values))))
-        from ..model.installation import format_extra_hint
-
-        slow = f"without the `scan` extra, masking limits the command's output to about {speed} MB/s"
-        return f"{slow}; {format_extra_hint('scan')}"
 
     def create_masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""

@@ -6,6 +6,7 @@ import sys
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ..model.plurals import format_count
 from ..system.launch import NotStartedError
 
 if sys.platform == "win32":
@@ -92,12 +93,10 @@ class SupervisedCommand:
         masking = OutputMasking(prepared, self._options.mask_with)
         if masking.unmaskable_names:
             self._output.warning(f"too short to mask: {', '.join(masking.unmaskable_names)}")
-        if masking.slowness_note is not None:
-            self._output.note(masking.slowness_note)
         return masking
 
     def _report(self) -> None:
         for (name, stream), count in sorted(self._masked_counts.items()):
-            self._output.note(f"Masked {name} {count} time{'' if count == 1 else 's'} in {stream}.")
+            self._output.note(f"Masked {name} {format_count(count, 'time')} in {stream}.")
         if not self._masked_counts:
             self._output.note("Nothing was masked.")

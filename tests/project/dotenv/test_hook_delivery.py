@@ -104,3 +104,9 @@ def test_variables_that_a_loader_may_give_a_secret_are_listed(shop: Checkout, lo
     shop.add(files, loader, declare={"TEST_KEY": None})
     listed = deliver(shop, "URL=mine python").delivery.loader_secrets
     assert listed == {"KEY", "GONE", "TEST_KEY", "REPLICA", "LD_PRELOAD", *own}
+
+
+@pytest.mark.parametrize(("is_set_up", "message"), [(True, "note: using the plaintext"), (False, None)])
+def test_plaintext_is_not_mentioned_after_an_undo(shop: Checkout, is_set_up: bool, message: str | None) -> None:
+    shop.add({".env": "KEY=Vx8Rm2Kq9TzLw4aa"}, PYTHON, declare={"KEY": ""}, is_set_up=is_set_up)
+    deliver(shop, "python").assert_messages(message)

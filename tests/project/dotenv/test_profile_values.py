@@ -118,3 +118,12 @@ def test_an_apps_typed_value_is_left_to_its_file_in_a_profile(shop: Checkout) ->
     shop.add({".env": "A=a # comment"}, PYTHON, members=["web"], toml=PRODUCTION)
     shop.add({".env": "KEY=typed"}, PYTHON, folder="web", declare={"KEY": ""}, toml=PRODUCTION)
     assert shop.deliver("app", profiles="production").variables == {"A": "a"}
+
+
+@pytest.mark.parametrize(
+    ("makefile", "message"),
+    [("include .env", "warning: make takes PORT"), ("include .env .env.production", "note: *only if it loads")],
+)
+def test_make_does_not_load_the_file_that_next_chooses(shop: Checkout, makefile: str, message: str) -> None:
+    shop.add({".env": "PORT=80", ".env.production": "PORT=81", "Makefile": makefile}, f"{NEXT} make", toml=PRODUCTION)
+    shop.deliver("make", profiles="production").assert_messages(message)

@@ -389,8 +389,7 @@ class DotenvDelivery:
         if self._request.mention is None:
             return
         unlinked_names = _list_unlinked_names(layout)
-        # A loader would fall back on the base file when a profile's line is commented out, but `fw` does not.
-        disabled_names = [name for file in layout.selected for name in filter(layout.find_base_file, file.disabled)]
+        disabled_names = [name for file in layout.selected for name in file.disabled if _has_base_secret(layout, name)]
         if unlinked_names or disabled_names:
             from .hiding import report_hidden_values
 
@@ -717,6 +716,12 @@ def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
         elif line.form == "value" and "${" not in line.text:
             names.append(name)
     return names
+
+
+def _has_base_secret(layout: DotenvLayout, name: str) -> bool:
+    """Return whether a loader would have fallen back on a secret, where `fw` passes none for a disabled line."""
+    line = layout.find_base_line(name)
+    return line is not None and line.refers_to_store
 
 
 def _is_overridden_by_line(resolver: Resolver, name: str) -> bool:

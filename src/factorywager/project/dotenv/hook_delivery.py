@@ -28,7 +28,12 @@ class StartHookDelivery(DotenvDelivery):
     """A delivery that replaces stale variables, and notes what it leaves to the program's own loader."""
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
-        super().__init__(resolver, request)
+        def mention(text: str) -> None:
+            """Say nothing after `fw import --undo`, which leaves the hook on and the values in their files."""
+            if request.mention is not None and (resolver.manifest.members or resolver.dotenv.layouts[-1].is_set_up):
+                request.mention(text)
+
+        super().__init__(resolver, request._replace(mention=mention))
         self._referenced: dict[str, str] = {}  # by the reference's variable, before it is encoded for a loader
         self._replacements: dict[str, set[str]] = {}
 

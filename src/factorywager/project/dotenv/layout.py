@@ -285,6 +285,10 @@ class DotenvLayout:
             )
         return self._is_unread[file.path]
 
+    def is_listed(self, file: DotenvFile) -> bool:
+        """Whether the manifest records that code loads a file."""
+        return file.path in map(self.resolve_path, self.table.others)
+
     def is_named_in_code(self, file: DotenvFile) -> bool:
         """Whether code or scripts nearby may load the file of a mode."""
         from .mode_files import is_mentioned
@@ -348,7 +352,7 @@ class DotenvLayout:
             TEST in normalize_modes([mode])
             or any(each.modes == ANY_MODE or mode in each.modes for each in self.loaders)
             or os.path.dirname(file.path) not in self._own_folders  # another app's loader may choose it
-            or file.path in map(self.resolve_path, self.table.others)
+            or self.is_listed(file)
         )
 
     @cached_property

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
+from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path
 from .file_names import parse_mode
 from .loaders import is_expanded_again
@@ -16,7 +17,17 @@ if TYPE_CHECKING:
     from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
 
-_NOT_DELIVERED: Final = "your app does not get the profile's"
+
+class _Problem(NamedTuple):
+    """Why a program does not get a profile's value, and the title of the loader that takes another one, if any."""
+
+    reason: str
+    loader: str | None = None
+
+    def describe(self, names: str) -> str:
+        if self.loader is None:
+            return f"your app does not get the profile's {names}: {self.reason}"
+        return f"{self.loader} takes {names} {self.reason}"
 
 
 def find_own_entries(resolver: Resolver, names: Iterable[str]) -> Flow[None]:
@@ -59,7 +70,7 @@ def report_undelivered(
         is_member: whether the layout is that of an app below, whose settings `run` does not pass.
     """
     names = dict.fromkeys([*(name for file in layout.selected for name in file.lines), *layout.entry_profiles])
-    lost: dict[tuple[str, str], list[str]] = {}  # by problem
+    lost: dict[_Problem, list[str]] = {}
     left_to_loader: dict[str, list[str]] = {}  # by file
     for name in names:
         if not is_wanted(name) or not layout.is_set_by_profile(name):
@@ -68,15 +79,22 @@ def report_undelivered(
         if problem is None:
             continue
         primary = layout.find_primary_file(name)
-        if primary is None or primary.mode is None or layout.is_unread(primary):
+        if primary is None or primary.mode is None or not _may_load(layout, primary, problem):
             lost.setdefault(problem, []).append(name)
         else:
             left_to_loader.setdefault(format_path(primary.path), []).append(name)
-    for (before, after), variables in lost.items():
-        request.warn(f"{before} {', '.join(variables)}{after}")
+    for problem, variables in lost.items():
+        request.warn(problem.describe(", ".join(variables)))
     for path, variables in left_to_loader.items():
         if request.mention is not None:
             request.mention(f"your app gets {', '.join(variables)} from {path} only if it loads that file")
+
+
+def _may_load(layout: DotenvLayout, file: DotenvFile, problem: _Problem) -> bool:
+    """Whether the loader with this problem may read a profile's file itself. Next.js chooses one, but make does not."""
+    if problem.loader is None:
+        return not layout.is_unread(file)
+    return layout.is_listed(file) or layout.is_named_in_code(file)
 
 
 def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
@@ -94,8 +112,7 @@ def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
 
 def _find_problem(
     layout: DotenvLayout, name: str, value: str | None, argv: Sequence[str], *, is_member: bool
-) -> tuple[str, str] | None:
-    """Why a program does not get a profile's value: the words of a warning before and after the variables."""
+) -> _Problem | None:
     base = layout.find_base_file(name)
     base_line = layout.find_base_line(name)
     line = layout.find_line(name)
@@ -103,13 +120,13 @@ def _find_problem(
     if is_written and line is not None and base_line is not None and base_line.text == line.text:
         return None  # the loader reads the same line, and its parts are reported by themselves
     if value is None:
-        return (_NOT_DELIVERED, f": {_explain_withheld(layout, name, is_member=is_member)}") if is_written else None
+        return _Problem(_explain_withheld(layout, name, is_member=is_member)) if is_written else None
     base_form = None if base_line is None else base_line.form
     if base_form == "reference":
         return None
     where = ".env" if base is None else format_path(base.path)
     if base_form == "value" and is_expanded_again(layout.loaders, value):
-        return _NOT_DELIVERED, f": your dotenv loader would expand its $, because {where} sets it too; remove that line"
+        return _Problem(f"your dotenv loader would expand its $, because {where} sets it too; remove that line")
     profile = layout.profiles[-1]
     for loader in layout.loaders:
         if not (loader.ignores_environment or (loader.overrides and base_form == "value")):
@@ -128,7 +145,7 @@ def _find_problem(
             fix = "read each one from the environment instead"
         else:
             fix = f"point it at the file that `fw export --secrets --profile {profile} --format dotenv -o FILE` writes"
-        return f"{loader.title} takes", f" from {where}, not from {profile}; {fix}"
+        return _Problem(f"from {where}, not from {profile}; {fix}", loader.title)
     return None
 
 
