@@ -247,12 +247,12 @@ IN_TEAM = {
         "still has",
         recheck="fw list --store team --all",
         after="web",
-        advice="fw team push",
+        advice="fw delete WEB_SECRET --store team",
     ),
     "deleted by the team": Case(
         ["mate fw delete API_TOKEN --store team --profile production", "fw allow --profile production"],
         "fw team pull --profile production",
-        "the team deleted",
+        "the team does not have it",
     ),
     "member removed, in a profile": Case(
         ["fw team remove mate"],
@@ -270,9 +270,9 @@ IN_TEAM = {
     ),
 }
 MORE_IN_TEAM = {
-    "outdated copy": Case([MATE_SETS], "fw run -- true", "is outdated", {"API_TOKEN": MATES}),
+    "outdated copy": Case([MATE_SETS], "fw check", "is outdated", {"API_TOKEN": MATES}),
     "outdated copy beside the shell's profile": Case(
-        [MATE_SETS, PRODUCTION], "fw run --profile default -- true", "is outdated"
+        [MATE_SETS, PRODUCTION], "fw check --profile default", "is outdated"
     ),
     "changed here": Case([], set_value("API_TOKEN", NEW), "still has a different", {"API_TOKEN": NEW}),
     "changed and protected": Case(
@@ -296,7 +296,7 @@ MORE_IN_TEAM = {
         "still has",
         recheck="fw list --store team --all",
         after="web",
-        advice="fw team push WEB_SECRET --prune",
+        advice="fw delete WEB_SECRET --store team",
     ),
     "deleted here, and never pushed": Case(
         [set_value("SMTP_KEY"), "fw secret copy SMTP_KEY --to-store team"],
@@ -304,7 +304,7 @@ MORE_IN_TEAM = {
         "still has",
         recheck="fw list --store team --all",
         after="smtp",
-        advice="fw team push SMTP_KEY --prune",
+        advice="fw delete SMTP_KEY --store team",
     ),
     "deleted here, and changed by the team": Case(
         [MATE_SETS_PRODUCTION],
@@ -319,7 +319,7 @@ MORE_IN_TEAM = {
         "still has API_TOKEN",
         {"API_TOKEN production": TOKEN},
         recheck=None,
-        advice="fw team pull API_TOKEN --prune",
+        advice="fw delete API_TOKEN --profile production",
     ),
     "member removed, in an app": Case(
         ["fw team remove mate"],

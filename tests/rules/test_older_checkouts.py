@@ -17,7 +17,7 @@ RUN = f"run {PRODUCTION} -- printenv API_KEY"
 
 def require_only_merge_advice(text):
     assert OLDER in text, text
-    for advice in ("fw push", "team push", "team pull", "team resolve", "--prune", "has a newer", "is newer"):
+    for advice in ("fw push", "secret copy", "team push", "team pull", "team resolve", "--prune", "has a newer", "is newer"):
         assert advice not in text, text
 
 
@@ -130,7 +130,7 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
 
     advice = bob.report(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
     report = bob.report("push --yes", SKIPPED)
-    assert (OLDER in report, "team push" in report) == (False, False)
+    assert (OLDER in report, "--to-store team" in report or "team push" in report) == (False, False)
     assert bob.read_host() == NEW
     bob.follow(advice, "fw team push")  # going back writes a new line
     bob.do("push --yes")
@@ -182,7 +182,7 @@ def test_a_push_says_who_can_read_it_and_an_outsider_keeps_out(tmp_path):
     alice.do("team restrict production alice")
     alice.do(f"set API_KEY {PRODUCTION} --yes", OTHER)
     report = alice.report(f"team push API_KEY {PRODUCTION}")
-    assert "Pushed 1 change to factorywager.production.team." in report
+    assert "Pushed 1 change. Commit factorywager.production.team and" in report
     assert "Only the members of production can read factorywager.production.team: alice." in report
     assert "restrict" not in report
     alice.share()

@@ -218,7 +218,7 @@ def test_the_shell_hook_reloads_when_the_profile_s_file_changes(team, member):
 def test_set_does_not_advise_an_outsider_to_push(team):
     said = exclude(team).fw(f"set API_KEY {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
     assert "Stored API_KEY" in said
-    assert "team push" not in said
+    assert ("team push" in said, "--to-store team" in said) == (False, False)
 
 
 @pytest.mark.parametrize("has_copies", [True, False])

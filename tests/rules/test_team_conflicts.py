@@ -29,7 +29,7 @@ def test_every_member_is_told_of_a_conflict(tmp_path):
         for text in reports:
             assert text.count("has a merge conflict: it was changed by alice and bob") == 1, text
             assert f"`{RESOLVE}`" in text, text
-            assert "team pull" not in text
+            assert ("team pull" in text, "secret copy" in text) == (False, False)
             assert "no problems found" not in text
 
     carol.do(RESOLVE.replace("MEMBER", "alice").removeprefix("fw "))

@@ -95,7 +95,7 @@ def test_an_import_of_a_replaced_value_is_an_outdated_copy(load):
     team = load(import_token)
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
-    assert "team push" not in team.alice.fw("import --yes --force .env").err
+    assert "--to-store team" not in team.alice.fw("import --yes --force .env").err
     assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.do("get PAY_TOKEN")) == (NEW, OTHER)
 
 

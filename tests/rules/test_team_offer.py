@@ -16,9 +16,9 @@ from .user import User, parse_environment
 pytestmark = pytest.mark.long
 
 OLD, LIVE, NEW, OTHER = map(make_value, ("old", "live", "new", "other"))
-REPLACE = "Replace it for the team (alice, bob)? [y/N/mine]: "
-ADD = "for the team (alice, bob)? [y/n/Mine]: "
-PLAIN = "Replace? [y/N]: "
+REPLACE = "Change it for the team (alice, bob)? [y/n/mine]: "
+ADD = "for the team (alice, bob)? [y/n/mine]: "
+SHARE = "--to-store team"  # in the advice to share a value
 PRODUCTION = "--profile production"
 
 
@@ -77,6 +77,13 @@ def answer(user, line, question, typed, value=NEW):
     return " ".join(terminal.screen.split())
 
 
+def finish(user, line, value=NEW):
+    """Run a command that must succeed without a question, and return the screen as one line."""
+    terminal = start(user, line, value)
+    assert terminal.end() == 0, terminal.screen
+    return " ".join(terminal.screen.split())
+
+
 def read_value(user, name="API_KEY", options=""):
     return parse_environment(user.do(f"run {options} -- env -0")).get(name)
 
@@ -95,7 +102,7 @@ def check_in_sync(user):
 @pytest.mark.smoke
 def test_yes_reaches_both_apps_and_later_changes_follow(alice, bob):
     screen = answer(alice, "set API_KEY", REPLACE, "y")
-    assert screen.endswith("Stored API_KEY in the vault and in factorywager.team. Commit the file.")
+    assert screen.endswith("Changed API_KEY for the team. Commit factorywager.team.")
     send(alice, bob)
     assert read_value(bob) == NEW
     answer(bob, "set API_KEY", REPLACE, "y", OTHER)
@@ -112,7 +119,7 @@ def test_yes_reaches_both_apps_and_later_changes_follow(alice, bob):
 def test_other_ways_to_change_a_value(alice, bob, line, has_copy):
     user, mate = (alice, bob) if has_copy else (bob, alice)
     screen = answer(user, line, REPLACE, "y")
-    assert screen.endswith("in factorywager.team. Commit the file.")
+    assert screen.endswith("for the team. Commit factorywager.team.")
     send(user, mate)
     assert read_value(mate) == read_value(user) != OLD
 
@@ -128,15 +135,15 @@ def test_mine_is_an_override_that_a_push_can_share(bob, line):
     assert bob.do("get API_KEY --store team").strip() == OTHER
 
 
-@pytest.mark.parametrize("typed", ["\n", "n\n", "\x03", "\x04"])
+@pytest.mark.parametrize("typed", ["\nn\n", "n\n", "\x03", "\x04"])
 def test_no_changes_nothing(alice, bob, typed):
     before = read_team_files(alice)
     for line, question in (("set API_KEY", REPLACE), ("secret edit API_KEY", REPLACE), ("set NEW_KEY", ADD)):
-        if (question, typed) != (ADD, "\n"):
-            terminal = start(alice, line)
+        terminal = start(alice, line)
+        for keys in typed.splitlines(keepends=True):
             terminal.expect(question)
-            terminal.type(typed)
-            assert terminal.end() != 0
+            terminal.type(keys)
+        assert terminal.end() != 0
     assert read_team_files(alice) == before
     assert read_value(alice) == OLD
     assert alice.fw("get NEW_KEY").status != 0
@@ -152,17 +159,17 @@ def test_a_new_variable_is_declared_and_shared(alice, bob, line):
     bob.do("delete NEW_KEY --store team")
     send(bob, alice)
     skipped = alice.fw("team push NEW_KEY").err
-    assert "the team deleted it" in skipped
+    assert "the team does not have it" in skipped
     assert "to share it, run `fw team push NEW_KEY --force`" in skipped
     alice.do("team push NEW_KEY --force")
     send(alice, bob)
     assert read_value(bob, "NEW_KEY") == NEW
 
 
-def test_enter_keeps_a_new_variable_to_oneself(alice, bob):
-    assert "run `fw team push NEW_KEY`" in answer(alice, "set NEW_KEY", ADD, "")
+def test_mine_keeps_a_new_variable_to_oneself(alice, bob):
+    assert "run `fw team push NEW_KEY`" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW
-    answer(alice, "set NEW_KEY", PLAIN, "y", OTHER)
+    finish(alice, "set NEW_KEY", OTHER)
     assert alice.fw("get NEW_KEY --store team").status != 0
 
 
@@ -191,7 +198,7 @@ def test_a_profile_changes_only_its_own_value(alice, bob):
 
 def test_deleting_a_profile_s_copy_points_to_the_team_s_value(alice):
     warnings = alice.fw(f"delete API_KEY {PRODUCTION}").err
-    assert f"`fw team push API_KEY --prune {PRODUCTION}`" in warnings
+    assert f"`fw delete API_KEY {PRODUCTION} --store team`" in warnings
     assert "`fw delete API_KEY`" not in warnings
 
 
@@ -200,7 +207,7 @@ def test_an_app_of_a_monorepo_shares_its_own_and_the_root_s_values(alice, bob):
     alice.do("import web/.env")
     alice.directory /= "web"
     alice.do("team push WEB_SECRET")
-    assert "in ../factorywager.team." in answer(alice, "set WEB_SECRET", REPLACE, "y")
+    assert "Commit ../factorywager.team." in answer(alice, "set WEB_SECRET", REPLACE, "y")
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     answer(alice, "set MAIL_KEY", ADD, "y", LIVE)
     check_in_sync(alice)
@@ -221,7 +228,7 @@ def test_a_generated_value_does_not_drop_the_team_s_other_lines(alice, bob):
 def test_a_source_with_one_service_gets_no_profile_s_value(alice, bob):
     alice.shell("""sed -i 's/^kind = "team"/&\\nservice = "local.shop"/' factorywager.toml""")
     before = read_team_files(alice)
-    answer(alice, f"set API_KEY {PRODUCTION}", PLAIN, "y")
+    finish(alice, f"set API_KEY {PRODUCTION}")
     assert read_team_files(alice) == before
 
 
@@ -236,23 +243,23 @@ def test_a_script_changes_only_its_own_copy(bob, option):
 def test_an_agent_at_a_terminal_is_not_offered(alice, bob):
     before = read_team_files(alice)
     alice.env["FACTORYWAGER_BROKER_ENV"] = ""
-    answer(alice, "set API_KEY", PLAIN, "y")
+    finish(alice, "set API_KEY")
     assert read_team_files(alice) == before
 
 
 def test_personal_values_are_not_offered(alice, bob):
     local = alice.directory / "factorywager.local.toml"
     local.write_text('[secrets.API_KEY]\nchain = ["store"]\n')
-    assert "team" not in answer(alice, "set API_KEY", PLAIN, "y")
+    assert "team" not in finish(alice, "set API_KEY")
     local.write_text('[defaults]\nchain = ["store"]\n')
-    answer(alice, "set NEW_KEY", "Add NEW_KEY to the manifest for `fw run`? [Y/n]: ", "y")
+    finish(alice, "set NEW_KEY")
 
 
 def test_a_protected_value_is_not_offered(alice, bob):
     alice.prepare_protection()
     alice.do("protect API_KEY")
     before = read_team_files(alice)
-    answer(alice, "set API_KEY", PLAIN, "y")
+    finish(alice, "set API_KEY")
     assert read_team_files(alice) == before
 
 
@@ -264,7 +271,7 @@ def test_a_teammate_s_change_is_not_overwritten_unseen(alice, bob):
     bob.do("set API_KEY --store team", LIVE)
     assert read_team_files(alice) == before
     send(bob, alice)
-    answer(alice, "set API_KEY", PLAIN, "y", OLD)
+    finish(alice, "set API_KEY", OLD)
 
 
 def test_a_change_during_the_question_is_no_success(alice, bob):
@@ -284,9 +291,9 @@ def test_a_merge_conflict_is_not_offered(alice, bob):
     commit(alice)
     bob.do("set API_KEY --store team", LIVE)
     send(bob, alice)
-    screen = answer(alice, "set API_KEY", PLAIN, "y")
+    screen = finish(alice, "set API_KEY")
     assert "fw team resolve API_KEY" in screen
-    assert "team push" not in screen
+    assert SHARE not in screen
 
 
 @pytest.mark.parametrize(
@@ -305,20 +312,20 @@ def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     commit(alice)
     alice.shell("git switch -q old")
-    text = answer(alice, line, PLAIN, "y") if line.startswith("set") else alice.fw(line).err
+    text = finish(alice, line) if line.startswith("set") else alice.fw(line).err
     assert "this checkout is older than one that you have used; run `git merge main`" in text
-    assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team"))
+    assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 
 
 def test_a_restricted_profile_names_its_members_and_file(alice, bob):
     alice.do("team restrict production")
-    screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/N/mine]: ", "y")
-    assert "and in factorywager.production.team. Commit the file." in screen
+    screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/n/mine]: ", "y")
+    assert "for the team. Commit factorywager.production.team." in screen
     send(alice, bob)
     assert "production (restricted)" in bob.fw("status").err
     for name in ("API_KEY", "NEW_KEY"):
         done = bob.fw(f"set {name} {PRODUCTION}", OTHER)
         assert done.status == 0
         assert "not a member of the profile production" in done.err
-        assert "team push" not in done.err
-    answer(bob, f"set API_KEY {PRODUCTION}", PLAIN, "y")
+        assert ("team push" in done.err, SHARE in done.err) == (False, False)
+    finish(bob, f"set API_KEY {PRODUCTION}")

@@ -18,6 +18,8 @@ pytestmark = pytest.mark.external
 SET = "set API_KEY"
 EDIT = "secret edit API_KEY"
 IN_TEAM = "--store team"
+START = "run --mask -- true"  # which does not replace the process
+DIFFERS = "API_KEY in your vault differs"
 
 
 def change_in_team(team):
@@ -90,7 +92,7 @@ def load(tmp_path_factory, tmp_path):
 
 @pytest.mark.parametrize(
     ("answer", "own", "shared"),
-    [("y", NEW, NEW), ("mine", NEW, DEVELOPMENT), ("n", DEVELOPMENT, DEVELOPMENT), ("", DEVELOPMENT, DEVELOPMENT)],
+    [("y", NEW, NEW), ("mine", NEW, DEVELOPMENT), ("n", DEVELOPMENT, DEVELOPMENT)],
 )
 def test_the_answer_decides_which_values_change(load, answer, own, shared):
     alice = load().alice
@@ -98,7 +100,7 @@ def test_the_answer_decides_which_values_change(load, answer, own, shared):
     assert (alice.read_own(""), alice.read(IN_TEAM)) == (own, shared)
 
 
-@pytest.mark.parametrize(("answer", "is_shared"), [("y", True), ("", False)])
+@pytest.mark.parametrize(("answer", "is_shared"), [("y", True), ("mine", False)])
 def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
     alice = load().alice
     alice.answer("set NEW_KEY", NEW, answer)
@@ -126,22 +128,22 @@ def test_it_is_offered_if_only_one_side_has_changed(load, steps):
 @pytest.mark.parametrize(
     ("steps", "line", "answers"),
     [
-        pytest.param((change_copy, change_in_team), SET, (NEW, "y"), id="both have changed"),
+        pytest.param((change_copy, change_in_team), SET, (NEW,), id="both have changed"),
         pytest.param((change_in_team,), EDIT, (), id="edit of an outdated copy"),
-        pytest.param((add_line_in_team,), f"{SET} --generate", ("y",), id="the team's other lines"),
-        pytest.param((change_on_branch,), SET, (NEW, "y"), id="older checkout"),
-        pytest.param((delete_in_team,), SET, (NEW, "y"), id="kept to oneself so far"),
-        pytest.param((keep_personal,), SET, (NEW, "y"), id="personal variable"),
-        pytest.param((keep_new_variables_personal,), "set NEW_KEY", (NEW, "y"), id="new personal variable"),
-        pytest.param((use_one_service,), f"{SET} {PRODUCTION}", (NEW, "y"), id="one entry for all profiles"),
-        pytest.param((protect_copy,), f"{SET} {PRODUCTION}", (NEW, "y"), id="protected"),
-        pytest.param((act_as_agent,), SET, (NEW, "y"), id="agent"),
+        pytest.param((add_line_in_team,), f"{SET} --generate", (), id="the team's other lines"),
+        pytest.param((change_on_branch,), SET, (NEW,), id="older checkout"),
+        pytest.param((delete_in_team,), SET, (NEW,), id="kept to oneself so far"),
+        pytest.param((keep_personal,), SET, (NEW,), id="personal variable"),
+        pytest.param((keep_new_variables_personal,), "set NEW_KEY", (NEW,), id="new personal variable"),
+        pytest.param((use_one_service,), f"{SET} {PRODUCTION}", (NEW,), id="one entry for all profiles"),
+        pytest.param((protect_copy,), f"{SET} {PRODUCTION}", (NEW,), id="protected"),
+        pytest.param((act_as_agent,), SET, (NEW,), id="agent"),
         pytest.param((), "set fw://local.shop/scratch", (NEW,), id="undeclared"),
         pytest.param((), SET, (DEVELOPMENT,), id="same value"),
         pytest.param((), f"{SET} --yes", (NEW,), id="yes"),
         pytest.param((), f"{SET} --dry-run", (NEW,), id="dry run"),
-        pytest.param((), f"{SET} --json", (NEW, "y"), id="json"),
-        pytest.param((), f"{SET} --quiet", (NEW, "y"), id="quiet"),
+        pytest.param((), f"{SET} --json", (NEW,), id="json"),
+        pytest.param((), f"{SET} --quiet", (NEW,), id="quiet"),
     ],
 )
 def test_the_team_s_value_is_not_offered(load, steps, line, answers):
@@ -205,3 +207,35 @@ def test_only_an_edit_keeps_the_team_s_past_expiry_date(load, line, answers):
         alice.answer(line, *answers)
     (entry,) = json.loads(alice.do(f"list api-key --json {IN_TEAM}"))
     assert (alice.read(IN_TEAM), bool(entry["expires"])) == (NEW, line == EDIT)
+
+
+@pytest.mark.parametrize("line", [SET, "set NEW_KEY"])
+def test_enter_asks_again(load, line):
+    assert load().alice.answer(line, NEW, "", "n").status != 0
+
+
+def test_a_start_is_silent_about_a_chosen_value_until_the_team_s_changes(load):
+    team = load()
+    alice = team.alice
+    assert "warning" not in alice.answer(SET, NEW, "mine").err
+    assert alice.fw(START).err == ""
+    for line in ("check", "export --format json --secrets"):
+        assert DIFFERS in alice.fw(line).err
+    assert json.loads(alice.do("check --json"))["differs_from_team"] == ["API_KEY"]
+    change_in_team(team)
+    assert [DIFFERS in alice.fw(START).err for _ in range(2)] == [True, True]
+    alice.answer(SET, NEW)
+    assert (alice.fw(START).err, alice.read(""), alice.read(IN_TEAM)) == ("", NEW, OTHER)
+
+
+def test_a_script_s_value_is_no_choice(load):
+    alice = load().alice
+    alice.answer(SET, NEW, "mine")
+    assert "still has a different value" in alice.fw(SET, OTHER).err
+    assert DIFFERS in alice.fw(START).err
+
+
+def test_a_start_is_silent_about_an_outdated_copy(load):
+    alice = load(change_in_team).alice
+    assert (alice.fw(START).err, alice.read("")) == ("", OTHER)
+    assert "is outdated" in alice.fw("check").err

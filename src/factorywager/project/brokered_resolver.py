@@ -34,13 +34,20 @@ class BrokeredResolver(Resolver):
         callers_first: bool = False,
         unlock: bool = True,
         files_first: bool = False,
+        is_start: bool = False,
     ) -> Flow[dict[str, ValueOutcome]]:
         declared = self.manifest.declarations
         names = list(declared if names is None else names)
         self.check_names(names)
         settings = [name for name in names if not self.is_inherited(name)]
         found = yield from super().resolve_all(
-            settings, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock, files_first=files_first
+            settings,
+            mint=mint,
+            ask=ask,
+            callers_first=callers_first,
+            unlock=unlock,
+            files_first=files_first,
+            is_start=is_start,
         )
         listed = set(names)
         return {name: found.get(name) or self._inherit(declared[name]) for name in declared if name in listed}

@@ -115,7 +115,7 @@ class InheritedEnvironment:
         return [*self.replaceable & ({name.upper() for name in names} if os.name == "nt" else names)]
 
     def resolve_reusable(
-        self, quiet: Resolver, names: Sequence[str], *, callers_first: bool
+        self, quiet: Resolver, names: Sequence[str], *, callers_first: bool, is_start: bool
     ) -> Flow[dict[str, ValueOutcome]]:
         """Return the current values of those names that were delivered before, or else the delivered ones.
 
@@ -128,7 +128,9 @@ class InheritedEnvironment:
         }
         if not origins:
             return {}
-        found = yield from quiet.resolve_all(list(origins), callers_first=callers_first, files_first=True)
+        found = yield from quiet.resolve_all(
+            list(origins), callers_first=callers_first, files_first=True, is_start=is_start
+        )
         listed: dict[tuple[str, str], Mapping[str, Info]] = {}
         for name, outcome in list(found.items()):
             if _may_reuse(quiet, outcome, origins[name]):

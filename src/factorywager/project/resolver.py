@@ -158,6 +158,7 @@ class Resolver:
         callers_first: bool = False,
         unlock: bool = True,
         files_first: bool = False,
+        is_start: bool = False,
     ) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of declared variables, in the manifest's order.
 
@@ -172,6 +173,8 @@ class Resolver:
                 That is right for starting a program, but not for showing or changing stored values.
             unlock: whether to unlock protected secrets, if `operations` has a key or may prompt for one.
             files_first: whether a typed or commented-out line in a dotenv file wins, as it does for a program.
+            is_start: whether a program or a shell gets the values now. There is then no warning about an outdated copy
+                of the team's value, or about a value that the user has chosen in its place.
 
         Raises:
             ArgumentValueError: a name is not declared, or a profile requires a reason and the caller gave none.
@@ -206,7 +209,9 @@ class Resolver:
                     for declaration in declarations
                     if declaration.variable not in overrides
                 ]
-            from_sources = yield from self._search_sources(declarations, deadline, mint=mint, ask=ask, unlock=unlock)
+            from_sources = yield from self._search_sources(
+                declarations, deadline, mint=mint, ask=ask, unlock=unlock, is_start=is_start
+            )
             return overrides | from_sources
 
         outcomes = yield from search(requested_and_inputs)
@@ -273,7 +278,14 @@ class Resolver:
         return overrides
 
     def _search_sources(
-        self, declarations: Sequence[Declaration], deadline: Deadline, *, mint: bool, ask: bool, unlock: bool
+        self,
+        declarations: Sequence[Declaration],
+        deadline: Deadline,
+        *,
+        mint: bool,
+        ask: bool,
+        unlock: bool,
+        is_start: bool,
     ) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes from the chains, the defaults and generation (steps 3 to 5). Nothing is composed yet."""
         outcomes: dict[str, ValueOutcome] = {}
@@ -293,7 +305,9 @@ class Resolver:
 
         if self.manifest.reads_team:
             # The team's value replaces an outdated copy, or a value that the selected profile only inherits.
-            differing_names = yield from self._sources.compare_with_team(chain_search, lookups, deadline)
+            differing_names = yield from self._sources.compare_with_team(
+                chain_search, lookups, deadline, is_start=is_start
+            )
             self.differing_from_team.extend(differing_names)
 
         if any(lookup.value is not None and _has_reference(lookup.value) for lookup in lookups.values()):
@@ -424,13 +438,20 @@ class Resolver:
         ask: bool = False,
         callers_first: bool = False,
         unlock: bool = True,
+        is_start: bool = True,
     ) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes for a program that is about to start: those of `resolve_all` with ``files_first``.
 
         If an outer `fw run` has delivered a value that cannot be read again without a prompt, that value is reused.
         """
         resolve = partial(
-            self.resolve_all, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock, files_first=True
+            self.resolve_all,
+            mint=mint,
+            ask=ask,
+            callers_first=callers_first,
+            unlock=unlock,
+            files_first=True,
+            is_start=is_start,
         )
         has_reusable_values = self.is_nested and bool(self.inheritance.reusable)
         if not has_reusable_values:
@@ -446,7 +467,9 @@ class Resolver:
         # The list is shared, so that the differences that either resolver finds end up in this one.
         quiet_resolver.differing_from_team = self.differing_from_team
         try:
-            outcomes = yield from self.inheritance.resolve_reusable(quiet_resolver, names, callers_first=callers_first)
+            outcomes = yield from self.inheritance.resolve_reusable(
+                quiet_resolver, names, callers_first=callers_first, is_start=is_start
+            )
         finally:
             quiet_resolver.close()
 
@@ -457,7 +480,7 @@ class Resolver:
 
     def predict_run(self, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
         """Return outcomes whose ``source`` is the place from which a program under `fw run` would get each value."""
-        outcomes = yield from self.resolve_for_program(names, callers_first=True)
+        outcomes = yield from self.resolve_for_program(names, callers_first=True, is_start=False)
         for name, outcome in outcomes.items():
             if outcome.value is not None and self.dotenv.read_caller_value(name) is not None:
                 outcomes[name] = self._validate(

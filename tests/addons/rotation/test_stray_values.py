@@ -180,7 +180,7 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
     assert (read_value(alice), KNOWN in done.err, "`fw push" in done.err) == (LIVE, True, False), done
     assert "`fw push" not in alice.fw("status").err
     alice.do(FINISH)
-    status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Replace it", "y"))
+    status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Change it", "y"))
     assert (status, KNOWN in screen, "`fw push" in screen) == (0, True, False), screen
     done = alice.fw(f"set API_KEY {PRODUCTION} --yes", NEW)
     assert (KNOWN in done.err, "`fw push" in done.err) == (False, True), done

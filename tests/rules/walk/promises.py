@@ -74,6 +74,7 @@ class Promises:
         self._written = {}  # by value: each profile that it was written to, with what its writer had seen
         self._profiles = {}  # by value: the profiles in which anybody has stored it
         self._lines = set()
+        self._chosen = {}  # by person and entry: the value that they keep to themselves, and the team's at that time
         self.deployers = {}  # by variable: who sent it last
 
     def is_value_of(self, profile, value):
@@ -134,6 +135,8 @@ class Promises:
         match outcome.words:
             case ["run", *_]:
                 self._check_app(person, outcome)
+            case ["set", *_]:
+                self._note_choices(person, outcome)
             case ["status"]:
                 self._check_status(person, outcome)
             case ["team", "list", "--json"]:
@@ -143,6 +146,13 @@ class Promises:
             case ["rotate", "--exposed", *_] if "Nothing is left to rotate" in outcome.text:
                 for entry in self.list_exposed(person):
                     self._report(TO_ROTATE, f"{entry} is still exposed")
+
+    def _note_choices(self, person, outcome):
+        """A value is chosen with the answer ``mine``, and by setting it again at a terminal, which does not warn."""
+        for entry, value in outcome.stored.items():
+            is_renewed = (person.name, entry) in self._chosen and "warning" not in outcome.text
+            if is_renewed or "for you only" in outcome.text:
+                self._chosen[person.name, entry] = value, self._history.list_values(entry, person.view) - {None}
 
     def _is_on_current_main(self, person, outcome):
         is_current = outcome.seen | person.fetched <= person.view and self._history.has_latest_roster(person.view)
@@ -246,7 +256,7 @@ class Promises:
             entry = Entry(outcome.profile, name)
             shared = history.list_values(entry, view) - {None}
             value = variables.get(name)
-            if not shared or value in shared:
+            if not shared or value in shared or self._chosen.get((person.name, entry)) == (value, shared):
                 continue
             if entry.profile == PRODUCTION and PRODUCTION not in self._profiles.get(value, ()):
                 self._report(DEVELOPMENT_VALUE, f"{person.name}'s app got {value} for {name}")

@@ -98,11 +98,11 @@ def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: 
     _pull(command, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(command, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, words[0] != "run")
     assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
     assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
     _follow_advice(command, done.err.partition("to update")[2])
-    assert _succeed(command, "run", "--", "true").err == ""
+    assert _succeed(command, "get", "API_TOKEN").err == ""
 
 
 def test_an_older_branch_does_not_replace_a_copy(synced: CommandLine) -> None:
@@ -117,7 +117,7 @@ def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: Comman
     assert _succeed(synced, "run", "--", "true").err == ""
     _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
     _pull(synced, NEW)
-    differs = "differs from factorywager.team (the team's is newer)"
+    differs = "differs from factorywager.team; the team's is newer"
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(synced, *words)
         assert (b"my-own-value" in done.out, differs in done.err) == (True, True)
@@ -185,7 +185,7 @@ def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
     _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
     assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
     said = _succeed(synced, "delete", "API_TOKEN").err
-    (warning,) = [line for line in said.splitlines() if "(store: team)" in line]
+    (warning,) = [line for line in said.splitlines() if "in the team file" in line]
     _follow_advice(synced, warning)
     assert synced("get", "API_TOKEN").status != 0
 
@@ -276,15 +276,16 @@ def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: Comma
     (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
     _succeed(synced, "set", "fresh", stdin=NEW)
     said = _succeed(synced, *words.format(reference=f"fw://{service}/api-token").split()).err
-    assert len(re.findall(r"factorywager.team still has|\(store: team\)", said)) == 1, said
+    assert len(re.findall(r"factorywager.team still has|a value in the team file", said)) == 1, said
 
 
-def test_restoring_a_backup_names_the_team_s_copy(synced: CommandLine) -> None:
+def test_a_restored_copy_of_a_replaced_value_is_not_used(synced: CommandLine) -> None:
     (synced.directory / "key").write_text(f"{KEY}\n")
     _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
     _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
     _succeed(synced, "purge", "API_TOKEN", "--yes")
-    assert "the team has replaced" in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+    assert "team" not in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+    assert _read_values(synced) == (NEW, NEW)
 
 
 def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
@@ -313,9 +314,9 @@ def _plan(command: CommandLine) -> list[str]:
 def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> None:
     _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
     _pull(synced, value)
-    assert "is outdated" in _succeed(synced, "run", "--", "true").err
+    assert "is outdated" in _succeed(synced, "get", "API_TOKEN").err
     _succeed(synced, "sync", "apply")
-    assert _succeed(synced, "run", "--", "true").err == ""
+    assert _succeed(synced, "get", "API_TOKEN").err == ""
     assert _read_values(synced) == (value, value)
     _succeed(synced, "sync", "undo")
     assert _plan(synced) in (["pull"], ["conflict"])  # the old value is not pushed
@@ -371,7 +372,7 @@ def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: C
     _pull(protected, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
         done = _succeed(protected, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, True)
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, words[0] != "run")
     assert "is outdated" in _succeed(protected, "check").err
     assert b"is outdated" in _succeed(protected, "status").out
     _follow_advice(protected, done.err.partition("to update")[2])
@@ -388,7 +389,7 @@ def test_a_protected_copy_without_a_record_warns_until_compared(protected: Comma
     assert "no problems found" in _succeed(protected, "check").err
     shutil.rmtree(records)
     _pull(protected, NEW)
-    assert "is outdated" in _unlock(protected, "run", "--", "true")
+    assert NEW in _unlock(protected, "run", "--", "printenv", "API_TOKEN")
 
 
 def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) -> None:
@@ -413,7 +414,6 @@ def test_a_copy_under_the_variable_s_name_is_compared_too(shared: CommandLine) -
         secrets.set(service, "API_TOKEN", OLD)
     assert _succeed(shared, "run", "--", "true").err == ""
     _pull(shared, NEW)
-    done = _succeed(shared, "run", "--", "printenv", "API_TOKEN")
-    assert (done.out.decode().strip(), "is outdated" in done.err) == (NEW, True)
-    _follow_advice(shared, done.err.partition("to update")[2])
-    assert _succeed(shared, "run", "--", "true").err == ""
+    assert _succeed(shared, "run", "--", "printenv", "API_TOKEN").out.decode().strip() == NEW
+    _follow_advice(shared, _succeed(shared, "get", "API_TOKEN").err.partition("to update")[2])
+    assert _succeed(shared, "get", "API_TOKEN").err == ""

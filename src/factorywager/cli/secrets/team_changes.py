@@ -18,7 +18,8 @@ from ...model.ref import describe_own_store
 from ...model.settings import Settings
 from ...project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ...project.team.file import TeamFileIndex
-from ...project.team.known_copies import ChangedSide, forget_copy, mark_written
+from ...project.team.known_copies import forget_copy, mark_written
+from ...project.team.overrides import forget_choice
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ...stores.team.profiles import OutsiderError
@@ -41,6 +42,7 @@ class TeamCopyUpdater:
         in_team: whether the command works on the team file.
         operations: the other store, for comparisons.
         writer: the other store, for a change that the user has asked for.
+        personal: the user's entries that this command gives a value which they want to keep to themselves.
     """
 
     def __init__(self, session: Session, manifest: Manifest) -> None:
@@ -49,6 +51,7 @@ class TeamCopyUpdater:
         settings = Settings.current() if self.in_team else session.settings
         self._own_store = settings.named_store
         self.writer = session.open_store(settings.store if self.in_team else STORE)
+        self.personal: set[Ref] = set()
         self.use_manifest(manifest)
 
     def use_manifest(self, manifest: Manifest) -> None:
@@ -93,16 +96,9 @@ class TeamCopyUpdater:
         found = (self.copies.find_pair(ref, in_team=in_team) for ref in refs)
         pairs = [pair for pair in found if pair and not session.run(self._command_store.exists(self._split(pair)[0]))]
         advice = session.run(self.find_obstacles(pairs))
-        for pair, changed in session.run(self.copies.find_changes(pairs)).items():
-            if not session.intent.purges:  # `--prune` would keep the previous versions
-                advice.setdefault(
-                    pair, f"run {self._format_delete_command(pair, changed, in_team=in_team)} to delete it"
-                )
+        for pair in () if session.intent.purges else pairs:  # the advised command would keep the previous versions
+            advice.setdefault(pair, f"run {self.copies.format_delete_command(pair, in_team=in_team)} to delete it")
         return {self._split(pair)[1]: text for pair, text in advice.items()}
-
-    def _format_delete_command(self, pair: EntryPair, changed: ChangedSide, *, in_team: bool) -> str:
-        is_copy = changed in ("neither", "own" if in_team else "team")
-        return self.copies.format_delete_command(pair, in_team=in_team, is_copy=is_copy)
 
     def warn_if_stale(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
@@ -126,6 +122,7 @@ class TeamCopyUpdater:
         team = {pair: is_deleted for pair, is_deleted in changed[True].items() if pair not in own}
         if not self._session.dry_run:
             mark_written(self.copies.own.name, (pair.own for pair in own))
+            self._record_choices(own)
             for service, refs in elsewhere.items():
                 self._record_elsewhere(service, refs)
         if self._session.intent.is_import:  # its undo must not advise deleting what teammates use
@@ -148,6 +145,14 @@ class TeamCopyUpdater:
             return set()
         differences = self._session.run(copies.find_differences(copies.manifest.declarations.values()))
         return {difference.pair.own for difference in differences if difference.is_outdated}
+
+    def _record_choices(self, changed: Collection[EntryPair]) -> None:
+        """A value that has come in any other way than by the answer ``mine`` may be a forgotten push."""
+        for pair in changed:
+            if pair.own in self.personal:
+                self._session.run(self.copies.record_overrides([pair], "choice"))
+            elif not self._session.intent.keeps_values:
+                forget_choice(self.copies.own.name, pair.own)
 
     def _record_elsewhere(self, service: str, refs: Iterable[Ref]) -> None:
         """Record the copies that a command has written in another profile or app, so that they can become outdated."""
@@ -202,69 +207,60 @@ class TeamCopyUpdater:
         session.run(copies.record_copies(same))
         if session.intent.overrides_team and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
-        unreported = [pair for pair in stale if (store_override.name, refs[pair][1]) not in reported]
-        self._warn_of_copies({pair: pairs[pair] for pair in unreported}, errors, in_team=in_team)
+        chosen = {(STORE, pair.team) for pair in stale if pair.own in self.personal}
+        known = reported | chosen
+        unreported = {pair: pairs[pair] for pair in stale if (store_override.name, refs[pair][1]) not in known}
+        if in_team:
+            self._warn_of_copies(unreported, {}, in_team=True)
+        else:
+            self._warn_of_team_values(unreported, errors)
+
+    def _warn_of_team_values(self, pairs: Mapping[EntryPair, bool], errors: Mapping[Ref, FactoryWagerError]) -> None:
+        """Warn of the team's entries that `_compare` has found to differ. Some of the user's must not be shared."""
+        session, copies = self._session, self.copies
+        is_imported = session.intent.is_import or session.intent.is_restore
+        written = () if session.dry_run else pairs
+        problems = {}
+        for pair in session.run(copies.find_replaced(written)) if is_imported else ():
+            forget_copy(copies.own.name, pair.own)  # it is no change of the user's, but an outdated copy
+            problems[pair] = copies.describe_replaced(pair)
+        if session.intent.is_restore:  # a backup is no choice of a value; a start warns if it uses a different one
+            return
+        problems |= {pair: copies.describe_exposed(pair) for pair in session.run(copies.find_exposed(written))}
+        team_errors = {pair: errors[pair.team] for pair in pairs if pair.team in errors}
+        problems |= session.run(copies.describe_unreadable(team_errors))
+        self._warn_of_copies(pairs, problems, in_team=False)
 
     def _warn_of_copies(
-        self, pairs: Mapping[EntryPair, bool], errors: Mapping[Ref, FactoryWagerError], *, in_team: bool
+        self, pairs: Mapping[EntryPair, bool], problems: Mapping[EntryPair, str], *, in_team: bool
     ) -> None:
-        """Warn of the copies that `_compare` has found to differ."""
+        """Warn of each copy that differs.
+
+        Args:
+            problems: warnings that replace the advice to change the copy too.
+        """
+        if not pairs:
+            return
         session, copies = self._session, self.copies
-        store_override, unreported = copies.own if in_team else copies.team, list(pairs)
-        protected = session.run(copies.find_protected([pair for pair in unreported if not pairs[pair]]))
-        obstacles = session.run(self.find_obstacles(unreported)) if unreported else {}
-        team_errors = {pair: errors[pair.team] for pair in unreported if not in_team and pair.team in errors}
-        unreadable = session.run(copies.describe_unreadable(team_errors))
-        exposed = set() if in_team or session.dry_run else session.run(copies.find_exposed(unreported))
-        is_imported = (session.intent.is_import or session.intent.is_restore) and not (in_team or session.dry_run)
-        replaced = session.run(copies.find_replaced(unreported)) if is_imported else set()
-        for pair in replaced:  # it is no change of the user's, but an outdated copy
-            forget_copy(copies.own.name, pair.own)
-        if session.intent.is_restore and not in_team:
-            unreported = [*replaced]  # a backup is no choice of a value, so none is to be pushed
-        for pair, changed in session.run(copies.find_changes(unreported)).items():
+        protected = session.run(copies.find_protected(pairs))
+        obstacles = session.run(self.find_obstacles(pairs))
+        has = "would keep" if session.dry_run else "still has"
+        for pair, is_deleted in pairs.items():
+            place = describe_own_store(copies.own.name) if in_team else copies.name_file(pair)
             if pair in obstacles:
-                advice = f"{self._describe(store_override, pair)} keeps its value of {pair.name}: {obstacles[pair]}"
-            elif pair in unreadable:
-                advice = unreadable[pair]
-            elif pair in exposed:
-                advice = copies.describe_exposed(pair, is_protected=pair in protected)
-            elif pair in replaced:
-                advice = copies.describe_replaced(pair, is_protected=pair in protected)
+                text = f"{place} keeps its value of {pair.name}: {obstacles[pair]}"
+            elif pair in problems:
+                text = problems[pair]
+            elif is_deleted:
+                command = copies.format_delete_command(pair, in_team=not in_team)
+                text = f"{place} {has} {pair.name}, so `fw run` will still use it; to delete it there, run {command}"
             else:
-                advice = self._advise(
-                    pair, changed, in_team=in_team, deleted=pairs[pair], is_protected=pair in protected
-                )
-            session.output.warning(advice)
+                command = copies.format_copy_command(pair, to_team=not in_team, is_protected=pair in protected)
+                text = f"{place} {has} a different value of {pair.name}; to replace it, run {command}"
+            session.output.warning(text)
 
-    def _advise(
-        self, pair: EntryPair, changed: ChangedSide, *, in_team: bool, deleted: bool, is_protected: bool
-    ) -> str:
-        copies = self.copies
-        place = self._describe(copies.own if in_team else copies.team, pair)
-        has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
-        commit = "" if in_team else " and commit the file"
-        if deleted:
-            command = self._format_delete_command(pair, changed, in_team=not in_team)
-            where = "there" if in_team else "for the whole team"
-            return f"{has} {pair.name}, so `fw run` will still use it; to delete it {where}, run {command}{commit}"
-        use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
-        if in_team and changed == "team":
-            use = ""
-        is_ahead = changed == "team" if in_team else changed == "own" or self._session.intent.overrides_team
-        command = copies.format_copy_command(
-            pair,
-            to_team=not in_team,
-            is_protected=is_protected,
-            force=not (is_ahead or self._session.dry_run),
-        )
-        which = "the old" if self._session.dry_run else "a different"
-        return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"
-
-    def _describe(self, operations: Operations, pair: EntryPair | None = None) -> str:
-        if operations.name != STORE:
-            return describe_own_store(operations.name)
-        return TEAM_FILE_NAME if pair is None else self.copies.name_file(pair)
+    def _describe(self, operations: Operations) -> str:
+        return TEAM_FILE_NAME if operations.name == STORE else describe_own_store(operations.name)
 
     def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
         """The entry in the command's store, and the other one."""
@@ -325,7 +321,7 @@ def choose_session(session: Session, name: str) -> Session:
     file = TeamFileIndex("").name_file(manifest.services[0])
     if own:
         session.output.note(f"{declaration.variable} is stored in {file}. Commit that file after it changes.")
-    elif session.command == "edit":
+    elif session.intent.overrides_team:
         session.output.note(f"This profile's own {declaration.variable} goes to {file}. Commit that file afterwards.")
     return get_team_session(session)
 

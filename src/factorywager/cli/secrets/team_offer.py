@@ -16,6 +16,7 @@ from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.project import preview_manifest
 from ...project.team.checkout import find_readers
 from ...project.team.copies import EntryPair, read_entries, wipe_entries
+from ...project.team.overrides import has_choice
 from ...stores.store import Options as StoreOptions
 from ...stores.team.file import STORE
 from .after_change import check_entries
@@ -115,6 +116,9 @@ class TeamOffer:
     def finish(self, result: Result[Any]) -> None:
         """Once the value is stored, write the team's if the user wants that. A failure goes into the result."""
         if self._entry is None or self._value is None:
+            # Once the team's value has changed, there is no question, and setting one's own again renews the choice.
+            if self.answer == "mine" or has_choice(self._updater.copies.own.name, self.ref):
+                self._updater.personal.add(self.ref)
             return
         session = self.session
         try:

@@ -149,11 +149,14 @@ class ProjectSources:
                 lookup.failure = None if lookup.value is not None else answer.failures.get(name, lookup.failure)
 
     def compare_with_team(
-        self, search: ChainSearch, lookups: Mapping[str, ChainLookup], deadline: Deadline
+        self, search: ChainSearch, lookups: Mapping[str, ChainLookup], deadline: Deadline, *, is_start: bool
     ) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
         The team's value replaces an outdated copy, and a value that the profile only inherits.
+
+        Args:
+            is_start: whether to say nothing of a difference that `TeamDifference.is_harmless`.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
         yield from self._advise_on_conflicts(lookups.values())
@@ -186,7 +189,8 @@ class ProjectSources:
                 warn(describe_unchecked(copied, self._operations.name, error), BestPracticeWarning)
         warned = [each for each in found if not (each.is_outdated and each.is_unreadable)]
         for each in warned:  # the others fail below
-            warn(each.detail, BestPracticeWarning)
+            if not (is_start and each.is_harmless):
+                warn(each.detail, BestPracticeWarning)
         reasons = dict.fromkeys(inherited, ONLY_INHERITED)
         reasons |= {each.pair.name: "has an outdated copy of the team's value" for each in found if each.is_outdated}
         yield from replace_with_team_values(self._manifest, search, lookups, reasons)

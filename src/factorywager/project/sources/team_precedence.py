@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ...errors import FactoryWagerError, NotFoundError, UnavailableError
 from ...model import Ref
 from ..manifest.compiled import Declaration
+from ..team.entries import find_source, list_team_refs
 from .source import SourceAttempt
 
 if TYPE_CHECKING:
@@ -42,10 +43,7 @@ class ProfileEntries:
         self._settings = settings
         for declaration, error in failures:
             is_foreign = _is_foreign(error)
-            source = _find_team_source(manifest, declaration)
-            if source is None or declaration.foreign_entry is not None:
-                continue
-            for ref in manifest.list_refs(declaration, source, manifest.sources[source].get("service")):
+            for ref in list_team_refs(manifest, declaration):
                 if manifest.is_profile_service(ref.service) and (is_foreign or self._index.may_have(ref)):
                     self._services[declaration.variable] = ref.service
                     break
@@ -69,7 +67,7 @@ class ProfileEntries:
         """
         from ..team.known_copies import list_unrecorded
 
-        shared = [each for each in lookups if _find_team_source(self._manifest, each.declaration)]
+        shared = [each for each in lookups if find_source(self._manifest, each.declaration, "team")]
         refs = {each.declaration.variable: Ref(each.service or "", each.declaration.entry) for each in shared}
         own = list_unrecorded(store, refs.values()) if isinstance(error, NotFoundError | UnavailableError) else ()
         return [name for name, ref in refs.items() if ref not in own and self._index.may_have(ref)]
@@ -116,10 +114,6 @@ def _is_foreign(error: FactoryWagerError | None) -> bool:
     from ...stores.team.access import ForeignFileError
 
     return isinstance(error, ForeignFileError)
-
-
-def _find_team_source(manifest: Manifest, declaration: Declaration) -> str | None:
-    return next((item.source for item in declaration.chain if manifest.sources[item.source]["kind"] == "team"), None)
 
 
 def _resume_chain(manifest: Manifest, declaration: Declaration, earlier_kinds: Collection[str]) -> Declaration:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import ConflictError, FactoryWagerError, again
+from ...errors import FactoryWagerError, again
 from ...model import Ref
 from ...model.settings import Settings
-from ...stores.team.file import STORE
+from ...stores.team.file import STORE, MergeConflictError
 from .checkout import find_older_entries
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def add_advice(
     conflicts = {
         key: Ref(error.service, error.name)
         for key, error in errors.items()
-        if isinstance(error, ConflictError) and error.service and error.name and _RESOLVE in (error.hint or "")
+        if isinstance(error, MergeConflictError) and error.service and error.name
     }
     older = yield from find_older_entries(team, conflicts.values())  # a newer checkout may have resolved it
     advised = dict(errors)

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...errors import AccessDeniedError, FactoryWagerError
 from ...flow import Flow
@@ -21,6 +21,7 @@ from ...stores.team.file import STORE
 from ...stores.team.profiles import find_profile
 from ..manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
 from . import known_copies, overrides
+from .entries import find_source
 from .known_copies import CopyDates
 
 if TYPE_CHECKING:
@@ -56,12 +57,15 @@ class TeamDifference(NamedTuple):
         is_outdated: whether the user's entry is an unchanged copy of a previous version of the team's value, which
             replaces it.
         is_unreadable: whether the team's value has a merge conflict or is damaged.
+        is_harmless: whether a program gets the right value all the same, so that a start says nothing: the team's
+            current value in place of an outdated copy, or the one that the user has chosen for themselves.
     """
 
     pair: EntryPair
     detail: str
     is_outdated: bool = False
     is_unreadable: bool = False
+    is_harmless: bool = False
 
 
 class TeamCopies:
@@ -106,10 +110,62 @@ class TeamCopies:
         Raises:
             FactoryWagerError: a store cannot be read; for the team file, only if it has one of these variables.
         """
-        pairs = [pair for each in declarations for pair in self.list_pairs(each)]
         errors: dict[Ref, FactoryWagerError] = {}
-        team_values = yield from read_entries(self.team, (pair.team for pair in pairs), errors)
-        shared = {pair.name for pair in pairs if pair.team in team_values}
+        same = yield from self._compare_values(declarations, errors)
+        closed = {pair: _UNKNOWN_DATE for pair in same if isinstance(errors.get(pair.team), AccessDeniedError)}
+        chosen = self._select_chosen(closed)  # an outsider's own value for a profile is no copy
+        yield from self._refresh_records([pair for pair in same if same[pair]])
+        dates = yield from self._read_dates([pair for pair in same if not same[pair] and pair not in chosen])
+        changes = yield from self._compare_copies(dates)
+        protected = yield from self.find_protected(dates)
+        differing = [
+            pair
+            for pair, changed in changes.items()
+            if same[pair] is False or pair.team in errors or (pair in protected and changed != "neither")
+        ]
+        older = yield from self.find_older(differing)
+        outdated = yield from self._select_outdated(dates, changes, older)
+        unreadable = yield from self.describe_unreadable(
+            {pair: errors[pair.team] for pair in differing if pair.team in errors and pair not in closed}
+        )
+        used_values = set(differing).difference(outdated, older)
+        exposed = yield from self.find_exposed(used_values)
+        replaced = yield from self.find_replaced(used_values - exposed)
+        found = []
+        for pair in differing:
+            is_harmless = False
+            own_copy, file = self._describe_own(pair), self.name_file(pair)
+            if pair in closed:
+                detail = describe_unchecked([self.label_pair(pair)], self.own.name, errors[pair.team])
+            elif pair in unreadable:
+                detail = unreadable[pair]
+            elif pair in outdated:
+                advice = older.get(pair) or f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"
+                detail = f"{own_copy} is outdated, so `fw run` uses the value in {file}; {advice}"
+                is_harmless = pair not in older
+            elif pair in exposed:
+                detail = self.describe_exposed(pair)
+            elif pair in replaced:
+                detail = self.describe_replaced(pair)
+            else:
+                differs = "is protected, and may differ" if same[pair] is None else "differs"
+                advice = older.get(pair) or self._advise(pair, dates[pair], is_protected=pair in protected)
+                detail = f"{own_copy} {differs} from {file}; {advice}"
+                is_harmless = pair not in older and self._is_personal(pair, dates[pair])
+            found.append(TeamDifference(pair, detail, pair in outdated, pair in unreadable, is_harmless))
+        return found
+
+    def _compare_values(
+        self, declarations: Iterable[Declaration], errors: dict[Ref, FactoryWagerError]
+    ) -> Flow[dict[EntryPair, bool | None]]:
+        """Return whether the two entries are equal, for each variable that has both; ``None`` if the user's is locked.
+
+        Args:
+            errors: gets the reason for each of the team's entries that cannot be read.
+        """
+        pairs = [pair for each in declarations for pair in self.list_pairs(each)]
+        team = yield from read_entries(self.team, (pair.team for pair in pairs), errors)
+        shared = {pair.name for pair in pairs if pair.team in team}
         own: dict[Ref, Secret | None] = {}
         try:
             usual = {(pair.name, pair.own.service): pair for pair in reversed(pairs) if pair.name in shared}
@@ -117,53 +173,16 @@ class TeamCopies:
             shared -= {pair.name for pair in pairs if pair.own in own}  # the rest may have the other spelling
             own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
-            both = [pair for pair in reversed(used.values()) if pair.team in team_values]
-            closed = {pair: _UNKNOWN_DATE for pair in both if isinstance(errors.get(pair.team), AccessDeniedError)}
-            chosen = self._select_chosen(closed)  # an outsider's own value for a profile is no copy
-            both = [pair for pair in both if pair not in chosen]
-            same = {pair: team_values[pair.team] == own[pair.own] for pair in both if _is_plain(own[pair.own])}
+            both = [pair for pair in reversed(used.values()) if pair.team in team]
+            return {pair: team[pair.team] == own[pair.own] if _is_plain(own[pair.own]) else None for pair in both}
         finally:
             wipe_entries(own)
-            wipe_entries(team_values)
-        yield from self._refresh_records([pair for pair in same if same[pair]])
-        dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
-        changes = yield from self._compare_copies(dates)
-        protected = yield from self.find_protected(dates)
-        differing = [
-            pair
-            for pair, changed in changes.items()
-            if pair in same or pair.team in errors or (pair in protected and changed != "neither")
-        ]
-        older = yield from self.find_older(differing)
-        outdated = yield from self._select_outdated(dates, changes, older)
-        unreadable = yield from self.describe_unreadable(
-            {pair: errors[pair.team] for pair in differing if pair.team in errors and pair not in closed}
-        )
-        exposed = yield from self.find_exposed([pair for pair in differing if pair not in outdated])
-        replaced = yield from self.find_replaced([pair for pair in differing if pair not in outdated])
-        found = []
-        for pair in differing:
-            is_protected_copy = pair in protected
-            if pair in closed:
-                detail = describe_unchecked([self.label_pair(pair)], self.own.name, errors[pair.team])
-            elif pair in unreadable:
-                detail = unreadable[pair]
-            elif pair in outdated:
-                detail = self._describe_outdated(pair, older.get(pair), is_protected=is_protected_copy)
-            elif pair in exposed and pair not in older:
-                detail = self.describe_exposed(pair, is_protected=is_protected_copy)
-            elif pair in replaced and pair not in older:
-                detail = self.describe_replaced(pair, is_protected=is_protected_copy)
-            else:
-                differs = "differs" if pair in same else "is protected, and may differ"
-                advice = (
-                    f"; {older[pair]}"
-                    if pair in older
-                    else self._advise(pair, dates[pair], changes[pair], is_protected=is_protected_copy)
-                )
-                detail = f"{self._describe_own(pair)} {differs} from {self.name_file(pair)}{advice}"
-            found.append(TeamDifference(pair, detail, pair in outdated, is_unreadable=pair in unreadable))
-        return found
+            wipe_entries(team)
+
+    def _is_personal(self, pair: EntryPair, dates: CopyDates) -> bool:
+        """Whether the user has answered ``mine``, and the team's value has not changed since."""
+        _, team = dates
+        return team is not None and overrides.is_override(self.own.name, pair.own, team, "choice")
 
     def _refresh_records(self, equal: Sequence[EntryPair]) -> Flow[None]:
         if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
@@ -202,12 +221,11 @@ class TeamCopies:
             wipe_entries(own)
         return {pair for pair in pairs if pair.team in exposed}
 
-    def describe_exposed(self, pair: EntryPair, *, is_protected: bool) -> str:
+    def describe_exposed(self, pair: EntryPair) -> str:
         """Return the warning for a pair of `find_exposed` whose entries differ."""
-        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
         return (
             f"{self._describe_own(pair)} differs from {self.name_file(pair)}, and a removed member or an outsider "
-            f"knows yours; to use the team's value, run {pull}"
+            f"knows yours; {self.advise_pull(pair)}"
         )
 
     def find_replaced(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
@@ -219,10 +237,9 @@ class TeamCopies:
         except FactoryWagerError:
             return set()
 
-    def describe_replaced(self, pair: EntryPair, *, is_protected: bool) -> str:
+    def describe_replaced(self, pair: EntryPair) -> str:
         """Return the warning for a pair of `find_replaced`."""
-        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
-        return f"{self._describe_own(pair)} has a value that the team has replaced; to update your copy, run {pull}"
+        return f"{self._describe_own(pair)} has a value that the team has replaced; {self.advise_pull(pair)}"
 
     def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
         """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
@@ -279,10 +296,10 @@ class TeamCopies:
         pairs = (pair for pair in team_dates if pair.own in unshared)
         return {pair for pair in pairs if overrides.is_override(self.own.name, pair.own, team_dates[pair])}
 
-    def record_overrides(self, pairs: Collection[EntryPair]) -> Flow[None]:
+    def record_overrides(self, pairs: Collection[EntryPair], kind: overrides.RecordKind = "override") -> Flow[None]:
         """Remember that the user has set these entries in place of the team's current values."""
         for pair, (_, team) in (yield from self._read_dates(pairs)).items():
-            overrides.record_override(self.own.name, pair.own, team or _UNKNOWN_DATE)
+            overrides.record_override(self.own.name, pair.own, team or _UNKNOWN_DATE, kind)
 
     def find_overrides(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
         """The pairs whose team value has not changed since `record_overrides`."""
@@ -302,37 +319,28 @@ class TeamCopies:
             protected.update(Ref(service, name) for name in (yield from self.own.find_protected(service, names)))
         return {pair for pair in pairs if pair.own in protected}
 
+    def advise_pull(self, pair: EntryPair) -> str:
+        """Say how to replace the user's value with the team's."""
+        return f"to use the team's value, run {self.format_copy_command(pair, to_team=False)}"
+
     def format_copy_command(
         self, pair: EntryPair, *, to_team: bool, is_protected: bool = False, force: bool = False
     ) -> str:
-        """The commands that give one entry the value of the other; a team file takes no protected value.
+        """The commands that give one entry the value of the other; a team file takes no protected value."""
+        if not to_team:
+            return self._format_copy(pair.team, pair.own, STORE, self._own_store or self.own.name)
+        copy = self._format_copy(pair.own, pair.team, None, STORE)
+        if is_protected:
+            return f"`{self._hints.format_entry_command('protect', pair.own, '--undo')}`, then {copy}"
+        return copy
 
-        Args:
-            force: whether the entry that is replaced may have a change of its own.
-        """
-        hints = self._hints
-        first = (
-            f"`{hints.format_entry_command('protect', pair.own, '--undo')}`, then " if to_team and is_protected else ""
-        )
-        options = ("--force",) if force else ()
-        transfer = self._format_transfer_command(pair, *options, to_team=to_team)
-        if transfer is not None and (to_team or not is_protected):
-            return f"{first}`{transfer}`"
-        source, target = (pair.own, pair.team) if to_team else (pair.team, pair.own)
+    def _format_copy(self, source: Ref, target: Ref, source_store: str | None, target_store: str) -> str:
         renamed = () if source == target else (format_reference(target),)
-        target_store = STORE if to_team else self._own_store or self.own.name
         arguments = (*renamed, "--to-store", target_store, "--yes")
-        copy = hints.format_entry_command("secret copy", source, *arguments, store=None if to_team else STORE)
-        return f"{first}`{copy}`"
+        return f"`{self._hints.format_entry_command('secret copy', source, *arguments, store=source_store)}`"
 
-    def format_delete_command(self, pair: EntryPair, *, in_team: bool, is_copy: bool) -> str:
-        """The command that deletes one of the entries, after the other one was deleted.
-
-        Args:
-            is_copy: whether it is known to have the value that the other one had; `--prune` deletes no other.
-        """
-        if is_copy and (transfer := self._format_transfer_command(pair, "--prune", to_team=in_team)) is not None:
-            return f"`{transfer}`"
+    def format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
+        """The command that deletes one of the entries, after the other one was deleted."""
         ref, store = (pair.team, STORE) if in_team else (pair.own, None)
         return f"`{self._hints.format_entry_command('delete', ref, store=store)}`"
 
@@ -353,24 +361,15 @@ class TeamCopies:
         profiles = ",".join(each for each in self.manifest.profiles if each != DEFAULT_PROFILE)
         return HintBuilder(Settings.current(store=self._own_store or "auto", profile=profiles or DEFAULT_PROFILE))
 
-    def _format_transfer_command(self, pair: EntryPair, *options: str, to_team: bool) -> str | None:
-        """`fw team push NAME` or `fw team pull NAME`; ``None`` if no name means exactly this pair."""
-        found = self._hints.find_name(pair.own) if pair.has_matching_names else None
-        if found is None or found.project is None:
-            return None
-        command = "team push" if to_team else "team pull"
-        return self._hints.format_command(command, found.name, *options, project=found.project)
-
     def _locate(self, declaration: Declaration, kind: str) -> tuple[Sequence[str], Sequence[str]]:
         """The services of the first source of a kind, and the spellings of the entry's name there."""
         manifest = self.manifest
-        for item in declaration.chain:
-            source_keys = manifest.sources[item.source]
-            if source_keys["kind"] == kind:
-                service = source_keys.get("service")
-                services = [service] if service else manifest.services_of(declaration.variable)
-                return services, manifest.list_names(declaration, item.source)
-        return (), ()
+        source = find_source(manifest, declaration, kind)
+        if source is None:
+            return (), ()
+        service = manifest.sources[source].get("service")
+        services = [service] if service else manifest.services_of(declaration.variable)
+        return services, manifest.list_names(declaration, source)
 
     def _read_dates(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, CopyDates]]:
         own = yield from _read_modified_times(self.own, (pair.own for pair in pairs))
@@ -413,11 +412,6 @@ class TeamCopies:
         advised = yield from add_advice(self.team, errors, self._hints)
         return {pair: describe_unreadable(self.label_pair(pair), error) for pair, error in advised.items()}
 
-    def _describe_outdated(self, pair: EntryPair, older: str | None, *, is_protected: bool) -> str:
-        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected)
-        advice = older or f"to update your copy, run {pull}"
-        return f"{self._describe_own(pair)} is outdated, so `fw run` uses the value in {self.name_file(pair)}; {advice}"
-
     def _describe_own(self, pair: EntryPair) -> str:
         return f"{self.label_pair(pair)} in {describe_own_store(self.own.name)}"
 
@@ -436,20 +430,13 @@ class TeamCopies:
 
         return TeamFileIndex("")
 
-    def _advise(
-        self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool
-    ) -> str:
-        """Return the end of a sentence about a difference. It never advises sharing the older value."""
-        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
-        (own, team), newer = dates, ""
-        is_ahead = changed == "own" or (team is not None and overrides.is_override(self.own.name, pair.own, team))
-        push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=not is_ahead)
-        suggestions = [f"to use the team's value, run {pull}", f"to share yours, run {push}"]
-        if own is not None and team is not None:
-            newer, suggestions = (
-                (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions[:1])
-            )
-        return f"{newer}; {'; '.join(suggestions)}"
+    def _advise(self, pair: EntryPair, dates: CopyDates, *, is_protected: bool) -> str:
+        """Say how to resolve a difference. It never advises sharing the older value."""
+        own, team = dates
+        if own and team and own <= team:
+            return f"the team's is newer; {self.advise_pull(pair)}"
+        push = self.format_copy_command(pair, to_team=True, is_protected=is_protected)
+        return f"to share yours, run {push}; {self.advise_pull(pair)}"
 
 
 def describe_unchecked(names: Sequence[str], store: str, error: FactoryWagerError) -> str:
@@ -487,7 +474,7 @@ def find_exposed_in_store(team: Operations, operations: Operations, refs: Iterab
         wipe_entries(values)
 
 
-def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
+def wipe_entries(values: Mapping[Any, Secret | None]) -> None:
     """Wipe what `read_entries` has returned."""
     for value in values.values():
         if value is not None:

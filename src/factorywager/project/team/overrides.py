@@ -1,8 +1,11 @@
 """Records that a user deliberately overrode the team's value with their own.
 
 A member who never had a copy of a secret shares no history with the team file, so `fw team push` could not tell their
-change from a conflict. A record holds only the modification time that the team's entry had at that moment. It is a
-cache: without it, the push reports a conflict.
+change from a conflict. An ``override`` record tells it. A ``choice`` record adds that the user means to keep the value
+to themselves, so that starts do not mention it.
+
+A record holds only the modification time that the team's entry had at that moment. It is a cache: without it, the push
+reports a conflict, and starts warn.
 """
 
 from __future__ import annotations
@@ -10,33 +13,44 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 from datetime import datetime
-from hashlib import blake2b
+from typing import Literal, TypeAlias
 
 from ...errors import StoreError
 from ...model import Ref
-from ...model.home import records_directory
 from ...system.files.private import create_private, make_private_directory, try_remove
+from .known_copies import locate_records
+
+RecordKind: TypeAlias = Literal["override", "choice"]
 
 
-def record_override(store: str, own: Ref, team_modified: datetime) -> None:
+def record_override(store: str, own: Ref, team_modified: datetime, kind: RecordKind = "override") -> None:
     """Record that the user set an entry while the team's entry had this date."""
     with suppress(StoreError, OSError):
-        path = _locate_record(store, own)
+        path = _locate_record(store, own, kind)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_private_directory(directory)
         try_remove(path)
         create_private(path, team_modified.isoformat().encode())
 
 
-def is_override(store: str, own: Ref, team_modified: datetime) -> bool:
+def is_override(store: str, own: Ref, team_modified: datetime, kind: RecordKind = "override") -> bool:
     """Whether the team's entry is still the one that it had when the user set theirs."""
     try:
-        with open(_locate_record(store, own), "rb") as file:
+        with open(_locate_record(store, own, kind), "rb") as file:
             return file.read() == team_modified.isoformat().encode()
     except OSError:
         return False
 
 
-def _locate_record(store: str, own: Ref) -> str:
-    name = blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest()
-    return records_directory("team-copies", f"{name}.override")
+def has_choice(store: str, own: Ref) -> bool:
+    """Whether the entry's value is one that the user has chosen to keep to themselves, whatever the team has now."""
+    return os.path.exists(_locate_record(store, own, "choice"))
+
+
+def forget_choice(store: str, own: Ref) -> None:
+    """Call this when the entry gets another value."""
+    try_remove(_locate_record(store, own, "choice"))
+
+
+def _locate_record(store: str, own: Ref, kind: RecordKind) -> str:
+    return f"{locate_records(store, [own])[own]}.{kind}"

@@ -12,7 +12,8 @@ from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ...system.branches import Branch, find_unmerged_branch
 from ...system.repositories import find_worktree_root
 from .checkout import find_exposed_values, find_replaced_values
-from .copies import TeamCopies, read_entries
+from .copies import TeamCopies, read_entries, wipe_entries
+from .entries import list_team_refs
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -64,9 +65,7 @@ class ReplacedValues:
             compared = {ref: value for part, value in secrets.items() if value for ref in self._list_team_refs(part)}
             refs = yield from find_exposed_values(self._copies.team, compared)
         finally:
-            for value in secrets.values():
-                if value is not None:
-                    value.wipe()
+            wipe_entries(secrets)
         exposed = {part for part in places if refs.intersection(self._list_team_refs(part))}
         return [name for name, each in values.items() if exposed.intersection(each.places)]
 
@@ -86,9 +85,7 @@ class ReplacedValues:
                     owners.setdefault(ref, []).append(name)
             found = yield from find_replaced_values(self._copies.team, compared, self._purpose)
         finally:
-            for value in values.values():
-                if value is not None:
-                    value.wipe()
+            wipe_entries(values)
         replaced = {name: found[ref] for ref in found if compared[ref] is not None for name in owners[ref]}
         absent = {name: found[ref] for ref in found if compared[ref] is None for name in owners[ref]}
         return replaced, absent
@@ -96,13 +93,8 @@ class ReplacedValues:
     def _list_team_refs(self, name: str) -> list[Ref]:
         """Return the team's entries that may hold a variable, strongest first; none if it is not shared."""
         manifest = self._manifest
-        declaration = manifest.declarations[name]
         kind = STORE if manifest.reads_team and self._resolver.operations.name != STORE else "store"
-        for item in declaration.chain if declaration.foreign_entry is None else ():
-            source_keys = manifest.sources[item.source]
-            if source_keys["kind"] in (kind, STORE):
-                return manifest.list_refs(declaration, item.source, source_keys.get("service"))
-        return []
+        return list_team_refs(manifest, manifest.declarations[name], kind)
 
     def _match_entries(
         self, refs: Sequence[Ref], place: ValueLocation | None, value: Secret | None, shared: Collection[Ref]
@@ -163,8 +155,7 @@ class ReplacedValues:
         if pair is None:
             source = "your shell" if place.kind == "env" else place.description
             return f"{advice}; update or remove it in {source}"
-        pull = self._copies.format_copy_command(pair, to_team=False, is_protected=place.is_protected, force=True)
-        return f"{advice}; to use the team's, run {pull}"
+        return f"{advice}; {self._copies.advise_pull(pair)}"
 
     @cached_property
     def _team_branch(self) -> Branch | None:

@@ -26,7 +26,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
-from ...errors import CorruptError
+from ...errors import ConflictError, CorruptError
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
@@ -215,6 +215,10 @@ def parse_line_names(raw: bytes) -> LineNames | None:
         return None if found is None else tuple(json.loads(each) for each in found.groups() if each is not None)
     except ValueError:
         return None
+
+
+class MergeConflictError(ConflictError):
+    """An entry cannot be read until `fw team resolve` has chosen one member's value."""
 
 
 def make_damage_error(message: str, name: str = TEAM_FILE_NAME) -> CorruptError:

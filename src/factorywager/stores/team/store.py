@@ -27,7 +27,7 @@ from ...model.settings import Settings
 from ..abilities import Creates, revised
 from ..store import Options, Terms
 from .access import ForeignFileError
-from .file import STORE, TeamFileContents, TeamLine, make_damage_error
+from .file import STORE, MergeConflictError, TeamFileContents, TeamLine, make_damage_error
 from .main_access import MainAccess
 from .own_keys import OwnKeys
 from .profiles import MAIN, OutsiderError, find_profile, is_entry, is_restricted
@@ -425,7 +425,7 @@ def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
     else:
         what = "a removed member still has the key that encrypts this value, which was written by"
     service, name = map(quote_argument, ref)
-    raise ConflictError(
+    raise MergeConflictError(
         f"{what} {by}",
         hint=f"run `fw team resolve --service {service} {name} MEMBER` to keep one member's value, or set a new value",
         store=STORE,
