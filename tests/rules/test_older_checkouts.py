@@ -17,7 +17,16 @@ RUN = f"run {PRODUCTION} -- printenv API_KEY"
 
 def require_only_merge_advice(text):
     assert OLDER in text, text
-    for advice in ("fw push", "secret copy", "team push", "team pull", "team resolve", "--prune", "has a newer", "is newer"):
+    for advice in (
+        "fw push",
+        "secret copy",
+        "team push",
+        "team pull",
+        "team resolve",
+        "--prune",
+        "has a newer",
+        "is newer",
+    ):
         assert advice not in text, text
 
 

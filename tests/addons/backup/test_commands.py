@@ -91,8 +91,7 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
     assert "Would also restore the records of 1" in new("vault", "restore", "file", "--key", "key", "--dry-run").err
-    done = new("vault", "restore", "file", "--key", "key")
-    assert "Also restored the records of 1 earlier run" in done.err
+    new("vault", "restore", "file", "--key", "key")
     assert new("rotate", "token", "--undo").status == 0
     assert new("get", "token").out == b"one\n"
     # again, beside a run of its own, whose fingerprints are made with another key
@@ -422,5 +421,5 @@ def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) 
 
 def test_the_advice_names_a_sheet_that_is_redirected(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"example").status == 0
-    assert "Print the recovery sheet and keep it away" in command("store", "backup", "one", "--sheet").err
-    assert "Print the recovery sheets and keep them away" in command("store", "backup", "two", "--split", "2/3").err
+    assert "Print each recovery sheet and keep it away" in command("store", "backup", "one", "--sheet").err
+    assert "Print each recovery sheet and keep it away" in command("store", "backup", "two", "--split", "2/3").err

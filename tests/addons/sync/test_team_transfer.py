@@ -93,7 +93,7 @@ def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
 
 def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     bob("set API_TOKEN", "from-bob")
-    assert "`fw team push API_TOKEN`" in bob("run -- true").err
+    assert "`fw secret copy API_TOKEN --to-store team --yes`" in bob("run -- true").err
     assert bob.transfer("pull") == {"API_TOKEN": "behind", "DB_PASSWORD": "add"}
     assert "Commit factorywager.team" in bob("team push --yes").err
     alice("set DB_PASSWORD", "from-alice")
@@ -172,16 +172,16 @@ def test_an_app_is_suggested_until_its_secrets_are_pushed(alice: Member) -> None
     alice.append(f"WEB_TOKEN=web-{OLD}\n", "web/.env")
     alice("import web/.env")
     alice("allow")
-    assert "run this command in web." in alice("team push --yes").err
+    assert "Not pushed: web." in alice("team push --yes").err
     Member(alice.command, alice.clone / "web", {})("team push WEB_TOKEN")
-    assert "other secrets" not in alice("team push --yes").err
+    assert "Not pushed" not in alice("team push --yes").err
 
 
 def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     alice.append("\n[profiles.staging]\n")
     alice("allow")
     alice("set API_TOKEN --profile staging", "staging-value")
-    assert "with --profile staging" in alice("team push --yes").err
+    assert "Not pushed: staging." in alice("team push --yes").err
     assert "staging" not in (alice.clone / "factorywager.team").read_text()
     alice.follow(alice("team push --profile staging --yes", status=4).err, -1)  # `fw allow`
     assert alice.transfer("push --profile staging") == {"API_TOKEN": "add"}
@@ -215,7 +215,7 @@ def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice
     alice("deny")
     rejected = alice("team push --yes", status=4).err
     assert "a `git pull` can change what its manifest selects" in rejected
-    assert "`fw team push API_TOKEN DB_PASSWORD`; or review the manifest, then run `fw allow`" in rejected
+    assert ("name the secrets" in rejected, "run `fw allow`" in rejected) == (True, True)
     assert alice.transfer("push --dry-run") == {"API_TOKEN": "add", "DB_PASSWORD": "add"}
     assert (alice.clone / "factorywager.team").read_bytes() == before
     alice("team push API_TOKEN")
@@ -236,7 +236,7 @@ def test_the_plan_shows_where_an_untrusted_manifest_takes_a_value_from(alice: Me
         '[secrets.LOG_LEVEL]\nname = "root-password"\nchain = ["store", "team"]\n'
     )
     terminal = at_terminal(alice.command, "team", "push")
-    terminal.expect("add  LOG_LEVEL (stored as root-password)\nPush 1 change from com.example.bank to")
+    terminal.expect("add  LOG_LEVEL (stored as root-password)\nPush 1 change from com.example.bank?")
     terminal.type("\n")
     assert terminal.end() != 0
     assert "root-password" not in (alice.clone / "factorywager.team").read_text()
@@ -276,7 +276,7 @@ def test_each_app_of_a_monorepo_pushes_its_own_secrets(command: CommandLine) -> 
         root.append(f"API_TOKEN={app}-{OLD}\n", f"{app}/.env")
     root("import api/.env web/.env")
     root("team init alice")
-    assert "in api or in web" in root("team push").err
+    assert "Not pushed: api, web." in root("team push").err
     for app in ("api", "web"):
         member = Member(command, root.clone / app, {})
         assert member.transfer("push API_TOKEN") == {"API_TOKEN": "add"}
@@ -302,7 +302,7 @@ def test_a_dry_run_and_a_declined_plan_change_nothing(alice: Member) -> None:
     before = (alice.clone / "factorywager.team").read_bytes()
     assert alice.transfer("push --dry-run") == {"API_TOKEN": "add", "DB_PASSWORD": "add"}
     terminal = at_terminal(alice.command, "team", "push")
-    terminal.expect("to factorywager.team?")
+    terminal.expect("Push 2 changes?")
     terminal.type("n\n")
     assert terminal.end() != 0
     assert (alice.clone / "factorywager.team").read_bytes() == before
@@ -331,15 +331,17 @@ def test_a_sync_without_skipped_secrets_has_no_column_for_them(alice: Member) ->
     assert alice("sync apply").out.split() == b"NAME CHANGE API_TOKEN push DB_PASSWORD push".split()
 
 
-def test_the_members_stay_a_table_at_a_terminal(alice: Member, bob: Member) -> None:
+def test_only_the_list_is_a_table_at_a_terminal(alice: Member, bob: Member) -> None:
     key = bob("team key").out.decode().strip()
+    screens = []
     for line in ("remove bob", "list", f"add robert-the-second {key}"):
         argv = [sys.executable, "-m", "factorywager", "team", *line.split()]
         terminal = Terminal(argv, env={**alice.command.env, "NO_COLOR": "1"}, directory=alice.clone, size=(80, 24))
         assert terminal.end() == 0
         assert max(map(len, terminal.screen.splitlines())) <= 80
-        if line == "remove bob":
-            assert "They know 2 secrets. Commit, then run `fw rotate --exposed`." in " ".join(terminal.screen.split())
-        else:
-            assert bool(re.search(r"to rotate +API_TOKEN", terminal.screen)) == (line == "list")  # Bob's key returns
-            assert re.search(r"member +alice +[\d-]* +age1\w+\.\.\.\w+", terminal.screen)
+        screens.append(terminal.screen)
+    removed, listed, added = screens
+    assert "Then run `fw rotate --exposed` to replace the 2 secrets" in removed
+    assert re.search(r"to rotate +API_TOKEN", listed)
+    assert re.search(r"member +alice +[\d-]* +age1\w+\.\.\.\w+", listed)
+    assert added == "Added robert-the-second. Commit factorywager.team.\n"

@@ -32,7 +32,7 @@ def test_a_new_member_gets_a_profile_only_when_it_is_typed(restricted, tmp_path)
     alice, _, _ = restricted
     dave = Colleague(tmp_path, "dave")
     done = alice.fw(f"team add dave {dave.do('team key')}", FACTORYWAGER_PROFILE="production")
-    assert "does not get the profile production" in done.err
+    assert "dave cannot read production" in done.err
     alice.share()
     dave.clone()
     assert (dave.do("get API_KEY"), dave.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
@@ -65,8 +65,8 @@ def test_a_member_is_removed_from_every_file(restricted):
     assert "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run").err
     assert alice.read_files() == before
     assert alice.fw("team remove bob", FACTORYWAGER_PROFILE="production").err.splitlines() == [
-        "Removed bob from the team and from production. They know 2 secrets.",
-        "Commit, then run `fw rotate --exposed`.",
+        "Removed bob from the team and from production. Commit the change.",
+        "Then run `fw rotate --exposed` to replace the 2 secrets that others know.",
     ]
     alice.push_value(NEW)
     alice.share()
@@ -76,7 +76,7 @@ def test_a_member_is_removed_from_every_file(restricted):
 
 def test_a_member_is_removed_from_one_profile(restricted):
     alice, bob, _ = restricted
-    assert "Removed bob from production. They know 1 secret." in alice.fw("team remove bob --profile production").err
+    assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production").err
     alice.push_value(NEW)
     alice.share()
     bob.git("pull -q")

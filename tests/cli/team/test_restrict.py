@@ -51,10 +51,9 @@ def test_only_the_listed_members_read_the_profile(team):
     alice, bob, carol = team
     alice.do("allow")
     assert alice.fw("team restrict production bob").err.splitlines() == [
-        "Moved 1 secret to factorywager.production.team, for alice and bob.",
-        "Updated factorywager.toml to require FactoryWager 1.6.",
-        "Other members can still read the old values in git history.",
-        "Commit, then run `fw rotate --exposed`.",
+        "Only alice and bob can read production. Everyone now needs fw 1.6.",
+        "Commit the team files and factorywager.toml.",
+        "Other members can still read the old values in git history, so then run `fw rotate --exposed`.",
     ]
     alice.do("team push --yes")  # the manifest is still trusted
     alice.share()

@@ -58,7 +58,7 @@ def alice(command: CommandLine) -> Person:
     person.directory.mkdir()
     (person.directory / "factorywager.toml").write_text(PROJECT)
     said = person("team", "init", "alice").err
-    assert "Updated factorywager.toml to use the team file" in said
+    assert "Commit factorywager.team, factorywager.toml and" in said
     set_ = ("set", "--store", "team", "--service", "com.example.shop", "api-token")
     assert person(*set_, stdin=TOKEN.encode()).status == 0
     return person
@@ -109,7 +109,7 @@ def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
 
 
 def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) -> None:
-    assert "Run `fw project init` to create a manifest that uses the team file" in command("team", "init", "alice").err
+    assert "Next: fw project init" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     assert command("check").status == 0
@@ -118,7 +118,7 @@ def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) ->
 def test_a_dry_run_changes_no_file(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(PROJECT)
-    assert "Would update factorywager.toml" in command("team", "init", "alice", "--dry-run").err
+    assert "Would write factorywager.team, factorywager.toml" in command("team", "init", "alice", "--dry-run").err
     assert file.read_text() == PROJECT
 
 
@@ -126,7 +126,7 @@ def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: C
     (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
     done = command("team", "init", "alice")
     assert done.status == 0
-    assert "Could not add the team file to the manifest: factorywager.toml: cannot edit the file" in done.err
+    assert "could not add the team file to the manifest: factorywager.toml: cannot edit the file" in done.err
     assert "add [sources.team]" in done.err
 
 
@@ -161,7 +161,7 @@ def test_a_file_that_cannot_take_them_is_refused(text: str) -> None:
 
 def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert "Run `fw import --store team` to move the secrets from .env" in command("team", "init", "alice").err
+    assert "Next: fw import --store team" in command("team", "init", "alice").err
     assert command("import", "--store", "team").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
 

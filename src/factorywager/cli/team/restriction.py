@@ -18,7 +18,7 @@ from ...project.manifest.problem import suggest_similar
 from ...project.manifest.writing import UneditableManifestError, set_keys
 from ...project.manifest_file import ManifestChange, ManifestFile, find_manifest_in
 from ...project.project import Project, load_project, parse_version
-from ...stores.team.file import STORE
+from ...project.team.entries import list_team_refs
 from ...stores.team.profiles import find_profile
 from ...system.git import list_files_named
 from ...system.repositories import list_search_path
@@ -132,13 +132,8 @@ def _check_entries(project: Project, profile: str) -> list[str]:
 
 def _map_team_entries(manifest: Manifest) -> dict[str, Ref]:
     """The strongest entry of each variable that is read from the team file."""
-    entries: dict[str, Ref] = {}
-    for variable, declaration in manifest.declarations.items():
-        for item in declaration.chain:
-            source = manifest.sources[item.source]
-            if source["kind"] == STORE and declaration.compose is None:
-                entries.setdefault(variable, manifest.list_refs(declaration, item.source, source.get("service"))[0])
-    return entries
+    found = {name: list_team_refs(manifest, each) for name, each in manifest.declarations.items()}
+    return {name: refs[0] for name, refs in found.items() if refs and manifest.declarations[name].compose is None}
 
 
 def _list_heirs(project: Project, profile: str) -> Iterator[str]:

@@ -27,7 +27,7 @@ from ....formats.age.plugins import PluginRecipient
 from ....model import __version__
 from ....model.home import default_vault_directory
 from ....model.paths import identify_path
-from ....model.plurals import format_count
+from ....model.plurals import format_count, join_first
 from ....model.ref import describe_store
 from ....stores.provider import is_user_store
 from ....system.files.private import make_private_directory
@@ -125,9 +125,8 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         notes.append("You also have a vault; run `fw store backup FILE --store vault` to back it up.")
     failure = None
     if collector.lost:
-        more = f", and {len(collector.lost) - 1} more" if collector.lost[1:] else ""
         failure = CorruptError(
-            f"{collector.lost[0]}{more}; everything else was backed up",
+            f"{join_first(collector.lost, 1)}; everything else was backed up",
             hint="run `fw doctor` to see what is damaged",
         )
     document = _build_document(session, options, sheets, collector, file=path, size=size, removed=removed)
@@ -165,21 +164,20 @@ def _build_document(
     session: Session,
     options: Options,
     sheets: Sequence[Sheet],
-    collector: BackupCollector | None = None,
+    collector: BackupCollector,
     *,
     file: str | None = None,
     size: int = 0,
     removed: Sequence[str] = (),
     timer: str | None = None,
 ) -> BackupMade:
-    runs = {} if collector is None else collector.runs
     return {
         "store": session.store,
         "file": file,
         "size": size,
-        "entries": 0 if collector is None else collector.entries,
-        "runs": {name: number for name, number in runs.items() if number},
-        "lost": [] if collector is None else collector.lost,
+        "entries": collector.entries,
+        "runs": {name: number for name, number in collector.runs.items() if number},
+        "lost": collector.lost,
         "sheets": [sheet.words for sheet in sheets],
         "removed": list(removed),
         "timer": timer,
@@ -203,9 +201,8 @@ def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipie
     if wants_sheet:
         key, sheets = new_sheets(*(options.split or (1, 1)))
         session.output.write_live_line(adapt_program_name(format_sheets(key, sheets)))
-        what, it = ("the recovery sheets", "them") if len(sheets) > 1 else ("the recovery sheet", "it")
         session.output.note(
-            f"Print {what} and keep {it} away from this computer. To use {it} for later backups, pass --to {key.public}"
+            f"Print each recovery sheet and keep it away from this computer. For later backups, pass --to {key.public}"
         )
         return [key.public], sheets
     return [read_new_passphrase(session)], []
@@ -246,8 +243,13 @@ def _install_timer(session: Session, options: Options, kind: str) -> Result[Back
         environment=session.settings.given(),
         every="daily",
     )
+    nothing = BackupCollector(session.operations)
     result = install(
-        session, timer, kind, options, lambda timer_path: _build_document(session, options, sheets, timer=timer_path)
+        session,
+        timer,
+        kind,
+        options,
+        lambda timer_path: _build_document(session, options, sheets, nothing, timer=timer_path),
     )
     if not options.dry_run:
         record_activity(directory, _name_store(session))

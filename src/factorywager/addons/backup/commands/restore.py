@@ -113,9 +113,6 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     rows = _build_rows(session, restorer)
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
-    if runs := sum(restorer.runs.values()):
-        verb = "Would also restore" if options.dry_run else "Also restored"
-        notes.append(f"{verb} the records of {format_count(runs, 'earlier run')} (for resume and undo).")
     notes += _describe_protection(session, restorer)
     total = format_count(len(entries), "secret")
     return Result(

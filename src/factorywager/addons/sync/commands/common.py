@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, cast
 
 from ....cli.intent import Intent
@@ -12,9 +12,9 @@ from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optiona
 from ....cli.output import write_stderr
 from ....cli.project import current
 from ....cli.results import Table
+from ....cli.secrets.labels import label_service
 from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
 from ....model.ref import escape_text
-from ....project.team.checkout import is_outsider
 from ....project.team.copies import TeamCopies
 from ....project.trust import Trust
 from ..execution import ChangePlan
@@ -209,7 +209,7 @@ def list_notes(plan: ChangePlan) -> tuple[str, ...]:
 
 
 def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
-    """A line that names the project's other services in the user's store, because a sync covers one profile."""
+    """A line that names the project's other profiles in the user's store, because a sync covers one profile."""
     project = current.project(session)
     inventory = current.find_inventory(session) if set(project.profiles) - {"default"} else None
     others = {
@@ -218,17 +218,8 @@ def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
         if place.ref and place.operations and place.operations.store is session.operations.store
         if place.resolver.project.directory == project.directory and place.ref.service != remote.here
     }
-    if remote.store == "team":
-        others -= find_closed_services(session, others)
-    return [f"To sync the secrets in {', '.join(sorted(others))} too, use --profile."] if others else []
-
-
-def find_closed_services(session: Session, services: Collection[str]) -> set[str]:
-    """Return those of the team's services that are in a restricted profile, of which the user is no member."""
-    if not services:
-        return set()
-    with closing(session.open_store("team")) as team:
-        return {service for service in services if session.run(is_outsider(team, service))}
+    labels = sorted(label_service(session, service) for service in others)
+    return [f"Not synced: {', '.join(labels)}."] if labels else []
 
 
 def needs_attention(plan: ChangePlan) -> bool:

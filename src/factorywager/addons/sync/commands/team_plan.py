@@ -152,24 +152,19 @@ class TeamPlanner:
         # An override is a value that the user has set to replace the one that the team still has.
         never_synced = [pair for pair, change in changes.items() if change.name not in plan.synced]
         overrides = session.run(self._copies.find_overrides(never_synced))
-        conflicts = [pair for pair, change in changes.items() if change.action is SyncAction.CONFLICT]
-        changed = session.run(self._copies.find_changes(conflicts))
-        verdicts: dict[EntryPair, Verdict] = {}
+        differing = [pair for pair, change in changes.items() if change.action is not SyncAction.NONE or change.held]
+        changed = session.run(self._copies.find_changes(differing))
+        sending_side = "own" if self._transfer.is_push else "team"
+
         for pair, change in changes.items():
             is_outdated = changed.get(pair) == "team" and change.there != ABSENT
-            verdicts[pair] = self._transfer.judge_change(change, is_override=pair in overrides, is_outdated=is_outdated)
-
-        protected_pairs = [pair for pair in changes if verdicts[pair] == "protected"]
-        changed_sides = session.run(self._copies.find_changes(protected_pairs))
-
-        for pair, change in changes.items():
-            verdict = verdicts[pair]
+            verdict = self._transfer.judge_change(change, is_override=pair in overrides, is_outdated=is_outdated)
             if verdict == "protected":
-                verdict = self._judge_protected(change, changed_sides[pair])
+                verdict = self._judge_protected(change, changed[pair])
             elif not pair.has_matching_names or change.name in plan.twins or pair.name in plan.twins.values():
                 verdict = "ambiguous"  # `twins` has the variables that one side stores under two spellings
-            elif verdict == "missing" and self._transfer.prune and self._is_deleted_copy(pair):
-                verdict = "delete"
+            elif verdict == "missing" and self._transfer.prune and changed[pair] == sending_side:
+                verdict = "delete"  # that side once had this value, although no push or pull copied it
 
             # There is advice if the user has synced this secret in a newer checkout than the current one.
             advice = plan.older_checkout.get(change.name)
@@ -183,12 +178,6 @@ class TeamPlanner:
         if change.there == ABSENT:
             return "protected" if self._transfer.is_push else "missing"
         return "unchanged" if changed_side == "neither" else "protected"
-
-    def _is_deleted_copy(self, pair: EntryPair) -> bool:
-        """Return whether the sending side once had the receiving side's value, although no push or pull copied it."""
-        changed_sides = self._session.run(self._copies.find_changes([pair]))
-        sending_side = "own" if self._transfer.is_push else "team"
-        return changed_sides[pair] == sending_side
 
     def _select_declared(self, secrets: Iterable[PlannedSecret]) -> tuple[list[PlannedSecret], list[str]]:
         """Choose the secrets for a command that lists none.
@@ -239,10 +228,8 @@ class TeamPlanner:
         verdict = secret.verdict
         is_push = self._transfer.is_push
         if verdict == "protected":
-            team_has_value = secret.change.there != ABSENT
-            copy = self._copies.format_copy_command(pair, to_team=is_push, is_protected=True, force=team_has_value)
-            purpose = "share" if is_push else "replace"
-            reason = f"your copy is protected; to {purpose} it, run {copy}"
+            copy = self._copies.format_copy_command(pair, to_team=is_push, is_protected=True)
+            reason = f"your copy is protected; to {self._transfer.verb} it, run {copy}"
         elif verdict == "ambiguous":
             explain = format_command(self._session, "project explain", pair.name)
             reason = f"it is stored under more than one name; see `{explain}`"
@@ -263,49 +250,31 @@ class TeamPlanner:
         """Return which side has changed or deleted a secret, with the commands that resolve the difference."""
         push = partial(format_command, self._session, "team push", secret.pair.name)
         pull = partial(format_command, self._session, "team pull", secret.pair.name)
-        user_has_value = secret.change.here != ABSENT
-        team_has_value = secret.change.there != ABSENT
-
-        if user_has_value and team_has_value and secret.is_exposed:
-            return f"a removed member or an outsider knows your value; to use the team's, run `{pull('--force')}`"
-
         # At least one side has a value, because `_compare_service` drops the other secrets.
-        if user_has_value and team_has_value:
-            conflict = "your value conflicts with the team's"
-            keep_yours = push("--force")
-            keep_theirs = pull("--force")
-        elif user_has_value:
-            conflict = "you changed it and the team deleted it"
-            keep_yours = push("--force")
-            keep_theirs = pull("--prune", "--force")
-        else:
-            conflict = "it is no longer in your store, and the team changed it"
-            keep_yours = push("--prune", "--force")
-            keep_theirs = pull()
-
-        if secret.verdict == "conflict":
-            effect = "keep yours" if user_has_value else "delete it for the whole team"
-            return f"{conflict}; to {effect}, run `{keep_yours}`; to keep the team's, run `{keep_theirs}`"
-        if not user_has_value:
-            return (  # `import --undo` removes the user's copy too
-                f"it is no longer in your store, and the team still has it; to restore your copy, run `{pull()}`; "
-                f"to delete it for the whole team, run `{push('--prune')}`"
+        if secret.change.here == ABSENT:  # `import --undo` removes the user's copy too
+            return (
+                f"it is no longer in your store; to restore your copy, run `{pull()}`; "
+                f"to delete it for the whole team, run `{push('--prune', '--force')}`"
             )
-        if not team_has_value:
-            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`; to share it, run `{keep_yours}`"
+        if secret.change.there == ABSENT:  # or it was synced with the team of another repository
+            return (
+                f"it was shared before, but the team does not have it; to delete your copy, run "
+                f"`{pull('--prune', '--force')}`; to share it, run `{push('--force')}`"
+            )
+        keep_theirs = f"to use the team's, run `{pull('--force')}`"
+        if secret.is_exposed:
+            return f"a removed member or an outsider knows your value; {keep_theirs}"
+        if secret.verdict == "conflict":
+            return f"your value conflicts with the team's; to keep yours, run `{push('--force')}`; {keep_theirs}"
         if self._transfer.is_push:
             return f"the team has a newer value; run `{pull()}`"
-        return f"you changed it; to share it, run `{push()}`; to discard it, run `{keep_theirs}`"
+        return f"you have changed it; to share yours, run `{push()}`; {keep_theirs}"
 
 
 def _list_remotes(manifest: Manifest, copies: TeamCopies) -> list[SyncRemote]:
     """Return a remote for each of the user's services and its team service, in the order of their precedence."""
-    service_pairs = []
-    for declaration in manifest.declarations.values():
-        for pair in copies.list_pairs(declaration):
-            services = (pair.own.service, pair.team.service)
-            if services not in service_pairs:
-                service_pairs.append(services)
+    pairs = (pair for declaration in manifest.declarations.values() for pair in copies.list_pairs(declaration))
+    service_pairs = list(dict.fromkeys((pair.own.service, pair.team.service) for pair in pairs))
     if not service_pairs:
         service_pairs.append((manifest.services[0], manifest.services[0]))
 

@@ -11,13 +11,14 @@ from ....cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name,
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.secrets.exposed_changes import warn_of_exposed_entries
-from ....cli.secrets.hints import format_command
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
 from ....model.paths import format_path
 from ....model.plurals import format_count, join_first
-from ....model.ref import describe_store, variable_to_entry_name
+from ....model.ref import variable_to_entry_name
 from ....project.inventory import list_other_entries
+from ....project.location import MANIFEST_NAME
+from ....project.ownership.guard import find_ownership
 from ....project.team.file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
@@ -26,7 +27,7 @@ from ....stores.team.profiles import MAIN, find_profile
 from ..one_way import Transfer
 from ..side import ABSENT
 from ..syncer import Syncer
-from .common import confirm_changes, find_closed_services
+from .common import confirm_changes
 from .team_plan import PlannedSecret, TeamPlanner
 
 if TYPE_CHECKING:
@@ -51,11 +52,13 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
         secrets = planner.plan_secrets(options.names)
         writes = [each for each in secrets if transfer.choose_action(each.verdict)]
         files = planner.find_readers(writes)
-        audience = [*_describe_readers(session, files, writes)] if transfer.is_push and writes else []
+        if transfer.is_push and writes:
+            for line in _describe_readers(session, files, writes):
+                session.output.note(line)
         warn_of_exposed_entries(session, [each.pair.team for each in writes if each.is_exposed])
         asks = bool(writes) and session.can_prompt_at_terminal and not (options.yes or options.dry_run)
         if asks:
-            _confirm_plan(session, transfer, writes, _name_files(files), audience)
+            _confirm_plan(session, transfer, writes)
         elif writes and not (options.names or options.dry_run):
             _check_unattended(session, transfer, writes, _name_files(files), yes=options.yes)
         problems: dict[str, str] = {}
@@ -70,21 +73,22 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     secrets = [each._replace(reason=problems.get(each.pair.name, each.reason)) for each in secrets]
     done = [each for each in writes if each.pair.name not in problems]
     skipped = [each for each in secrets if each.reason is not None]
-    for each in skipped:
-        session.output.warning(f"skipped {each.pair.name}: {each.reason}")
     is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous") for each in skipped)
     has_problems = any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values())
+    needs_attention = has_problems or is_undecided or (transfer.is_named and bool(skipped))
     rows = [(each.pair.name, each.verdict) for each in done]
-    notes = [
-        _summarize(session, transfer, len(done), _name_files(files), skips=bool(skipped)),
-        *(audience if done and not asks else ()),
-        *_list_next_steps(session, transfer, _name_files(files) if done else None, planner.undeclared),
-    ]
+    notes = [_summarize(session, transfer, len(done), files, skips=bool(skipped))]
+    for each in skipped:
+        if needs_attention:
+            session.output.warning(f"skipped {each.pair.name}: {each.reason}")
+        else:
+            notes.append(f"Skipped {each.pair.name}: {each.reason}.")
+    notes += _describe_omissions(session, transfer, planner.undeclared)
     return Result(
         lambda: _build_document(session, secrets, files[-1].path),
         table=Table(("NAME", "CHANGE"), rows) if rows and not asks else None,
         note=notes,
-        status=EXIT_NEEDS_ATTENTION if has_problems or is_undecided or (skipped and transfer.is_named) else 0,
+        status=EXIT_NEEDS_ATTENTION if needs_attention else 0,
         failure=next(iter(failures), None),
     )
 
@@ -92,9 +96,8 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
 def _check_request(session: Session, options: TransferOptions, transfer: Transfer) -> None:
     verb = transfer.verb
     if (transfer.force or transfer.prune) and not options.names:
-        option = "--force" if transfer.force else "--prune"
         raise ArgumentValueError(
-            f"{option} requires the names of the secrets", hint=f"run `fw team {verb} NAME {option}`"
+            "--force and --prune require the names of the secrets", hint=f"add them, as in `fw team {verb} NAME`"
         )
     for name in options.names:
         parse_new_name(name)
@@ -119,24 +122,18 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
 
 
-def _confirm_plan(
-    session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], file: str, audience: Sequence[str]
-) -> None:
-    """Ask the user. The manifest may not be trusted, so show the service and any entry that has a different name."""
-    services = ", ".join(dict.fromkeys(each.pair.own.service for each in writes))
-    route = f"from {services} to {file}" if transfer.is_push else f"from {file} to {services}"
-    rows = [
-        (
-            verdict,
-            name
-            if variable_to_entry_name(name) == variable_to_entry_name(own.name)
-            else f"{name} (stored as {own.name})",
-        )
-        for verdict, (name, own, _) in ((each.verdict, each.pair) for each in writes)
-    ]
-    for line in audience:
-        session.output.note(line)
-    confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')} {route}?")
+def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
+    """Ask the user. The manifest may not be trusted, so show any entry that is not plainly this project's variable."""
+    rows = []
+    for secret in writes:
+        name, own, _ = secret.pair
+        is_plain = variable_to_entry_name(name) == variable_to_entry_name(own.name)
+        rows.append((secret.verdict, name if is_plain else f"{name} (stored as {own.name})"))
+    root = current.project(session).root
+    services = {each.pair.own.service for each in writes}
+    unowned = sorted(service for service in services if find_ownership(root, service).relation != "own")
+    origin = f" {'from' if transfer.is_push else 'to'} {', '.join(unowned)}" if unowned else ""
+    confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')}{origin}?")
 
 
 def _check_unattended(
@@ -148,14 +145,8 @@ def _check_unattended(
             f"this would push {', '.join(each.pair.name for each in writes)} to {file}",
             hint="pass the names, or add --yes to confirm",
         )
-    verb = transfer.verb
-    consequence = f"it may not choose the secrets to {verb}: a `git pull` can change what its manifest selects"
-    try:
-        Trust().require(current.project(session), consequence)
-    except AccessDeniedError as error:
-        command = format_command(session, f"team {verb}", *(each.pair.name for each in writes))
-        error.hint = f"list the secrets, as in `{command}`; or {error.hint}"
-        raise
+    consequence = f"you must name the secrets to {transfer.verb}: a `git pull` can change what its manifest selects"
+    Trust().require(current.project(session), consequence)
 
 
 def _apply_service(
@@ -195,7 +186,7 @@ def _is_read_from_team(transfer: Transfer, secret: PlannedSecret) -> bool:
 
 
 def _name_files(files: Sequence[Readers]) -> str:
-    return " and ".join(os.path.basename(each.path) for each in files)
+    return ", ".join(os.path.basename(each.path) for each in files)
 
 
 def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequence[PlannedSecret]) -> Iterator[str]:
@@ -209,46 +200,36 @@ def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequen
         yield f"To limit who can read {profile}, run `fw team restrict {profile} MEMBER...`."
 
 
-def _summarize(session: Session, transfer: Transfer, count: int, file: str, *, skips: bool) -> str:
-    verb = transfer.verb
+def _summarize(session: Session, transfer: Transfer, count: int, files: Sequence[Readers], *, skips: bool) -> str:
+    changes = format_count(count, "change")
     if not count:
-        return f"Nothing {'would be' if session.dry_run else 'was'} {verb}ed." if skips else f"Nothing to {verb}."
-    action = f"Would {verb}" if session.dry_run else f"{verb.capitalize()}ed"
-    target = file if transfer.is_push else describe_store(session.store)
-    return f"{action} {format_count(count, 'change')} to {target}."
+        return f"Nothing was {transfer.verb}ed." if skips else f"Nothing to {transfer.verb}."
+    if session.dry_run:
+        return f"Would {transfer.verb} {changes}."
+    if transfer.is_push:
+        return f"Pushed {changes}. Commit {_name_files(files)} and {MANIFEST_NAME}."
+    return f"Pulled {changes}."
 
 
-def _list_next_steps(
-    session: Session, transfer: Transfer, written: str | None, undeclared: Sequence[str]
-) -> Iterator[str]:
-    verb = transfer.verb
-    if written and transfer.is_push and not session.dry_run:
-        yield f"Commit {written} and any change to the manifest, then run `git push`."
+def _describe_omissions(session: Session, transfer: Transfer, undeclared: Sequence[str]) -> Iterator[str]:
     if undeclared:
-        yield f"Not declared in the manifest: {', '.join(undeclared)}. To {verb} one, pass its name."
-    if not transfer.is_named and (others := _list_other_places(session, is_push=transfer.is_push)):
-        yield f"To {verb} the project's other secrets, run this command {' or '.join(others)}."
+        yield f"Not declared in the manifest: {', '.join(undeclared)}. To {transfer.verb} one, pass its name."
+    # Without a profile's values, teammates would get the ones that it inherits.
+    if transfer.is_push and not transfer.is_named and (others := _list_unpushed(session)):
+        yield f"Not pushed: {', '.join(others)}."
 
 
-def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
-    """Describe the profiles and apps with secrets that only the source store has, and that were not covered."""
-    project = current.project(session)
+def _list_unpushed(session: Session) -> list[str]:
+    """Name the other profiles and apps that have secrets which only the user's store has."""
+    here = current.project(session).directory
     stored = {
         (place.operations.name, place.ref.service, place.variable): place.resolver.project
         for place in session.run(list_other_entries(current.resolver(session), ("store", STORE)))
         if place.ref and place.operations
     }
-    source, target = (session.store, STORE) if is_push else (STORE, session.store)
-    left = {key: each for key, each in stored.items() if key[0] == source and (target, *key[1:]) not in stored}
-    closed = find_closed_services(session, {service for _, service, _ in left})
-    places = [each for (_, service, _), each in left.items() if service not in closed]
+    left = [each for key, each in stored.items() if (STORE, *key[1:]) not in stored]
     return sorted(
-        {
-            f"with --profile {each.manifest.profiles[-1]}"
-            if each.directory == project.directory
-            else f"in {format_path(each.directory)}"
-            for each in places
-        }
+        {each.manifest.profiles[-1] if each.directory == here else format_path(each.directory) for each in left}
     )
 
 

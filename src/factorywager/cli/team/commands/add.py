@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError
+from ....model.paths import format_path
 from ....model.ref import validate_name
 from ....stores.team.identity import MAX_RSA_BITS
 from ...options import argument, optional
@@ -25,7 +26,7 @@ from ...secrets.hints import get_hint_builder
 from ...session import Session
 from .. import current
 from ..profile_option import MemberOptions, select_profile
-from .list import make_team_result
+from .list import make_change_result
 
 if TYPE_CHECKING:
     from ....stores.team.admin import TeamStatus
@@ -45,17 +46,15 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
         raise ArgumentValueError("missing argument KEY", hint=f"ask {name} for the output of `fw team key`")
     session.run(current.team(session).add(name, "\n".join(map(str, keys)) or None, profile))
     several = f" with {len(keys)} keys" if keys[1:] else ""
-    place = "" if profile is None else f" to {profile}"
-    note = f"{options.past_or_would('added', 'add').capitalize()} {name}{several}{place}."
-    if not options.dry_run:
-        note += f" Commit the team file{'' if profile is None else 's'} to give them access."
     team = session.run(current.team(session).status())
-    return make_team_result(session, team, [note, *_describe_other_profiles(session, team, name, profile)])
+    place, files = (f" to {profile}", "the team files") if profile else ("", format_path(team.path))
+    added = f"{name}{several}{place}"
+    note = f"Would add {added}." if options.dry_run else f"Added {added}. Commit {files}."
+    return make_change_result(session, team, [note, *_describe_other_profiles(session, team, name, profile)])
 
 
 def _describe_other_profiles(session: Session, team: TeamStatus, name: str, added: str | None) -> Iterator[str]:
     for profile in team.profiles:
         if profile.name != added and name not in profile.members:
             command = get_hint_builder(session).format_store_command("team add", name, "--profile", profile.name)
-            action = "run" if profile.is_member else "one of its members can run"
-            yield f"The new member does not get the profile {profile.name}; to change that, {action} `{command}`."
+            yield f"{name} cannot read {profile.name}; one of its members can change that with `{command}`."

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
+from ....project.team.file import TeamFileIndex
 from ....stores.team.file import STORE
-from ....stores.team.profiles import find_profile
 from ...intent import Intent
 from ...options import DryRunOptions, argument
 from ...results import Result
@@ -39,9 +38,9 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
     session.run(team.resolve_conflict(ref, options.member))
     label = label_team_secret(session, ref)
-    path = next((each.path for each in status.profiles if each.name == find_profile(ref.service)), None)
-    place = "" if path is None else f" in {format_path(path)}"
-    notes = [f"{options.past_or_would('kept', 'keep').capitalize()} {options.member}'s value of {label}{place}."]
+    file = TeamFileIndex(status.path).name_file(ref.service)
+    kept = f"{options.member}'s value of {label}"
+    notes = [f"Would keep {kept}." if options.dry_run else f"Kept {kept}. Commit {file}."]
     if ref in status.exposed and ref in session.run(team.status()).exposed:  # perhaps only the other value was
         notes.append(f"{describe_exposure(status).capitalize()}. Replace it with `{format_rotation_command(session)}`.")
     return Result(

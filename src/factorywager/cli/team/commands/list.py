@@ -40,19 +40,19 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     team = session.run(current.team(session).status())
     for text in team.key_holders:
         session.output.warning(text)
-    return make_team_result(session, team)
-
-
-def make_team_result(session: Session, team: TeamStatus, notes: Sequence[str] = ()) -> Result[TeamShown]:
-    """The team's table, followed by these notes and the next steps."""
-    notes = [*notes, *advise_removals(session, team)]
+    notes = [*advise_removals(session, team)]
     if team.exposed:
         notes.append(f'Replace the secrets marked "to rotate" with `{format_rotation_command(session)}`.')
     if team.conflicts:
         command = format_entry_command(session, "team resolve", team.conflicts[0][0], "MEMBER")
-        others = ", and the others likewise" if team.conflicts[1:] else ""
-        notes.append(f"Resolve the {'first ' if others else ''}conflict with `{command}`{others}.")
+        notes.append(f"Resolve each conflict as in `{command}`.")
     return Result(lambda: build_team_document(session, team), table=build_team_table(session, team), note=notes)
+
+
+def make_change_result(session: Session, team: TeamStatus, notes: Sequence[str]) -> Result[TeamShown]:
+    """The result of changing the members. Only scripts get the table, in which they read the rows "to rotate"."""
+    table = None if os.isatty(STDOUT) else build_team_table(session, team)
+    return Result(lambda: build_team_document(session, team), table=table, note=notes)
 
 
 def build_team_table(session: Session, team: TeamStatus) -> Table:
@@ -99,10 +99,8 @@ def advise_removals(session: Session, team: TeamStatus) -> Iterator[str]:
         remaining = " or ".join(name for name in profile.members if name not in profile.leavers)
         for name in profile.leavers:
             command = get_hint_builder(session).format_store_command("team remove", name)
-            if profile.is_member:
-                action = f"run `{command}`"
-            elif remaining:
-                action = f"ask {remaining} to pull and run `{command}`"
+            if remaining:
+                action = f"{remaining} must pull and run `{command}`"
             else:
                 action = (
                     f"no other member can, so add {name} again and have them give somebody else access first, or "

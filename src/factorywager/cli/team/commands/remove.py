@@ -13,24 +13,21 @@ command again.
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
 from ....model.plurals import format_count, join_with_and
-from ....stores.team.profiles import MAIN, find_profile
 from ...options import argument
-from ...output import STDOUT
 from ...results import Result
 from ...session import Session
 from ...statuses import EXIT_NEEDS_ATTENTION
 from .. import current
 from ..profile_option import MemberOptions, select_profile
-from .list import advise_removals, build_team_document, build_team_table, format_rotation_command
+from .list import advise_removals, format_rotation_command, make_change_result
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Iterator
 
-    from ....stores.team.admin import Removal, TeamStatus
+    from ....stores.team.admin import Removal
     from .documents import TeamShown
 
 
@@ -42,22 +39,20 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     operations = current.team(session)
     removal = session.run(operations.remove(options.name, select_profile(session)))
     team = session.run(operations.status())
-    known = 0 if options.dry_run else _count_known_secrets(team, removal.files)
+    places = join_with_and([f"from {profile or 'the team'}" for profile in removal.files])
     notes = []
-    if removal.files:
-        places = join_with_and([f"from {profile or 'the team'}" for profile in removal.files])
-        knowledge = f" They know {format_count(known, 'secret')}." if known else ""
-        notes.append(f"{options.past_or_would('removed', 'remove').capitalize()} {options.name} {places}.{knowledge}")
+    if removal.files and options.dry_run:
+        notes.append(f"Would remove {options.name} {places}.")
+    elif removal.files:
+        notes.append(f"Removed {options.name} {places}. Commit the change.")
+        if team.exposed:
+            secrets = format_count(len(team.exposed), "secret")
+            command = format_rotation_command(session)
+            notes.append(f"Then run `{command}` to replace the {secrets} that others know.")
     notes += [*_describe_unfinished(options, removal), *advise_removals(session, team)]
-    if removal.files and not options.dry_run:
-        rotation = f", then run `{format_rotation_command(session)}`" if team.exposed else " the change"
-        notes.append(f"Commit{rotation}.")
-    return Result(
-        lambda: build_team_document(session, team),
-        table=None if os.isatty(STDOUT) else build_team_table(session, team),  # scripts read the rows "to rotate"
-        note=notes,
-        status=EXIT_NEEDS_ATTENTION if removal.unfinished else 0,
-    )
+    result = make_change_result(session, team, notes)
+    result.status = EXIT_NEEDS_ATTENTION if removal.unfinished else 0
+    return result
 
 
 def _describe_unfinished(options: Options, removal: Removal) -> Iterator[str]:
@@ -70,10 +65,3 @@ def _describe_unfinished(options: Options, removal: Removal) -> Iterator[str]:
             )
         elif options.dry_run and removal.files:
             yield f"A member of {profile.name} would have to finish the removal."
-
-
-def _count_known_secrets(team: TeamStatus, files: Collection[str]) -> int:
-    """Count the exposed secrets in these files."""
-    restricted = {profile.name for profile in team.profiles}
-    profiles = (find_profile(ref.service) for ref in team.exposed)
-    return sum((profile if profile in restricted else MAIN) in files for profile in profiles)

@@ -36,7 +36,7 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
             "another member may still have their values",
             store="team",
         )
-    files = join_with_and([format_path(path) for path in repair.paths]) if repair.paths[1:] else "the team file"
+    files = join_with_and([*map(format_path, repair.paths)])
     notes = [f"{options.past_or_would('repaired', 'repair').capitalize()} {files}."]
     for profile, path in repair.skipped.items():
         notes.append(

@@ -10,12 +10,12 @@ later, use `fw team add` and `fw team remove` with `--profile`. If the command i
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ....errors import ConflictError
 from ....model.paths import format_path
-from ....model.plurals import format_count, join_with_and
+from ....model.plurals import join_with_and
 from ....model.ref import validate_name
 from ....stores.team.file import STORE
 from ....stores.team.profiles import find_profile, locate_profile_file
@@ -52,20 +52,23 @@ def run(session: Session, options: Options) -> Result[ProfileRestricted]:
     moved = session.run(team.restrict(options.name, names))
 
     members = [before.me, *(name for name in dict.fromkeys(names) if name != before.me)]
-    verb = options.past_or_would("moved", "move").capitalize()
-    notes = [f"{verb} {format_count(len(moved), 'secret')} to {format_path(path)}, for {join_with_and(members)}."]
-    if any(profile.name == options.name for profile in before.profiles):
-        notes = [f"The profile {options.name} is in {format_path(path)}, for {join_with_and(members)}."]
-    notes += _describe_plan(options, plan)
-    if not options.dry_run:
-        notes += _advise_next_step(session, options.name)
+    notes = [f"Only {join_with_and(members)} can read {options.name}."]
+    if plan.changes:
+        notes[0] += f" Everyone now needs fw {REQUIRED_VERSION}."
+    notes += _describe_limits(options.name, plan)
+    manifests = [change.path for change in plan.changes]
+    if options.dry_run:
+        notes.insert(0, "Dry run:")
+    else:
+        notes.append(f"Commit {join_with_and(['the team files', *map(format_path, manifests)])}.")
+        notes += _advise_rotation(session, options.name)
     return Result(
         lambda: {
             "profile": options.name,
             "path": path,
             "members": sorted(members),
             "moved": [{"service": ref.service, "name": ref.name} for ref in moved],
-            "manifests": [change.path for change in plan.changes],
+            "manifests": manifests,
             "dry_run": options.dry_run,
         },
         note=notes,
@@ -81,25 +84,18 @@ def _reject_ignored_file(session: Session, path: str) -> None:
         )
 
 
-def _describe_plan(options: Options, plan: RestrictionPlan) -> Iterator[str]:
-    if plan.changes:
-        files = join_with_and([format_path(change.path) for change in plan.changes])
-        verb = options.past_or_would("updated", "update").capitalize()
-        yield f"{verb} {files} to require FactoryWager {REQUIRED_VERSION}."
+def _describe_limits(profile: str, plan: RestrictionPlan) -> Iterator[str]:
     for heir in plan.heirs:
         yield (
-            f"The profile {heir} inherits from {options.name}, so only those members can use the inherited values. "
+            f"The profile {heir} inherits from {profile}, so only those members can use the inherited values. "
             "Its own values are not moved."
         )
     if plan.shared:
         yield f"All profiles share the team's value of {join_with_and(plan.shared)}, so every member can still read it."
 
 
-def _advise_next_step(session: Session, profile: str) -> Sequence[str]:
+def _advise_rotation(session: Session, profile: str) -> Iterator[str]:
     exposed = session.run(current.team(session).status()).exposed
-    if not any(find_profile(ref.service) == profile for ref in exposed):
-        return ["Commit the team files and the manifest."]
-    return [
-        "Other members can still read the old values in git history.",
-        f"Commit, then run `{format_rotation_command(session)}`.",
-    ]
+    if any(find_profile(ref.service) == profile for ref in exposed):
+        command = format_rotation_command(session)
+        yield f"Other members can still read the old values in git history, so then run `{command}`."
