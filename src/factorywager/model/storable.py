@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ..errors import ArgumentValueError
 from .ref import NUL_MESSAGE
@@ -12,7 +12,9 @@ from .utf8 import is_utf8
 if TYPE_CHECKING:
     from .secret import Secret
 
-EMPTY_VALUE: Final = "the value is empty; nothing was stored"
+
+class EmptyValueError(ArgumentValueError):
+    """A value to store is empty."""
 
 
 def require_storable(raw: Secret) -> Secret:
@@ -24,7 +26,9 @@ def require_storable(raw: Secret) -> Secret:
     problem: ArgumentValueError | None = None
     with raw.bytes as view:
         if not view:
-            problem = ArgumentValueError(EMPTY_VALUE, hint="to delete a secret, run `fw delete NAME`")
+            problem = EmptyValueError(
+                "the value is empty; nothing was stored", hint="to delete a secret, run `fw delete NAME`"
+            )
         elif not is_utf8(view):
             hint = "encode binary data as base64 or hex first"
             if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark

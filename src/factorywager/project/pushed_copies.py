@@ -106,18 +106,20 @@ def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -
     return (pushed_origin, local.origin) == ("profile", "inherited") and local.fingerprint not in (None, fingerprint)
 
 
-def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = ()) -> Flow[list[str]]:
+def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = (), *, may_push: bool = True) -> Flow[list[str]]:
     """Return a warning for each of the project's targets that has an old or deleted value, or cannot be checked.
 
     Nothing is unlocked, and no command source runs.
 
     Args:
         exposed: the entries for which the caller has other advice than a push, such as `fw rotate --exposed`.
+        may_push: false if the new value is exposed, so that the hosts are only named.
     """
     records = yield from locate_records(resolver)
     warnings = []
     for record in records.read():
-        warnings += yield from describe_record(record, partial(open_target_resolver, resolver, record), exposed)
+        open_resolver = partial(open_target_resolver, resolver, record)
+        warnings += yield from describe_record(record, open_resolver, exposed, may_push=may_push)
     for record in records.read_others():
         with suppress(NotFoundError, ArgumentValueError, AccessDeniedError):  # no such profile here, or not shared
             warnings += yield from _describe_shared_record(resolver, record)
@@ -156,21 +158,23 @@ def _is_from_store(local: LocalValue, operations: Operations) -> bool:
 
 
 def describe_record(
-    record: PushRecord, open_resolver: Callable[[], Resolver], exposed: Collection[Ref] = ()
+    record: PushRecord, open_resolver: Callable[[], Resolver], exposed: Collection[Ref] = (), *, may_push: bool = True
 ) -> Flow[list[str]]:
     """Like `describe_old_copies`, for one target."""
     try:
         with closing(open_resolver()) as resolver:
             resolver.limit_environment({})
-            return (yield from _compare_record(resolver, record, exposed))
+            return (yield from _compare_record(resolver, record, exposed, may_push=may_push))
     except CanceledError:
         raise
     except FactoryWagerError as error:
         return [f"{record.label} may have old values ({error.message}); run `fw push --check`"]
 
 
-def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[Ref]) -> Flow[list[str]]:
-    from .local_values import are_comparable, read_local_values
+def _compare_record(
+    resolver: Resolver, record: PushRecord, exposed: Collection[Ref], *, may_push: bool
+) -> Flow[list[str]]:
+    from .local_values import read_local_values
     from .pushed_lines import CheckoutLines
     from .team.older_checkout import find_older_variables, is_profile_closed
     from .variable_inputs import limit_to_scope
@@ -191,6 +195,7 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
     compared = {name: pushed for name, pushed in record.secrets.items() if name not in skipped}
     doubts = CheckoutLines(resolver, key, record.root).find_doubts(values, compared)
     older = {name: doubt.text for name, doubt in doubts.items()} | older
+    text: str | None
     found: dict[str, list[str]] = {}
     unknown: dict[str, list[str]] = {}  # by advice
     for name, pushed in record.secrets.items():
@@ -200,20 +205,16 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
             continue
         if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
             continue
-        push = format_push_command(resolver, record.target, "--only", name) if _needs_naming(local) else "fw push"
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
-            cause = "is outside its scope" if local is None and name in known else "you removed"
-            text = f"still has {{}}, which {cause}; {_advise_removal(resolver, record, name)}"
+            text = (
+                f"still has {{}}, which it no longer gets from this project; {advise_removal(resolver, record, name)}"
+            )
         elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
             continue
-        elif pushed.fingerprint == UNKNOWN:
-            text = f"may have another value of {{}}, since a push was not confirmed; run `{push}` to be sure"
-        elif pushed.origin == "environment" and local.origin not in ("profile", "environment"):
-            continue  # that was another shell's
-        elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
-            text = f"still has the old value of {{}}; run `{push}` to update it"
-        else:
-            text = f"may have an old value of {{}}; run `{push}` to be sure"
+        elif not may_push:
+            text = "may still have the value of {} that you have just replaced"
+        elif (text := _describe_difference(resolver, record, name, local)) is None:
+            continue
         found.setdefault(text, []).append(name)
     return [
         *(f"{record.label} {text.replace('{}', ', '.join(names), 1)}" for text, names in found.items()),
@@ -221,14 +222,30 @@ def _compare_record(resolver: Resolver, record: PushRecord, exposed: Collection[
     ]
 
 
-def _needs_naming(local: LocalValue | None) -> bool:
+def _describe_difference(resolver: Resolver, record: PushRecord, name: str, local: LocalValue) -> str | None:
+    """Return a clause, with ``{}`` for the names, about a secret whose last push did not have the local value."""
+    from .local_values import are_comparable
+
+    pushed = record.secrets[name]
+    push = format_push_command(resolver, record.target, "--only", name) if needs_naming(local) else "fw push"
+    if pushed.fingerprint == UNKNOWN:
+        return f"may have another value of {{}}, since a push was not confirmed; run `{push}` to be sure"
+    if pushed.origin == "environment" and local.origin not in ("profile", "environment"):
+        return None  # that was another shell's
+    if local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
+        return f"still has the old value of {{}}; run `{push}` to update it"
+    return f"may have an old value of {{}}; run `{push}` to be sure"
+
+
+def needs_naming(local: LocalValue | None) -> bool:
     """Whether there is a value, which a push sends only with ``--only``."""
     if local is None or local.fingerprint is None:
         return False
     return local.origin != "profile" or local.outcome.declaration.file is not None
 
 
-def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
+def advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
+    """Return how to delete a secret that the target no longer gets, as a clause."""
     if record.target.host != "command":
         return "run `fw push --prune` to delete it there"
     # a command can only write; other hosts keep the secret on record until they are pruned

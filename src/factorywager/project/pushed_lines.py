@@ -111,14 +111,11 @@ class CheckoutLines:
         )
 
     def _check_checkout(self, lacking: Collection[str], root: str, override: str) -> LineDoubt | None:
-        advice = f"or insist with {override}"
+        advice = f"fix the dotenv files here, or push with {override}"
         if root != self._root and os.path.isdir(root):
-            advice = f"push from {shorten_path(root)}, {advice}"
-        else:
-            advice = f"restore it, {advice}" if lacking else f"check the lines, then push with {override}"
+            advice = f"push from {shorten_path(root)}, or with {override}"
         for path in lacking:
-            state = "has only the example's settings" if os.path.isfile(path) else "is missing"
-            return LineDoubt("missing", f"{format_path(path)} {state} here ({advice})")
+            return LineDoubt("missing", f"{format_path(path)} is missing here, or is a copy of the example ({advice})")
         if root != self._root:
             return LineDoubt("older", f"the host has the dotenv lines of another checkout ({advice})")
         return None

@@ -43,7 +43,7 @@ def _assert_held(shop, reason):
     status = " ".join(shop.fw("status").split())
     assert "was not checked for DATABASE_URL" in status
     assert "old value" not in status
-    assert "which you removed" not in status
+    assert "no longer gets" not in status
 
 
 def test_another_checkout_changes_only_stored_secrets(built):
@@ -128,8 +128,8 @@ def test_a_scope_keeps_a_pushed_secret_away(pushed):
     manifest.write_text(f'{manifest.read_text()}\n[scopes]\npay = ["STRIPE_SECRET_KEY"]\n')
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     output = pushed.fw(f"push {VERCEL} --scope pay", 22)
-    assert "outside the scope pay (delete it with --prune" in output
-    assert "MAIL_PASSWORD, which is outside its scope" in " ".join(pushed.fw("status").split())
+    assert "outside the scope pay (run `fw push --prune`" in output
+    assert "MAIL_PASSWORD, which it no longer gets" in " ".join(pushed.fw("status").split())
     assert pushed.plan("--prune --dry-run")["MAIL_PASSWORD"] == "delete"
     _follow(pushed, output)
     assert pushed.plan("--yes --prune") == {"STRIPE_SECRET_KEY": "unchanged"}

@@ -169,9 +169,9 @@ def test_another_spelling_warns_of_the_scope_that_it_lacks(empty):
     assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop")
 
 
-def test_pruning_the_last_secret_says_that_the_target_is_gone(empty):
+def test_pruning_the_last_secret_ends_the_target(empty):
     empty.write_manifest("[secrets.KEY]\n", KEY=MAIL)
     empty.fw("push github --profile default --yes")
     empty.write_manifest("")
-    assert "no longer tracked" in empty.fw("push --prune --yes")
+    empty.fw("push --prune --yes")
     empty.fw("push --check", 3)

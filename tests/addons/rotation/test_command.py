@@ -62,7 +62,7 @@ def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFi
     assert "error: don't know how to rotate PLAIN\n" in said
     assert "fw rotate PLAIN --driver generated\n" in said
     assert main(["rotate", "PLAIN", "--driver", "generated"]) == 0
-    assert "Rotated PLAIN (store: vault).\n" in capfd.readouterr().err
+    assert "Rotated PLAIN.\n" in capfd.readouterr().err
     assert main(["rotate", "--undo"]) == 0
     assert capfd.readouterr().err == "Restored the old value of PLAIN.\n"
 
@@ -133,7 +133,7 @@ def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str]
     finally:
         os.dup2(before, 0)
         os.close(before)
-    assert "The old value stays valid until you revoke it with its issuer" in capfd.readouterr().err
+    assert "The old value stays valid until you revoke it at its issuer" in capfd.readouterr().err
     assert stored(Ref("com.factorywager.cli", "token")) == "another"
 
 
@@ -190,10 +190,7 @@ def test_an_entry_that_would_keep_the_old_value_is_named(capfd: pytest.CaptureFi
     line = ["rotate", "database-password", "--driver", "generated"]
     for said in (["--dry-run"], []):
         assert main([*line, *said]) == 0
-        assert (
-            "database-url also contains the old value and will not be updated; use `--also database-url"
-            in capfd.readouterr().err
-        )
+        assert "database-url also contains the old value and will not be updated" in capfd.readouterr().err
     assert main(["rotate", "--undo"]) == main([*line, "--also", "database-url"]) == 0
     assert "contains the old value" not in capfd.readouterr().err
     assert stored(Ref("com.factorywager.cli", "database-password")) in stored(

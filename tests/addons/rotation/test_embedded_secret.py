@@ -104,14 +104,12 @@ def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd
     line = ["rotate", "database", "--service", SERVICE]
     assert main([*line, "--dry-run"]) == 0
     said = capfd.readouterr().err
-    assert all(
-        f"{name} also contains the old value and will not be updated; use `--also {name}" in said for name in copies
-    )
+    assert all(f"{name} also contains the old value and will not be updated" in said for name in copies)
     assert not any(name in said for name in others)
-    assert "staging also contains the old value, for host staging.example.com; if that is the same server" in said
+    assert "staging (for host staging.example.com) also contains the old value" in said
     assert (
         "com.example.else/database also contains the old value and will not be updated; "
-        "update it with `fw secret edit database --service com.example.else`" in said
+        "if it is the same login, update it with `fw secret edit database --service com.example.else`" in said
     )
     assert main([*line, *(word for name in copies for word in ("--also", name))]) == 0
     password = json.loads(stored(ref))["password"]

@@ -23,15 +23,6 @@ IN_TEAM = f"{PRODUCTION} --store team"
 
 
 @pytest.fixture
-def manual(tmp_path: Path) -> Offboarding:
-    """No driver is declared."""
-    team = Offboarding(tmp_path)
-    team.push(team.alice)
-    team.remove_bob()
-    return team
-
-
-@pytest.fixture
 def team(tmp_path: Path) -> Offboarding:
     team = Offboarding(tmp_path)
     team.declare_drivers()
@@ -120,7 +111,7 @@ def test_a_user_enters_values_and_declines_the_push_at_first(manual: Offboarding
     assert (answer(manual.alice, EXPOSED, *second)[0], manual.deployed) == (22, NEW)
     assert manual.alice.fw(FINISH).status == 22  # only the user knows whether it is revoked
     status, screen = answer(manual.alice, EXPOSED, ("Revoke the old value", "y"), ("revoked it?", "y"))
-    assert "use the new values.\nRevoke the old value of API_KEY (production)?" in screen
+    assert "from this computer.\nRevoke the old values of API_KEY (production)?" in screen
     assert (status, FINISHED in screen, is_in_status(manual.alice)) == (0, True, False)
 
 

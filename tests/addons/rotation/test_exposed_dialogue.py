@@ -16,21 +16,13 @@ REPLACE = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
 MENU = "q = quit [s]"
 
 
-@pytest.fixture
-def team(tmp_path: Path) -> Offboarding:
-    team = Offboarding(tmp_path)
-    team.push(team.alice)
-    team.remove_bob()
-    return team
-
-
-def test_a_short_value_is_stored_only_if_the_user_insists(team: Offboarding) -> None:
-    assert "much shorter than the old one" in team.alice.fw(REPLACE, "null").err
-    assert (read_value(team.alice), team.deployed) == (LIVE, LIVE)
+def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -> None:
+    assert "much shorter than the old one" in manual.alice.fw(REPLACE, "null").err
+    assert (read_value(manual.alice), manual.deployed) == (LIVE, LIVE)
     dialogue = [(MENU, "e"), ("value for", "s"), ("Use it anyway?", ""), ("value for", "4821"), ("Use it anyway?", "y")]
-    _, screen = answer(team.alice, f"{EXPOSED} {PRODUCTION}", *dialogue, ("Make 1 change", "n"))
-    assert read_value(team.alice) == "4821"
-    assert "Also updated API_KEY (production) in your vault." in screen
+    _, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue, ("Make 1 change", "n"))
+    assert read_value(manual.alice) == "4821"
+    assert "Replaced API_KEY (production)." in screen
 
 
 def test_a_value_of_another_format_is_questioned(tmp_path: Path) -> None:
@@ -45,41 +37,41 @@ def test_a_value_of_another_format_is_questioned(tmp_path: Path) -> None:
     assert read_value(team.alice) == new
 
 
-def test_the_menu_accepts_only_a_letter_or_its_word(team: Offboarding) -> None:
+def test_the_menu_accepts_only_a_letter_or_its_word(manual: Offboarding) -> None:
     dialogue = [(MENU, "SK015b"), (MENU, "g7Hq"), (MENU, "Skip")]
-    status, screen = answer(team.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
-    assert (status, screen.count("SK015b"), read_value(team.alice)) == (22, 1, LIVE), screen
+    status, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
+    assert (status, screen.count("SK015b"), read_value(manual.alice)) == (22, 1, LIVE), screen
     assert "make it a setting" in screen
 
 
-def test_a_development_value_is_rejected_for_its_readers(team: Offboarding) -> None:
-    team.alice.do("team restrict production")
-    team.alice.do("set API_KEY --store team", NEW)
-    assert "somebody outside the profile production can read" in team.alice.fw(REPLACE, NEW).err
-    assert read_value(team.alice) == LIVE
+def test_a_development_value_is_rejected_for_its_readers(manual: Offboarding) -> None:
+    manual.alice.do("team restrict production")
+    manual.alice.do("set API_KEY --store team", NEW)
+    assert "that value is exposed too" in manual.alice.fw(REPLACE, NEW).err
+    assert read_value(manual.alice) == LIVE
 
 
 @pytest.mark.parametrize("is_pushed", [True, False])
-def test_an_undo_names_the_host_that_has_the_undone_value(team: Offboarding, is_pushed: bool) -> None:
+def test_an_undo_names_the_host_that_has_the_undone_value(manual: Offboarding, is_pushed: bool) -> None:
     if is_pushed:
-        team.alice.fw(REPLACE, NEW)
+        manual.alice.fw(REPLACE, NEW)
     else:
-        answer(team.alice, f"{EXPOSED} {PRODUCTION}", (MENU, "e"), ("value for", NEW), ("Make 1 change", "n"))
-    done = team.alice.fw(f"rotate API_KEY --undo {PRODUCTION}")
-    assert (done.status, read_value(team.alice), team.deployed) == (0, LIVE, NEW if is_pushed else LIVE)
-    assert ("(profile production) may still have the undone value" in done.err) == is_pushed, done
+        answer(manual.alice, f"{EXPOSED} {PRODUCTION}", (MENU, "e"), ("value for", NEW), ("Make 1 change", "n"))
+    done = manual.alice.fw(f"rotate API_KEY --undo {PRODUCTION}")
+    assert (done.status, read_value(manual.alice), manual.deployed) == (0, LIVE, NEW if is_pushed else LIVE)
+    assert ("(profile production) may still have the value of API_KEY" in done.err) == is_pushed, done
 
 
-def test_an_identifier_leaves_the_checklist_as_a_setting(team: Offboarding) -> None:
-    alice = team.alice
+def test_an_identifier_leaves_the_checklist_as_a_setting(manual: Offboarding) -> None:
+    alice = manual.alice
     for options in (f"{PRODUCTION} --store team", PRODUCTION, "--store team", "--undeclare"):
         alice.do(f"delete API_KEY {options}")
     alice.do(f"project add API_KEY --public --default {LIVE}")
     alice.do(f"push --forget --only API_KEY {PRODUCTION}")
-    assert (read_steps(alice), alice.fw(EXPOSED).status, team.deployed) == ({}, 0, LIVE)
+    assert (read_steps(alice), alice.fw(EXPOSED).status, manual.deployed) == ({}, 0, LIVE)
     done = alice.fw("status")
     assert "API_KEY" not in done.out.decode() + done.err, done
     alice.share()
-    team.carol.git("pull -q")
-    for user in (alice, team.carol):
+    manual.carol.git("pull -q")
+    for user in (alice, manual.carol):
         assert user.do(f"run {PRODUCTION} -- printenv API_KEY").strip() == LIVE

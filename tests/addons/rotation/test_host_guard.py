@@ -430,7 +430,7 @@ def test_an_undo_to_an_exposed_value_names_the_host(shop, target):
     shop.fw(f"{START} --yes")
     shop.push()
     shop.fw(f"{ROTATE} --undo --yes")
-    assert "undone value" in shop.messages
+    assert "that you have just replaced" in shop.messages
 
 
 def test_secret_revoke_asks_about_the_host_only_at_a_terminal(shop):

@@ -37,7 +37,7 @@ def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) ->
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     done = alice.fw("rotate --undo")
-    assert (done.status, UNDO_PRODUCTION in done.err, "in the profile default." in done.err) == (0, True, True)
+    assert (done.status, UNDO_PRODUCTION in done.err, "old value of API_KEY." in done.err) == (0, True, True)
     assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
 
 
@@ -45,7 +45,7 @@ def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) ->
 def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: str) -> None:
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
-    assert "API_KEY in the profile default." in alice.fw(f"rotate --undo {selection}").err
+    assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
     assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
     done = alice.fw("rotate --undo")
     assert (done.status, UNDO_PRODUCTION in done.err) == (3, True), done
@@ -68,7 +68,7 @@ def test_it_names_the_file_of_a_restricted_profile(tmp_path: Path) -> None:
     alice.do("team restrict production carol")
     for line in (ROTATE, "rotate --undo"):
         done = alice.fw(f"{line} {PRODUCTION}")
-        assert "Also updated API_KEY (production) in factorywager.production.team." in done.err
+        assert "Also updated API_KEY (production) in factorywager.production.team;" in done.err
     alice.do("delete API_KEY --yes")
     alice.do(f"delete API_KEY {PRODUCTION} --yes")
     assert "`git log -- factorywager.production.team`" in alice.fw(f"secret history API_KEY {PRODUCTION}").err

@@ -225,7 +225,7 @@ def test_an_undo_keeps_a_later_value_unless_it_is_forced(load):
 
 
 def test_undoing_to_an_exposed_value_names_the_host(load):
-    assert "undone value" in load(replace_values).alice.fw(UNDO).err
+    assert "that you have just replaced" in load(replace_values).alice.fw(UNDO).err
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])

@@ -215,6 +215,6 @@ def test_the_services_fill_their_pane_after_the_terminal_is_widened() -> None:
 
     async def test(pilot: Pilot[Any]) -> None:
         await pilot.resize_terminal(120, 40)
-        await until(pilot, lambda: "All services" in text_of(app))
+        await until(pilot, lambda: "All secrets" in text_of(app))
 
     driven(app, test, size=_SMALL)

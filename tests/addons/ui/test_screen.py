@@ -286,7 +286,7 @@ def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pyte
             await until(pilot, lambda: "Cannot load secrets" in text_of(app))
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
             await pilot.press("f5")
-            await until(pilot, lambda: "1 secret in secret-service" in text_of(app))
+            await until(pilot, lambda: "1 secret in the keyring" in text_of(app))
 
         driven(app, test)
 

@@ -56,7 +56,7 @@ def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
     run("new-session", "-d", "-x", "80", "-y", "24", "sh")
     try:
         run("send-keys", f"{' '.join(_PROGRAM)} ui; echo left", "Enter")
-        eventually(lambda: "1 secret in vault" in run("capture-pane", "-p"), "the screen")
+        eventually(lambda: "1 secret in the vault" in run("capture-pane", "-p"), "the screen")
         run("send-keys", "gGjkhln", "Enter", "hd")  # in one burst; only the last key is an action
         eventually(lambda: "Delete the secret? [y/N]" in run("capture-pane", "-p"), "the question")
         run("send-keys", "Enter", "/dy")

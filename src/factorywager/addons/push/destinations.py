@@ -25,14 +25,19 @@ def is_rival(target: PushTarget, other: PushTarget) -> bool:
     return target.host == other.host and format_profile(target) != format_profile(other)
 
 
+def has_rival_writes(record: PushRecord, other: PushRecord) -> bool:
+    """Whether another profile went to the same command. Only there does a push allow that, with a warning."""
+    is_same = record.destination is not None and record.destination.is_same(other.destination)
+    return is_same and record.target.host == "command" and is_rival(record.target, other.target)
+
+
 def require_recorded_destination(record: PushRecord, destination: Destination, forget_command: str) -> None:
     """Fail if the CLI points elsewhere now, for example through GH_REPO or a new `vercel link`."""
     if record.destination is None or destination.is_same(record.destination):
         return
-    other = "another one of that name" if destination.name == record.destination.name else destination.name
     raise ConflictError(
         f"you pushed profile {format_profile(record.target)} to {record.destination.name}, "
-        f"but the same command now leads to {other}",
+        f"but the same command now leads to {destination.name}, which is not the same destination",
         hint="restore the link, remote, configuration or variable that changed; "
         f"if the project has moved, run `{forget_command}` and push again",
     )

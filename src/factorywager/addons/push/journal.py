@@ -97,6 +97,15 @@ class PushJournal:
         return sibling.target.folder == self._record.target.folder
 
 
+def doubt_rival_writes(secrets: Mapping[str, PushedSecret], rival: PushRecord) -> dict[str, PushedSecret]:
+    """Count a secret as unconfirmed if another profile has sent another value, to a host that cannot list its own."""
+    doubted = dict(secrets)
+    for name in rival.secrets.keys() & secrets.keys():
+        if rival.secrets[name].fingerprint != secrets[name].fingerprint:
+            doubted[name] = secrets[name]._replace(fingerprint=UNKNOWN)
+    return doubted
+
+
 def _apply_changes(
     secrets: Mapping[str, PushedSecret], changes: Mapping[str, PushedSecret | None]
 ) -> dict[str, PushedSecret]:

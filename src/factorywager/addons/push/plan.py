@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from ...project.outcome import ValueStatus
 from ...project.pushed_copies import is_removed
-from ...records.pushes import UNKNOWN
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -64,12 +63,14 @@ class PushRequest(NamedTuple):
 
     Attributes:
         is_named: whether the command line describes the target, instead of selecting recorded ones.
+        is_read_only: whether the plan is only shown, so that no protected value is unlocked.
     """
 
     only: Collection[str]
     force: bool
     prune: bool
     is_named: bool = False
+    is_read_only: bool = False
 
 
 def plan_step(
@@ -105,7 +106,9 @@ def plan_step(
     if obstacle:
         return obstacle if name in request.only or _is_expected(local, pushed) else obstacle._replace(is_excluded=True)
     write = PushStep(name, "update" if is_present else "add", detail=_describe_origin(name, local))
-    return conflict if conflict and not request.force else write.add_detail(_describe_replaced(write, conflict, pushed))
+    if conflict and is_present:
+        write = write.add_detail("overwrites the host's own value")
+    return conflict if conflict and not request.force else write
 
 
 def _find_conflict(name: str, pushed: PushedSecret | None, stamp: str | None, *, is_present: bool) -> PushStep | None:
@@ -161,19 +164,13 @@ def _is_expected(local: LocalValue, pushed: PushedSecret | None) -> bool:
     return True
 
 
-def _describe_replaced(write: PushStep, conflict: PushStep | None, pushed: PushedSecret | None) -> str:
-    if conflict and write.action == "update":
-        return "overwrites the host's own value"
-    return "the last push was not confirmed" if pushed is not None and pushed.fingerprint == UNKNOWN else ""
-
-
 def _describe_origin(name: str, local: LocalValue) -> str:
     """Say what a value has that is not the profile's own; nothing if it all is."""
     parts = [each for each in local.inherited if each != name]
     if local.origin == "environment":
-        return "the value is from your shell" if name in local.secrets else "a part of the value is from your shell"
+        return "it uses a value from your shell"
     if local.origin == "inherited" and (name in local.secrets or not parts):
-        return "inherited, not this profile's own value"
+        return "inherited"
     if name in local.inherited:
         parts.append("dotenv line")
     return f"built from the inherited {', '.join(parts)}" if parts else ""

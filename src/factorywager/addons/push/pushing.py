@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, NotFoundError, PlatformError
@@ -14,7 +14,7 @@ from . import destinations
 from .client import HostClient
 from .explanations import SCOPE_ADVICE
 from .hosts import HOSTS
-from .journal import PushJournal
+from .journal import PushJournal, doubt_rival_writes
 from .plan import PushRequest, PushStep, plan_step
 from .values import TargetValues
 
@@ -43,21 +43,15 @@ class Push:
         self.steps: list[PushStep] = []
         self.done: list[str] = []
         self._session = session
-        self._request = request
-        self._is_open = False
+        self.request = request
+        self._cleanup = ExitStack()
         self._listing: Listing | None = None
         self._others: list[PushRecord] = []  # the project's other targets on this host
 
     @property
     def is_partial(self) -> bool:
         """Whether the plan covers only secrets that the user has named, now or in earlier pushes."""
-        return bool(self._request.only) or not self.record.is_complete
-
-    @property
-    def is_emptied(self) -> bool:
-        """Whether the push has deleted the target's last secret, which ends its record."""
-        deleted = {step.name for step in self.steps if step.action == "delete"}
-        return bool(deleted) and set(self.done) == deleted == self.record.secrets.keys()
+        return bool(self.request.only) or not self.record.is_complete
 
     def list_unsent_settings(self) -> list[str]:
         """Return the settings that the user must set on the host, if this is the target's first push."""
@@ -67,29 +61,24 @@ class Push:
         return [name for name in self._values.list_settings() if name not in planned]
 
     def close(self) -> None:
-        if self._is_open:
-            self._values.close()
+        self._cleanup.close()
 
     def read_values(self, current: Resolver, key: Fingerprints) -> None:
         """Read the target's secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
         self._current, self._key = current, key
-        self._values = TargetValues(self._session, current, self.record, self.host, self._request.only)
-        self._is_open = True
+        self._values = TargetValues(self._session, current, self.record, self.host, self.request)
+        self._cleanup.callback(self._values.close)
         self._values.read(key)
 
-    def make_plan(self, records: PushRecords, *, unlock: bool) -> None:
-        """Check the destination, list its secrets, and fill in `steps`.
-
-        Args:
-            unlock: whether to unlock the protected values that would be sent, so that they can be checked too.
-        """
+    def make_plan(self, records: PushRecords) -> None:
+        """Check the destination, list its secrets, and fill in `steps`."""
         self._tokens = self._values.read_tokens()
         self._client = self._create_client(self.host)
         self._session.run(self._client.check_version())
         self._find_destination(records)
         if earlier := self._find_push_from_elsewhere():
             self._continue_push(earlier)
-            self.make_plan(records, unlock=unlock)
+            self.make_plan(records)
             return
         self._open_journal(records)
         self._journal.adopt_sibling_writes(self._values.variables, self._listing)
@@ -102,7 +91,7 @@ class Push:
                 hint=f"check that {self.host.programs[0]} still uses the same project; "
                 f"if so, run `{self._format_forget_command(self.record)}` and push again",
             )
-        if unlock:
+        if not self.request.is_read_only:  # so that the protected values are checked too
             self._values.unlock([step.name for step in steps if step.action in ("add", "update")])
             steps = self._plan_steps()
         steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
@@ -175,7 +164,7 @@ class Push:
         destinations.require_recorded_destination(record, destination, self._format_forget_command(record))
         self._listing = self._list_secrets()
         record = record._replace(root=project.root, repository=identify_repository(project.root))
-        force = self._request.force
+        force = self.request.force
         if record.destination or destinations.is_plausible_destination(record, self._listing, force=force):
             label = destinations.format_label(record.target, destination.name)
             record = record._replace(destination=destination, label=label)
@@ -208,6 +197,9 @@ class Push:
             if sibling.scope and sibling.target.folder == record.target.folder:
                 self._show_warning(f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`")
         self._journal = PushJournal(records, record, siblings)
+        for other in same:
+            if destinations.has_rival_writes(record, other):
+                self._journal.secrets = doubt_rival_writes(self._journal.secrets, other)
 
     def _require_own_names(self, names: Sequence[str]) -> None:
         """Fail if another profile has pushed one of these names to the destination."""
@@ -218,9 +210,8 @@ class Push:
                 continue
             problem = destinations.describe_rival(self.record, other, self._destination, taken[0])
             forget_command = self._format_forget_command(other)
-            option = "with --environment" if self.record.target.environment else "after --"
-            hint = f"name another destination {option}; or if it should get this profile, run `{forget_command}` first"
-            if self._listing is None and self._request.is_named:
+            hint = f"choose another destination; or if it should get this profile, run `{forget_command}` first"
+            if self._listing is None and self.request.is_named:
                 # A variable in the user's shell may tell two runs of one command apart.
                 self._show_warning(f"{problem}, in an earlier push; {hint}")
             else:
@@ -230,7 +221,7 @@ class Push:
         if other.destination is not None:
             return self._destination.is_same(other.destination)
         listing = self._listing or {}
-        if self._request.is_named and any(listing.values()) and not destinations.has_recorded_stamp(other, listing):
+        if self.request.is_named and any(listing.values()) and not destinations.has_recorded_stamp(other, listing):
             return False  # it may have been pushed with another GH_REPO or link
         host = HOSTS[other.target.host](other.target)
         try:
@@ -256,7 +247,7 @@ class Push:
     def _plan_steps(self) -> list[PushStep]:
         values = self._values
         pushed = self._journal.secrets
-        request = self._request
+        request = self.request
         steps = []
         for name in dict.fromkeys(request.only or [*values.variables, *pushed]):
             local = values.variables.get(name)
@@ -268,7 +259,7 @@ class Push:
     def _excuse_skip(self, step: PushStep) -> PushStep:
         """An undeclared variable is the user's to keep up to date if they set it on the host, or did not import it."""
         name, local = step.name, self._values.variables.get(step.name)
-        expected = (self._values.resolver.manifest.declarations, self._journal.secrets, self._request.only)
+        expected = (self._values.resolver.manifest.declarations, self._journal.secrets, self.request.only)
         if step.action != "skip" or local is None or any(name in names for names in expected):
             return step
         return step._replace(is_excluded=True) if name in (*(self._listing or ()), *local.secrets) else step
@@ -330,7 +321,7 @@ class Push:
             elif name in self._journal.secrets and not self.host.has_digests:
                 # Times are coarse, and a list can lag behind a write.
                 entries[name] = self._journal.secrets[name]._replace(fingerprint=UNKNOWN)
-        if listing is not None and not self._request.only:
+        if listing is not None and not self.request.only:
             planned = {step.name for step in self.steps}
             entries |= {name: None for name in self._journal.secrets if name not in listing and name not in planned}
         self._journal.save(entries)
@@ -356,7 +347,7 @@ class Push:
         pushed = self._journal.secrets.get(name)
         if not self.host.has_digests:
             return False
-        if self._request.force or pushed is None or pushed.fingerprint == UNKNOWN:
+        if self.request.force or pushed is None or pushed.fingerprint == UNKNOWN:
             return True  # the host may have had this value already
         return not are_comparable(pushed.fingerprint, str(self._values.variables[name].fingerprint))
 

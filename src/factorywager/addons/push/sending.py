@@ -45,7 +45,7 @@ def update_target(session: Session, resolver: Resolver, target: PushTarget, requ
         for record in (each for each in records.read_all() if each.target == target):
             push = cleanup.enter_context(closing(Push(session, record, request)))
             push.read_values(resolver, key)
-            push_targets(session, records, [push], errors, yes=yes, is_read_only=False)
+            push_targets(session, records, [push], errors, yes=yes)
         for error in errors.values():
             raise error
 
@@ -57,22 +57,21 @@ def push_targets(
     errors: dict[Push, FactoryWagerError],
     *,
     yes: bool,
-    is_read_only: bool,
 ) -> None:
     """Push to each target that has no error yet. One that fails or is declined does not stop the others."""
     for push in (each for each in pushes if each not in errors):
         try:
             session.output.progress(f"checking {push.record.label}")
             try:
-                push.make_plan(records, unlock=not is_read_only)
+                push.make_plan(records)
             finally:
                 session.output.progress(None)
             _show_plan(session, push, has_others=len(pushes) > 1)
             push.warn_of_exposed_values()
-            if not is_read_only:
+            if not push.request.is_read_only:
                 _apply_plan(session, push, yes=yes)
             elif changes := _count_changes(push):
-                session.output.note(f"Would make {changes} on {push.record.label}.")
+                session.output.note(f"Would make {changes}.")
         except FactoryWagerError as error:
             errors[push] = error
 
@@ -115,16 +114,10 @@ def _apply_plan(session: Session, push: Push, *, yes: bool) -> None:
 
 def _report_push(session: Session, push: Push) -> None:
     session.output.progress(None)
-    label = push.record.label
-    deleted = sum(step.action == "delete" and step.name in push.done for step in push.steps)
-    counts = {"Pushed {} to {}.": len(push.done) - deleted, "Deleted {} from {}.": deleted}
     if push.done:
-        sentences = [text.format(format_count(count, "secret"), label) for text, count in counts.items() if count]
-        session.output.note(" ".join([*sentences, push.host.afterwards]).rstrip())
-    if push.is_emptied:
-        session.output.note("That was its last pushed secret, so it is no longer tracked.")
+        session.output.note(f"Pushed {format_count(len(push.done), 'change')}. {push.host.afterwards}".rstrip())
     if left := [step.name for step in push.steps if step.is_change and step.name not in push.done]:
-        session.output.warning(f"not confirmed on {label}: {', '.join(left)}")
+        session.output.warning(f"not confirmed on {push.record.label}: {', '.join(left)}")
 
 
 def _count_changes(push: Push) -> str:

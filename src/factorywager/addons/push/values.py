@@ -16,7 +16,7 @@ from ...project.pushed_lines import CheckoutLines, LineDoubt
 from ...project.team.older_checkout import find_exposed_variables, find_older_variables
 from ...project.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
 from .explanations import describe_empty_settings, explain_obstacle, explain_removal, explain_undeclared
-from .plan import PushStep
+from .plan import PushRequest, PushStep
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -34,7 +34,6 @@ class TargetValues:
 
     Args:
         current: a resolver of any folder and profile of the project.
-        only: the names that the user gave, if any.
 
     Attributes:
         resolver: that of the target's folder and profile.
@@ -45,7 +44,7 @@ class TargetValues:
     """
 
     def __init__(
-        self, session: Session, current: Resolver, record: PushRecord, host: Host, only: Collection[str]
+        self, session: Session, current: Resolver, record: PushRecord, host: Host, request: PushRequest
     ) -> None:
         self.resolver = open_target_resolver(current, record)
         self.variables: dict[str, LocalValue] = {}
@@ -55,7 +54,8 @@ class TargetValues:
         self._session = session
         self._record = record
         self._host = host
-        self._only = only
+        self._only = request.only
+        self._is_read_only = request.is_read_only
         self._doubts: dict[str, LineDoubt] = {}
 
     def close(self) -> None:
@@ -202,9 +202,8 @@ class TargetValues:
 
     def _find_older(self, variables: Mapping[str, LocalValue]) -> dict[str, str]:
         expected = self._only or self._record.secrets
-        is_read_only = self._session.dry_run or getattr(self._session.options, "check", False)
         return self._session.run(
-            find_older_variables(self.resolver, variables, expected, "deploy" if is_read_only else "push")
+            find_older_variables(self.resolver, variables, expected, "deploy" if self._is_read_only else "push")
         )
 
 

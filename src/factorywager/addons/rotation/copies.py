@@ -54,6 +54,11 @@ def find_password_copies(
     return Copies(find_entries(ending), find_entries([secret for secret in stored if secret not in old]))
 
 
+def strip_profile(service: str) -> str:
+    """Return the service that this one would be a profile of, whether or not this checkout has that profile."""
+    return service.rpartition("/")[0]
+
+
 def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
     """The values of a service's entries, or of all services' entries, that are text. Never prompts."""
     services = {service}

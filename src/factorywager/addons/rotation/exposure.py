@@ -27,12 +27,7 @@ def describe_exposed(
 ) -> Flow[dict[Ref, str]]:
     """Return a clause for each entry that is still to replace, or whose old value is still valid."""
     advice = status.older or f"run `{hints.format_store_command('rotate', '--exposed')}`"
-    restricted = {profile.name for profile in status.profiles}
-    found = {}
-    for ref in status.exposed:
-        profile = find_profile(ref.service)
-        who = f"somebody who is not a member of {profile}" if profile in restricted else "a removed team member"
-        found[ref] = f"{who} had access; {advice}"
+    found = dict.fromkeys(status.exposed, f"a removed team member or an outsider had access; {advice}")
     with closing(JournalReader.from_operations(team, JOURNAL_KIND)) as reader:
         journals = yield from reader.journals()
     rotations = (journal.items[0] for journal in journals if journal.is_unfinished and journal.items[0].is_held)

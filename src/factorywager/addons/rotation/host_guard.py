@@ -184,14 +184,14 @@ def _check_target(
 def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
     """Yield a clause for each way in which these variables get their new values."""
     from ...project.hints import format_project_command
-    from ...project.pushed_copies import format_forget_command
+    from ...project.pushed_copies import format_forget_command, needs_naming
     from .deployed_values import advise_skipped
 
     if skipped := [each.name for each in affected if each.name in record.skipped]:
         yield advise_skipped(target, record, skipped)
     pushed = [each for each in affected if each.name not in record.skipped]
     if sendable := [each for each in pushed if each.may_send]:
-        only = _format_only(sendable) if any(map(_needs_naming, sendable)) else ()
+        only = _format_only(sendable) if any(needs_naming(each.local) for each in sendable) else ()
         yield f"run `{format_project_command(target, 'push', *only)}`"
     if others := [each for each in pushed if not each.may_send]:
         yield (
@@ -220,9 +220,3 @@ def _is_affected(deployed: DeployedValue, revocation: Revocation) -> bool:
     if deployed.is_changed:  # a plain value from a shell would be the `same`
         return pushed.origin != "environment" or list(local.secrets) != [deployed.name]
     return revocation.action != "revoke" and bool(_list_used(deployed, revocation.refs))
-
-
-def _needs_naming(deployed: DeployedValue) -> bool:
-    """Whether a push skips the variable without ``--only``."""
-    local = deployed.local
-    return local is not None and (local.origin != "profile" or local.outcome.declaration.file is not None)

@@ -26,7 +26,6 @@ _LOCAL_DRIVERS: Final = frozenset({"generated"})  # the value goes nowhere but i
 
 _WHOLE_ENTRY_DRIVERS: Final = frozenset({"ssh", "jwks"})  # whose drivers replace a key that is all of an entry
 
-_NOT_ALLOWED: Final = "the project is not trusted yet; review factorywager.toml, then run"
 _INHERITED: Final = "the value is inherited from another profile"
 
 
@@ -40,6 +39,7 @@ class ScheduledRotation(NamedTuple):
         due: the first date at which it is due; ``None`` without a policy, or without a date to count from.
         person: why it needs a person, as a clause; ``None`` if it does not.
         window: when it may be rotated, if that is limited.
+        is_inherited, is_untrusted: the reasons for which not even a person can rotate it now.
     """
 
     variable: str
@@ -48,6 +48,8 @@ class ScheduledRotation(NamedTuple):
     due: DueDate | None
     person: str | None
     window: str | None
+    is_inherited: bool = False
+    is_untrusted: bool = False
 
     def require_task(self, resolver: Resolver) -> RotationTask | None:
         """The task, for a person who asks for it now.
@@ -56,14 +58,14 @@ class ScheduledRotation(NamedTuple):
             AccessDeniedError: the project has to be allowed first.
             NotFoundError: the selected profile has no value of its own.
         """
-        if self.person == _INHERITED:
+        if self.is_inherited:
             command = format_project_command(resolver, "set", self.variable)
             raise NotFoundError(
                 f"{self.variable} was not rotated: {_INHERITED}",
                 hint=f"select the profile that owns {format_reference(self.ref, None)}, or run `{command}` to give "
                 "this profile its own value",
             )
-        if self.person and self.person.startswith(_NOT_ALLOWED):
+        if self.is_untrusted:
             raise AccessDeniedError(
                 "this project is not trusted yet, and its manifest decides which server receives the new value",
                 hint=f"review factorywager.toml, then run `{format_project_command(resolver, 'allow')}`",
@@ -124,11 +126,19 @@ def plan_entry(
 ) -> ScheduledRotation:
     """Return the rotation of one entry of a variable, without its due date. No store is read."""
     task = _build_task(resolver, declaration, ref)
-    is_inherited = resolver.manifest.select_service(ref.service) != ref.service
-    attention_reason = _INHERITED if is_inherited else _explain_needs_attention(resolver, declaration, task, allowed)
-    return ScheduledRotation(
-        variable=declaration.variable, ref=ref, task=task, due=None, person=attention_reason, window=declaration.window
-    )
+    planned = ScheduledRotation(declaration.variable, ref, task, due=None, person=None, window=declaration.window)
+    if resolver.manifest.select_service(ref.service) != ref.service:
+        return planned._replace(person=_INHERITED, is_inherited=True)
+    if task is None:
+        return planned._replace(person="no `rotate.driver` is set in factorywager.toml")
+    if task.driver == "by-hand":
+        return planned._replace(person="the new value must be created manually")
+    if task.driver not in _LOCAL_DRIVERS and not allowed():
+        advice = f"review factorywager.toml, then run `{format_project_command(resolver, 'allow')}`"
+        return planned._replace(person=f"the project is not trusted yet; {advice}", is_untrusted=True)
+    if declaration.approve:
+        return planned._replace(person="the rotation requires approval (approve = true)")
+    return planned
 
 
 def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:
@@ -157,18 +167,6 @@ def _pointer_to_member(pointer: str) -> str:
     """The name that a part of a document has for drivers (`SecretPart.name`), by its JSON pointer (RFC 6901)."""
     words = [word.replace("~1", "/").replace("~0", "~") for word in pointer.split("/")[1:]]
     return join_key_path(int(word) if word.isdecimal() else word for word in words)
-
-
-def _explain_needs_attention(
-    resolver: Resolver, declaration: Declaration, task: RotationTask | None, allowed: Callable[[], bool]
-) -> str | None:
-    if task is None:
-        return "no `rotate.driver` is set in factorywager.toml"
-    if task.driver == "by-hand":
-        return "the new value must be created manually"
-    if task.driver not in _LOCAL_DRIVERS and not allowed():
-        return f"{_NOT_ALLOWED} `{format_project_command(resolver, 'allow')}`"
-    return "the rotation requires approval (approve = true)" if declaration.approve else None
 
 
 def find_due_on_leak(resolver: Resolver) -> set[Ref]:

@@ -22,6 +22,7 @@ from ...project.pushed_copies import describe_record, locate_records, open_targe
 from ...project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
 from ...project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
 from ...records import keys
+from .copies import strip_profile
 from .deployed_values import guess_entries
 
 if TYPE_CHECKING:
@@ -144,7 +145,7 @@ class StrayValues:
             for service in services:
                 infos += yield from own.list(service)
         refs = (Ref(info.service, info.name) for info in infos)
-        return {ref for ref in refs if ref.service in services or ref.service.rpartition("/")[0] in services}
+        return {ref for ref in refs if ref.service in services or strip_profile(ref.service) in services}
 
     def _advise_on_own_values(
         self, own: Operations, refs: Sequence[Ref], entries: Collection[Ref], listed: Collection[Ref]
@@ -169,7 +170,7 @@ class StrayValues:
             if each.is_outdated:
                 found.pop(each.pair.own, None)
             elif each.pair.own in found:
-                pull = copies.format_copy_command(each.pair, to_team=False, force=True)
+                pull = copies.format_copy_command(each.pair, to_team=False)
                 found[each.pair.own] = f"{subject}; to use the team's, run {pull}"
         undeclared = [pair for pair in pairs if pair.name not in declarations and pair.team in entries]
         covered = {pair.own for pair, side in (yield from copies.find_changes(undeclared)).items() if side == "team"}

@@ -53,14 +53,27 @@ def verdict(proof: Mapping[str, Any]) -> str:
     if count:
         return append_gaps(f"Found {count:,} plaintext {'copy' if count == 1 else 'copies'}", proof["scan"])
     scanned = proof["scan"]
-    if scanned.get("unsearched"):  # a report from before version 1.4 has none
-        return "Inconclusive: some paths could not be searched"
-    if not scanned["searched"]["values"] and not proof.get("plan", {}).get("unknown"):
-        return "Inconclusive: there were no secrets to search for"
-    if scanned.get("excluded") and not sum(scanned["searched"]["places"].values()):
-        return "Inconclusive: everything was excluded"
+    if doubt := _find_doubt(proof):
+        return f"Inconclusive: {doubt}"
     partly = "" if proof["complete"] else " in what was searched"
     return append_gaps(f"No plaintext copies found{partly}", scanned)
+
+
+def is_proved(proof: Mapping[str, Any]) -> bool:
+    """Whether a report is clean, and its search was conclusive."""
+    return proof["clean"] and not _find_doubt(proof)
+
+
+def _find_doubt(proof: Mapping[str, Any]) -> str | None:
+    """Return why a search without findings shows nothing, as a clause."""
+    scanned = proof["scan"]
+    if scanned.get("unsearched"):  # a report from before version 1.4 has none
+        return "some paths could not be searched"
+    if not scanned["searched"]["values"] and not proof.get("plan", {}).get("unknown"):
+        return "there were no secrets to search for"
+    if scanned.get("excluded") and not sum(scanned["searched"]["places"].values()):
+        return "everything was excluded"
+    return None
 
 
 def project(proof: Mapping[str, Any]) -> str:
@@ -245,7 +258,7 @@ def html(proof: Mapping[str, Any], shown: Callable[[str], str]) -> str:
     from html import escape
     from json import dumps
 
-    proved = proof["clean"] and "Inconclusive" not in verdict(proof)
+    proved = is_proved(proof)
     classes = {"title": f' class="{"clean" if proved else "found"}"', "seal": ' class="seal"'}
 
     def element(line: PageLine) -> str:

@@ -93,7 +93,7 @@ class OverviewApp(CommandRunnerApp, App[None]):
         with Horizontal(id="middle"):
             yield RowList(id="services")
             with Container(id="right"):
-                yield FilterInput(id="filter", placeholder="Type part of a name or service", compact=True)
+                yield FilterInput(id="filter", placeholder="Type part of a name", compact=True)
                 yield RowList(id="entries")
                 with Pane(id="side"):
                     yield ValueView()

@@ -10,10 +10,11 @@ import signal
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from textual.app import App, SuspendNotSupported
 
+from ...cli.options import ClipboardOptions
 from ...cli.reader import HelpRequested, parse_options, split_command_line
 from ...cli.registry import NAMES, load
 from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
@@ -31,6 +32,8 @@ from .value import REVEAL_SECONDS, ValueView
 
 if TYPE_CHECKING:
     from ...cli.options import CommonOptions
+    from ...cli.secrets.commands.set import Options as SetOptions
+    from ..rotation.commands.rotate import Options as RotateOptions
     from .source import OverviewSource
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched
@@ -144,11 +147,10 @@ class CommandRunnerApp(App[None]):
     def _takes_value(self, command: str, options: CommonOptions) -> bool:
         """Whether a command reads a new value from standard input."""
         if command == "rotate":
-            is_by_hand = self.overview is not None and self._command_ref in self.overview.by_hand
-            return getattr(options, "driver", None) == "by-hand" or (
-                is_by_hand and not getattr(options, "driver", None)
-            )
-        return command == "set" and not getattr(options, "generates", False)
+            if driver := cast("RotateOptions", options).driver:
+                return driver == "by-hand"
+            return self.overview is not None and self._command_ref in self.overview.by_hand
+        return command == "set" and not cast("SetOptions", options).generates
 
     def start(self, words: str, value: bytes = b"") -> None:
         """Run a command as a child process, and show its output."""
@@ -174,10 +176,7 @@ class CommandRunnerApp(App[None]):
         command, options = parse_command(words)
         if command == "scan" and options.json and status in (0, *_FOUND):
             found = self._copies = json.loads(running.out)["found"]
-            number = len(found)
-            panel.add_line(
-                f"Found {number} plaintext {'copy' if number == 1 else 'copies'}.", Tone.SOON if number else Tone.GOOD
-            )
+            panel.add_line(f"Plaintext copies found: {len(found)}", Tone.SOON if found else Tone.GOOD)
         else:
             for line in running.out.decode("utf-8", "replace").splitlines():
                 panel.add_line(line)
@@ -264,16 +263,20 @@ def parse_command(words: str) -> tuple[str, CommonOptions]:
         options = parse_options(load(line.command).Options, line.arguments, f"fw {line.typed}")
     except HelpRequested:
         raise ArgumentValueError(f"run `fw {line.typed} --help` in a terminal to see the help") from None
-    if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):
+    if line.command == "set" and _has_typed_value(cast("SetOptions", options)):
         raise ArgumentValueError("do not type the value here; a hidden prompt will ask for it")
     return options.get_equivalent_command() or line.command, options
+
+
+def _has_typed_value(options: SetOptions) -> bool:
+    return bool(options.value) and not options.generates  # then the argument is a length
 
 
 def prints_values(command: str, options: CommonOptions) -> bool:
     """Whether a command's output has a value in it."""
     if command in ("get", "get-token", "get-db", "otp"):
-        return not getattr(options, "uses_clipboard", False)
-    return command in ("export", "inject") or bool(getattr(options, "show", False))
+        return not (isinstance(options, ClipboardOptions) and options.uses_clipboard)
+    return command in ("export", "inject") or bool(getattr(options, "show", False))  # any command may have it
 
 
 def _write(text: str) -> None:

@@ -26,7 +26,9 @@ def render_summary(overview: Overview, width: int = 78) -> list[StyledText]:
     state: StyledText = (describe_outcome(overview), Tone.SOON if overview.has_problems else Tone.GOOD)
     if overview.is_partial and not overview.has_problems:
         state = ("Loading…", Tone.QUIET)
-    where = format_count(len(overview.entries), "secret") + ("" if overview.origins else f" in {overview.store}")
+    where = format_count(len(overview.entries), "secret") + (
+        "" if overview.origins else f" in {describe_store(overview.store)}"
+    )
     project, rest = escape_text(overview.project), [(where, Tone.PLAIN), (" · ", Tone.QUIET), state]
     if not project:
         return rest
@@ -71,7 +73,7 @@ def render_details(overview: Overview, ref: Ref, found: EntryDetails | None, wid
 
 def render_notes(overview: Overview, width: int) -> Iterator[list[StyledText]]:
     """The warnings, and what is not known."""
-    for warning in overview.warnings:
+    for warning in overview.causes:
         yield from _wrap_field("", warning, width, Tone.SOON)
     for note in list_unchecked(overview):
         yield from _wrap_field("", note, width, Tone.QUIET)

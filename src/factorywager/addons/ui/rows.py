@@ -116,7 +116,7 @@ def build_service_rows(overview: Overview, width: int) -> list[ListRow]:
         is_all = service == ALL_SERVICES
         mark = "●" if service in flagged or (is_all and flagged) else ""
         count = f"{entries.total() if is_all else entries[service]:>6,}"
-        first, *more = wrap_text("All services" if is_all else _get_service_label(overview, service), available)
+        first, *more = wrap_text("All secrets" if is_all else _get_service_label(overview, service), available)
         rows.append(ListRow(service, ((mark, Tone.SOON, 2), (first, Tone.PLAIN, available), (count, Tone.QUIET, 0))))
         rows += [ListRow(service, (("", Tone.PLAIN, 2), (line, Tone.PLAIN, 0)), True) for line in more]
     return rows
@@ -204,8 +204,8 @@ def _head_columns(overview: Overview, service: str, column: int, width: int) -> 
 
 
 def _get_service_label(overview: Overview, service: str) -> str:
-    """The project's name for its service; with profiles there are several, which keep their own names."""
-    return overview.project if overview.project and [service] == list(overview.services) else service
+    """The project's name for its own service, and the profile's for each of the others."""
+    return overview.project if service == overview.service else service.removeprefix(f"{overview.service}/")
 
 
 def _name_rows(

@@ -11,6 +11,7 @@ from ...model.ref import is_reserved
 from ...system.terminal.width import terminal_width
 from ..output import STDOUT, fit_line, format_sentence
 from ..registry import get_display_name
+from ..secrets.labels import label_service
 from ..secrets.naming import find_manifest, find_variable, match_name
 
 if TYPE_CHECKING:
@@ -68,4 +69,4 @@ def label_entries(session: Session, event: AuditEvent, pattern: str | None = Non
     text = join_first(names, 3 if terminal_width() >= _WIDE else 1)
     manifest = find_manifest(session)
     is_implied = not event.service or (manifest is not None and event.service == manifest.service)
-    return text if is_implied else f"{text} ({event.service})"
+    return text if is_implied else f"{text} ({label_service(session, event.service)})"

@@ -34,17 +34,17 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
         _report_remotes(session, changes)
     if session.intent.names_hosts:
         return
+    is_exposed = False
     with suppress(FactoryWagerError):  # a user who is no member cannot tell
         if session.intent.chooses_value and current.team_manifest(session) is not None:
             from .exposed_changes import warn_of_exposed_values
 
-            if warn_of_exposed_values(session, changes):  # which must not be pushed
-                return
+            is_exposed = warn_of_exposed_values(session, changes)
     with suppress(FactoryWagerError):
-        _report_hosts(session, changes)
+        _report_hosts(session, changes, may_push=not is_exposed)
 
 
-def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, may_push: bool) -> None:
     """Name the hosts to which `fw push` has sent the old values."""
     is_unchanged = session.dry_run or session.intent.keeps_values or session.intent.is_leaving
     if is_unchanged or not os.path.isdir(records_directory("pushes", session.store)):
@@ -54,7 +54,7 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     ):
         from ...project.pushed_copies import describe_old_copies
 
-        for text in session.run(describe_old_copies(current.resolver(session))):
+        for text in session.run(describe_old_copies(current.resolver(session), may_push=may_push)):
             session.output.warning(text)
 
 

@@ -26,7 +26,9 @@ from ....errors import ArgumentValueError, FactoryWagerError
 from ....project.pushed_copies import locate_records
 from ....records import keys
 from ....records.fingerprints import Fingerprints
+from ..destinations import has_rival_writes
 from ..hosts import HOSTS
+from ..journal import doubt_rival_writes
 from ..plan import PushRequest
 from ..pushing import Push
 from ..sending import lock_pushes, push_targets
@@ -74,7 +76,9 @@ def run(session: Session, options: Options) -> Result[Pushed]:
         else:
             known = records.read_all() if options.forget else records.read()
             targets = select_records(session, options, resolver.project, known)
-        request = PushRequest(options.only, force=options.force, prune=options.prune, is_named=is_named)
+        request = PushRequest(
+            options.only, force=options.force, prune=options.prune, is_named=is_named, is_read_only=is_read_only
+        )
         pushes = [cleanup.enter_context(closing(Push(session, each, request))) for each in targets]
         errors: dict[Push, FactoryWagerError] = {}
         if options.forget:
@@ -87,7 +91,7 @@ def run(session: Session, options: Options) -> Result[Pushed]:
                     push.read_values(resolver, key)
                 except FactoryWagerError as error:
                     errors[push] = error
-            push_targets(session, records, pushes, errors, yes=options.yes, is_read_only=is_read_only)
+            push_targets(session, records, pushes, errors, yes=options.yes)
     steps = [step for push in pushes for step in push.steps]
     if options.check:
         status = EXIT_FOUND if any(step.is_outdated for step in steps) else 0
@@ -113,6 +117,9 @@ def _forget_targets(session: Session, options: Options, records: PushRecords, ta
         if not options.dry_run:
             secrets = {name: pushed for name, pushed in record.secrets.items() if name not in names}
             skipped = {name: origin for name, origin in record.skipped.items() if name not in names}
+            for other in records.read_all():
+                if has_rival_writes(other, record):  # the host may keep this profile's values
+                    records.save(other._replace(secrets=doubt_rival_writes(other.secrets, record)))
             records.save(record._replace(secrets=secrets, skipped=skipped))
         if names:
             subject = f"{', '.join(names)} on {record.label}" if options.only else record.label

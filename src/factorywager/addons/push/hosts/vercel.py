@@ -34,7 +34,7 @@ class Vercel(Host):
     minimum_version = (50, 9, 0)  # the first whose `vercel api` can delete without asking
     # The CLI reads its input once and silently drops the rest, so a value must fit the pipe's buffer.
     max_bytes = {"win32": 4096, "darwin": 16_384}.get(sys.platform, 65_536)
-    afterwards = "The changes take effect with your next deployment."
+    afterwards = "Deploy again to apply the changes."
     ENVIRONMENTS: Final = ("production", "preview", "development")
 
     def find_destination(self, client: HostClient, project: Project) -> Flow[Destination]:

@@ -80,7 +80,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     services = {*session.services, session.shared_service, *(each.ref.service for each in plans)}
     journals = [each for each in session.run(rotations.journals()) if each.is_unfinished]
     unfinished = [each for each in journals if each.items[0].service in services]
-    has_others = _warn_of_other_profiles(session, services, [each.items[0] for each in journals])
+    _warn_of_other_profiles(session, services, [each.items[0] for each in journals])
     leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
     busy = {each.items[0].ref for each in unfinished} - leaked
     wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
@@ -91,9 +91,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
         wanted = [_flag_protected(session, each) for each in wanted]
         skipped = [each for each in unfinished if _is_protected(session, each.items[0].service, each.items[0].names)]
         unfinished = [each for each in unfinished if each not in skipped]
-    idle = "No secrets are due for rotation" + (" in this profile" if has_others else "")
-    if wanted or skipped:
-        idle = "No secrets can be rotated automatically"
+    idle = "No secrets can be rotated automatically" if wanted or skipped else "No secrets are due in this profile"
     if dry_run:
         notes = [f"Would resume the rotation of {label_secret(session, each.items[0].ref)}." for each in unfinished]
         notes += [f"Would rotate {each.variable}." for each in wanted if each.person is None]
@@ -190,13 +188,12 @@ def _load_plans(session: Session) -> list[ScheduledRotation]:
 
 def _warn_of_other_profiles(
     session: Session, services: Collection[str | None], unfinished: Sequence[RotationRecord]
-) -> bool:
-    """Name what is due or waiting in the profiles that are not selected; returns whether there is any."""
+) -> None:
+    """Name what is due or waiting in the profiles that are not selected."""
     try:
         project = current.project(session)
     except NotFoundError:
-        return False
-    is_found = False
+        return
     for profile in (each for each in project.profiles if each not in project.manifest.profiles):
         with (
             suppress(FactoryWagerError),  # such as a profile that the user is not a member of
@@ -214,10 +211,8 @@ def _warn_of_other_profiles(
             if service not in services and any(each.service == service for each in unfinished):
                 problems.append("a rotation is not finished")
             if problems:
-                is_found = True
                 command = format_project_command(resolver, "rotate", "--due")
                 session.output.warning(f"in the profile {profile}, {' and '.join(problems)}; run `{command}`")
-    return is_found
 
 
 def _list_refs(planned: ScheduledRotation) -> list[Ref]:

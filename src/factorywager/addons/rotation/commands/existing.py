@@ -11,22 +11,15 @@ from ....cli.secrets.naming import find_manifest, find_project, resolve_for_chan
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....errors import ConflictError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.team.checkout import find_exposed_values
-from ....project.team.copies import read_entries, wipe_entries
-from ..host_guard import Revocation, join_labels
+from ..copies import strip_profile
 from .host_question import HostQuestion
 from .opening import open_team_rotations
 from .report import build_rotations_result
 from .team_mirror import TeamStores, is_team_selected
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from ....cli.results import Result
     from ....cli.session import Session
-    from ....model import Ref
-    from ....operations import Operations
     from ....records.journal import Journal
     from ..record import RotationRecord
     from ..rotations import Rotations
@@ -59,11 +52,7 @@ def manage_existing(session: Session, options: Options, rotations: Rotations) ->
         _check_undo_target(session, options, found, others)
         journal, owner = found[-1]
         view = session if owner is rotations else session.get_cached(TeamStores).view_team()
-        result = _undo(view, options, journal, owner, has_others=bool(others))
-        if not options.dry_run and get_team_copy_updater(session) is not None:
-            with suppress(FactoryWagerError):  # the undo itself has succeeded
-                _warn_of_undone_value(session, view.operations, journal.items[0].refs)
-        return result
+        return _undo(view, options, journal, owner)
 
 
 def _select_journals(session: Session, options: Options, every: _Found) -> tuple[_Found, list[Journal[RotationRecord]]]:
@@ -84,7 +73,7 @@ def _is_in_project(session: Session, service: str) -> bool:
     """Also true for a profile that only another branch has."""
     if find_manifest(session) is None:
         return False
-    return any(find_project(session, each) for each in (service, service.rpartition("/")[0]))
+    return bool(find_project(session, service) or find_project(session, strip_profile(service)))
 
 
 def _point_to_others(session: Session, others: list[Journal[RotationRecord]], option: str) -> list[str]:
@@ -93,8 +82,7 @@ def _point_to_others(session: Session, others: list[Journal[RotationRecord]], op
     for ref, journal in {journal.items[0].ref: journal for journal in others}.items():
         state = "is not finished" if journal.is_unfinished else "is done"
         command = format_entry_command(session, "rotate", ref, option)
-        verb = "see" if option == "--status" else "resume"
-        notes.append(f"The rotation of {label_secret(session, ref)} {state}; to {verb} it, run `{command}`.")
+        notes.append(f"The rotation of {label_secret(session, ref)} {state}; run `{command}`.")
     return notes
 
 
@@ -138,12 +126,10 @@ def _resume(
 
 
 def _undo(
-    session: Session, options: Options, journal: Journal[RotationRecord], rotations: Rotations, *, has_others: bool
+    session: Session, options: Options, journal: Journal[RotationRecord], rotations: Rotations
 ) -> Result[RotationsShown]:
     ref = journal.items[0].ref
     name = label_secret(session, ref)
-    if has_others and (manifest := find_manifest(session)) is not None and ref.service == manifest.service:
-        name += f" in the profile {DEFAULT_PROFILE}"  # the label names any other profile
     if options.dry_run:
         session.run(rotations.check_undo(journal, force=options.force))
         return build_rotations_result(session, [journal], f"Would undo the rotation of {name}.")
@@ -154,20 +140,3 @@ def _undo(
         else f"Canceled the rotation of {name} and kept the newer value that was stored after it started."
     )
     return build_rotations_result(session, [journal], note, state="undone")
-
-
-def _warn_of_undone_value(session: Session, operations: Operations, refs: Sequence[Ref]) -> None:
-    """Name the hosts if the restored value is exposed: `Session.finish_changes` then omits them."""
-    values = session.run(read_entries(operations, refs))
-    try:
-        readable = {ref: value for ref, value in values.items() if value is not None}
-        if not session.run(find_exposed_values(session.get_cached(TeamStores).team, readable)):
-            return
-    finally:
-        wipe_entries(values)
-    guard = session.get_cached(HostQuestion).guard
-    if hosts := session.run(guard.find_hosts(Revocation("revoke", refs, {}))):
-        session.output.warning(
-            f"{join_labels(hosts)} may still have the undone value of {label_secret(session, refs[0])}, "
-            "because an undo changes no host"
-        )

@@ -37,11 +37,10 @@ if TYPE_CHECKING:
     from .documents import RotationsShown
     from .rotate import Options
 
-_ONLY_THESE_HOSTS: Final = "This command knows only the hosts that you have pushed to from this computer: {}."
 _STEPS_BEFORE_REVOKING: Final = """\
 Before you revoke:
   1. Commit and push the team file.
-  2. Deploy, so that your apps use the new values.
+  2. Deploy the new values, also to any host that you do not push to from this computer.
 """
 _IDENTIFIER_ADVICE: Final = (
     "If one is not a secret, such as an account ID, make it a setting: "
@@ -71,7 +70,6 @@ class _ExposedRotation:
         self._stores = session.get_cached(TeamStores)
         self._named = None if options.name is None else self._find_named(options.name)
         self._has_replaced = False
-        self._has_named_hosts = False
 
     def run(self) -> Result[RotationsShown]:
         session = self._session
@@ -170,12 +168,9 @@ class _ExposedRotation:
         session = self._session
         if not session.can_prompt_at_terminal:
             return False
-        session.output.note(self._describe_hosts())
-        self._has_named_hosts = True
-        values = "the old value" if len(refs) == 1 else f"the {len(refs)} old values"
         names = join_first([escape_text(label_secret(session, ref)) for ref in refs])
         session.prompts.tell(_STEPS_BEFORE_REVOKING)  # part of the question, so --quiet does not hide it
-        return session.prompts.confirm(f"Revoke {values} of {names}?")
+        return session.prompts.confirm(f"Revoke the old values of {names}?")
 
     def _revoke_by_hand(self, journal: Journal[RotationRecord]) -> bool:
         """Have the issuer or the user revoke an old value, and return whether one of them did."""
@@ -227,13 +222,19 @@ class _ExposedRotation:
             session.output.warning(text)
         rows = [(label_secret(session, ref), f"to {item.step}", item.obstacle or "-") for ref, item in left.items()]
         notes = ["Commit the team file."] if self._has_replaced else []
-        if items and not self._has_named_hosts:
-            notes.append(self._describe_hosts())
+        command = get_hint_builder(session).format_store_command("rotate", "--exposed")
         if left:
-            notes.append(f"{format_count(len(left), 'secret')} left. {self._advise_continuing(left, has_run=has_run)}")
+            unchanged = "" if has_run else " Nothing was changed."
+            notes.append(
+                f"{format_count(len(left), 'secret')} left.{unchanged} To continue, run `{command}` in a terminal."
+            )
+        elif problems:
+            notes.append("No secret that you can check here is left, but the warnings above need attention.")
+        elif state.items or state.problems:
+            notes.append(f"The selected secrets need no rotation. For the others, run `{command}`.")
         else:
-            notes.append(self._describe_end(state, has_problems=bool(problems)))
-        if has_run and any(item == ExposedItem("replace") for item in left.values()):
+            notes.append("Nothing is left to rotate.")
+        if has_run and ExposedItem("replace") in left.values():
             notes.append(_IDENTIFIER_ADVICE)
         problems += dict.fromkeys(item.obstacle for item in left.values() if item.obstacle)
         return Result(
@@ -249,30 +250,3 @@ class _ExposedRotation:
             note=notes,
             status=EXIT_NEEDS_ATTENTION if (left or problems) and not session.dry_run else 0,
         )
-
-    def _describe_end(self, state: ExposedState, *, has_problems: bool) -> str:
-        if has_problems:
-            return "No secret that you can check here is left, but the warnings above need attention."
-        if state.items or state.problems:
-            return f"The selected secrets need no rotation. For the others, run `{self._format_command()}`."
-        return "Nothing is left to rotate."
-
-    def _advise_continuing(self, left: Mapping[Ref, ExposedItem], *, has_run: bool) -> str:
-        if self._session.dry_run:
-            return "Nothing was changed."
-        if all(item.obstacle for item in left.values()):
-            return f"Do what the table says, then run `{self._format_command()}` again."
-        if not has_run:
-            return "Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."
-        if self._session.can_prompt_at_terminal:
-            return f"To continue, run `{self._format_command()}`."
-        if not self._options.no_wait and any(item.step == "revoke" and not item.obstacle for item in left.values()):
-            return "Deploy now. Then add --no-wait to revoke the old values, or run this in a terminal."
-        return f"To continue, run `{self._format_command()}` in a terminal."
-
-    def _format_command(self) -> str:
-        return get_hint_builder(self._session).format_store_command("rotate", "--exposed")
-
-    def _describe_hosts(self) -> str:
-        labels = dict.fromkeys(target.record.label for target in self._checklist.hosts.targets)
-        return _ONLY_THESE_HOSTS.format(", ".join(labels) or "none")

@@ -135,8 +135,7 @@ class ExposedChecklist:
         """Raise in an older checkout, which lacks removals, values or both."""
         status = self._session.run(TeamOperations(self._stores.team).status())
         if status.older is not None:
-            problem, _, hint = status.older.partition("; ")
-            raise ConflictError(problem, hint=hint or None)
+            raise ConflictError(status.older.message, hint=status.older.hint)
         return status
 
     def _list_held(self) -> list[Journal[RotationRecord]]:

@@ -10,22 +10,21 @@ from ....cli.project import current
 from ....cli.secrets.hints import format_entry_command, get_hint_builder
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import resolve_for_changing
-from ....cli.team.team import TeamOperations
 from ....cli.terminal.secret_input import read_secret
 from ....detection.tokens import identify_token
-from ....errors import AccessDeniedError, CanceledError, ConflictError
+from ....errors import AccessDeniedError, ConflictError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....model.ref import escape_text
 from ....project.team.checkout import find_exposed_values
 from ....project.trust import Trust
 from ....records.journal import Journal, Stage
 from ....stores.team.file import STORE
-from ....stores.team.profiles import find_profile
 from ..drivers import ENGINES, detect_driver
 from ..record import UNTIL_DEPLOYED, RotationRecord
 from ..rotations import RotationTask
 from ..schedule import plan_entry
 from .exposed_checklist import reveal_text
+from .menu import choose_action
 from .opening import open_team_rotations
 from .report import describe_rotation
 from .team_mirror import TeamStores
@@ -37,7 +36,7 @@ if TYPE_CHECKING:
     from ....model import Ref, Secret
     from .rotate import Options
 
-_DOWNTIME: Final = "its old value stops working at once, so an app that uses it fails until you deploy the new one"
+_EXPOSED_TOO: Final = "that value is exposed too: a removed member, or somebody outside its profile, can read it"
 _ONLY_FOR_OWN_KEYS: Final = """\
 Generating revokes nothing, and no provider accepts a generated value.
 If a provider issued the old one, create a new one there, and enter it with e.
@@ -62,8 +61,7 @@ class ExposedReplacer:
         self._options = options
         self._driver_options = driver_options
         self._stores = session.get_cached(TeamStores)
-        self._asked_for: Ref | None = None
-        self.rotations = open_team_rotations(session, self._ask_for_value)
+        self.rotations = open_team_rotations(session, self._ask_for_value, is_exposed=True)
         self.known: dict[Ref, str] = {}
 
     def close(self) -> None:
@@ -82,24 +80,16 @@ class ExposedReplacer:
             return task
         if not session.can_prompt_at_terminal:
             return task if options.name is not None else None  # the value is on standard input
-        choices = {"enter": task._replace(driver="by-hand", options={}, also=())}
-        if is_manual and identify_token(self.known.get(ref, "")) is not None:  # only its issuer can replace it
-            choices = {"enter": task}
-            offer = "e = enter a new value"
-        elif is_manual:
-            choices = {"enter": task, "generate": task._replace(driver="generated", options={})}
-            offer = "e = enter a new value, g = generate one (for a key of your app's own)"
-        else:
-            choices = {"rotate": task, **choices}
-            offer = f"r = rotate it ({task.driver}), e = enter a new value"
-        question = f"{title}: {offer}, s = skip for now, q = quit [s]"
-        answers = (*choices, "skip", "quit")
-        answer = session.prompts.choose_answer(question, answers, default="skip")
+        may_generate = is_manual and identify_token(self.known.get(ref, "")) is None  # a token needs its issuer
+        extra = {"generate": "generate one (for a key of your app's own)"} if may_generate else {}
+        answer = choose_action(session, title, task, extra)
         while answer == "generate" and not self._confirm_generating(ref):
-            answer = session.prompts.choose_answer(question, answers, default="skip")
-        if answer == "quit":
-            raise CanceledError("stopped")
-        return choices.get(answer)
+            answer = choose_action(session, title, task, extra)
+        if answer == "skip":
+            return None
+        if answer == "generate":
+            return task._replace(driver="generated", options={})
+        return task if is_manual or answer == "rotate" else task._replace(driver="by-hand", options={}, also=())
 
     def causes_downtime(self, task: RotationTask) -> bool:
         """Whether the target cannot keep the old value valid. It raises what starting the rotation would raise."""
@@ -110,17 +100,15 @@ class ExposedReplacer:
         """Explain why the old value cannot stay valid, and ask. ``--yes`` does not answer this."""
         session = self._session
         label = label_secret(session, task.ref)
-        session.output.warning(f"{label} cannot be rotated without downtime: {_DOWNTIME}")
-        if others := self._find_sharing(task):
-            session.output.warning(f"so does {', '.join(label_secret(session, ref) for ref in others)}")
+        affected = ", ".join(label_secret(session, ref) for ref in (task.ref, *self._find_sharing(task)))
+        session.output.warning(
+            f"{label} cannot be rotated without downtime: an app that uses {affected} fails until you deploy"
+        )
         if (option := _ALTERNATING.get(task.driver)) is not None:
             words = ("--with", f"{option}=FIRST", "--with", f"{option}=SECOND", "--with", "admin=NAME")
             command = format_entry_command(session, "rotate", task.ref, "--exposed", *words)
             session.output.note(f"To avoid that, alternate between two accounts: `{command}`.")
-        if session.can_prompt_at_terminal:
-            return session.prompts.confirm(f"Change {escape_text(label)} now?")
-        session.output.note("To accept the downtime, run this command in a terminal.")
-        return False
+        return session.can_prompt_at_terminal and session.prompts.confirm(f"Change {escape_text(label)} now?")
 
     def replace_value(self, task: RotationTask) -> None:
         """Store a new value, and leave the old one valid if the target can."""
@@ -131,12 +119,10 @@ class ExposedReplacer:
                 f"{label_secret(session, others[0])} uses the same account",
                 hint="give each of them its own accounts",
             )
-        self._asked_for = task.ref
         self._report_rotation(session.run(self.rotations.rotate(task)))
 
     def resume_rotation(self, journal: Journal[RotationRecord]) -> None:
         """Continue a rotation that was interrupted, up to the point where it is held."""
-        self._asked_for = journal.items[0].ref
         journal = self._session.run(self.rotations.resume(journal))
         self._report_rotation(journal)
 
@@ -194,51 +180,41 @@ class ExposedReplacer:
         secrets = list_contained_secrets(self.known.get(task.ref, ""))
         return [ref for ref, text in self.known.items() if ref not in task.refs and contains_secret(text, secrets)]
 
-    def _ask_for_value(self, question: str) -> Secret:
-        session, ref = self._session, self._asked_for
-        if ref is not None:
-            question = question.replace(f"for {ref.name}", f"for {escape_text(label_secret(session, ref))}", 1)
-        value = read_secret(session, None, question)
-        while ref is not None and not self._accept_value(ref, value):
-            value = read_secret(session, None, question)
+    def _ask_for_value(self, ref: Ref, question: str) -> Secret:
+        value = read_secret(self._session, None, question)
+        while not self._accept_value(ref, value):
+            value = read_secret(self._session, None, question)
         return value
 
     def _accept_value(self, ref: Ref, value: Secret) -> bool:
-        """Return whether an entered value may replace the old one. If not, say why, and wipe it.
+        """Return whether an entered value may replace the old one. If not, wipe it.
 
         Raises:
             ConflictError: it may not, and nobody can be asked for another.
         """
         session = self._session
-        exposure = self._describe_exposure(ref, value)
-        problem = exposure or _describe_mismatch(self.known.get(ref, ""), reveal_text(value))
+        is_exposed = self._is_exposed(ref, value)
+        problem = _EXPOSED_TOO if is_exposed else _describe_mismatch(self.known.get(ref, ""), reveal_text(value))
         if problem is None:
             return True
         label = label_secret(session, ref)
         if not session.can_prompt_at_terminal:
             value.wipe()
-            hint = "create a new value at its issuer" if exposure else "if it is correct, enter it in a terminal"
+            hint = "create a new value at its issuer, and enter it in a terminal"
             raise ConflictError(f"{label} was not replaced: {problem}", hint=hint)
-        if exposure:
-            session.output.warning(f"{problem}; create a new one at its issuer, or press Enter to stop")
+        if is_exposed:
+            session.output.warning(problem)
         elif session.prompts.confirm(f"{escape_text(label)}: {problem}. Use it anyway?"):
             return True
-        else:
-            session.output.note("Enter another value, or press Enter to stop.")
+        session.output.note("Enter another value, or press Enter to stop.")
         value.wipe()
         return False
 
-    def _describe_exposure(self, ref: Ref, value: Secret) -> str | None:
-        """Return why a new value is no safer than the old one, as a clause; ``None`` if it is."""
-        session, team = self._session, self._stores.team
+    def _is_exposed(self, ref: Ref, value: Secret) -> bool:
         secrets = list_contained_secrets(reveal_text(value))
-        if not any(contains_secret(text, secrets) for text in self.known.values()):
-            if not session.run(find_exposed_values(team, {ref: value})):
-                return None
-            profile = find_profile(ref.service)
-            if any(each.name == profile for each in session.run(TeamOperations(team).status()).profiles):
-                return f"that value is or was in a team file that somebody outside the profile {profile} can read"
-        return "that value is exposed too"
+        if any(contains_secret(text, secrets) for text in self.known.values()):
+            return True
+        return bool(self._session.run(find_exposed_values(self._stores.team, {ref: value})))
 
 
 def _describe_mismatch(old: str, new: str) -> str | None:

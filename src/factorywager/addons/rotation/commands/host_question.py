@@ -35,11 +35,14 @@ class HostQuestion:
     """Waits with ``--due``, asks at a terminal, and otherwise warns and goes on. Get it with `Session.get_cached`.
 
     Attributes:
+        is_due, is_agreed: the command's ``--due`` and ``--yes``.
         waiting: for each entry whose step was not taken, the reason and the next step.
     """
 
     def __init__(self, session: Session) -> None:
         self._session = session
+        self.is_due = False
+        self.is_agreed = False
         self.waiting: dict[Ref, str] = {}
         stores: list[tuple[Operations, str | None]] = [(session.operations, session.options.store)]
         if get_team_copy_updater(session) is not None and (both := session.get_cached(TeamStores)).own is not None:
@@ -54,9 +57,8 @@ class HostQuestion:
             advice = "afterwards, the app needs a valid value there"
         elif revocation.action != "revoke":
             advice = f"afterwards, {advice}"
-        is_due = getattr(session.options, "due", False)
-        is_agreed = session.dry_run or getattr(session.options, "yes", False)
-        if is_due and not is_agreed:
+        is_agreed = session.dry_run or self.is_agreed
+        if self.is_due and not is_agreed:
             self._wait(revocation, problem, advice)
             return False
         session.output.warning(f"{problem}; {advice}")
@@ -71,11 +73,7 @@ class HostQuestion:
         """Report a step that a scheduled rotation does not take, because nobody would push the new value."""
         session, ref = self._session, revocation.refs[0]
         words = ("--resume", "--no-wait") if revocation.action == "revoke" or revocation.is_begun else ()
-        override = f"`{format_entry_command(session, 'rotate', ref, *words, '--yes')}`"
-        if revocation.action == "revoke":
-            hint = f"{advice}; to revoke it anyway, run {override}"
-        else:
-            hint = f"to accept the downtime, run {override}; {advice}"
+        hint = f"{advice}; to go on anyway, run `{format_entry_command(session, 'rotate', ref, *words, '--yes')}`"
         if session.output.quiet:  # a timer's log must say why it failed
             session.output.error(ConflictError(problem, hint=hint))
         else:

@@ -23,6 +23,7 @@ from ....project.pushed_copies import describe_record
 from ....records.pushes import PushRecord, PushRecords
 from ..checklist import Checklist, Step
 from . import revoking
+from .menu import choose_action
 from .report import describe_rotation
 
 if TYPE_CHECKING:
@@ -152,14 +153,9 @@ class IncidentRotation:
             return None if is_manual else task
         if self._options.yes and not is_manual:
             return task
-        first = "" if is_manual else f"r = rotate it ({task.driver}), "
-        question = f"{title}: {first}e = enter a new value, s = skip for now, n = not a secret, q = quit [s]"
-        answers = ("enter", "skip", "not a secret", "quit")
-        answer = session.prompts.choose_answer(question, answers if is_manual else ("rotate", *answers), default="skip")
+        answer = choose_action(session, title, task, {"not a secret": "not a secret"})
         if answer == "rotate":
             return task
-        if answer == "quit":
-            raise CanceledError("stopped")
         if answer == "not a secret":
             session.run(self._checklist.ignore(ref))
         if answer != "enter":
@@ -190,14 +186,12 @@ class IncidentRotation:
             for ref, step in steps.items()
         ]
         notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done."]
-        if not steps:
-            notes = ["No checklist to resume." if self._options.resume else "No secrets to rotate."]
-        elif not left:
-            notes[0] += "" if has_run else " For a new incident, add --force."
-        elif session.can_prompt_at_terminal or has_run or session.dry_run:
-            notes[0] += " Run this command again in a terminal to continue." if has_run else " Nothing was changed."
-        else:
-            notes[0] += " Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."
+        if not has_run:
+            notes[0] += " Nothing was changed."
+        if left:
+            notes[0] += " To continue, run this command in a terminal."
+        elif steps:
+            notes[0] += " For a new incident, add --force."
         for text in self._describe_hosts():
             session.output.warning(text)
         return Result(

@@ -6,13 +6,16 @@ import os
 import time
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
+from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_variable
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....cli.terminal.secret_input import read_secret
 from ....errors import FactoryWagerError
 from ....model import Ref
-from ..drivers import make
+from ....model.ref import escape_text
+from ..drivers import by_hand, make
 from ..rotations import Rotations
 from .host_question import HostQuestion
 from .team_mirror import TeamMirror, TeamStores, is_team_selected
@@ -26,37 +29,56 @@ if TYPE_CHECKING:
     from ..driver import Driver, Means
     from ..host_guard import HostGuard
 
+    _AskForValue: TypeAlias = Callable[[Ref, str], Secret]  # gets the entry and the question
+
 
 def open_rotations(session: Session) -> Rotations:
     """Return the rotations of the command's store. The caller closes them."""
-    ask = partial(read_secret, session, None)
+
+    def ask(_: Ref, question: str) -> Secret:
+        return read_secret(session, None, question)
+
     guard = session.get_cached(HostQuestion).guard
     if is_team_selected(session):
         return open_team_rotations(session, ask, guard)
     mirror = None if get_team_copy_updater(session) is None else TeamMirror(session, in_team=False)
+    maker = partial(_make_driver, session, ask)
     now = int(time.time())
     return Rotations(
-        session.operations, make, os.environ, now, ask=ask, mirror=mirror, guard=guard, is_foreign=session.is_foreign
+        session.operations, maker, os.environ, now, mirror=mirror, guard=guard, is_foreign=session.is_foreign
     )
 
 
 def open_team_rotations(
-    session: Session, ask: Callable[[str], Secret] | None = None, guard: HostGuard | None = None
+    session: Session, ask: _AskForValue | None = None, guard: HostGuard | None = None, *, is_exposed: bool = False
 ) -> Rotations:
     """Return the rotations of the team file, whichever store the command has. The caller closes them."""
-    stores = session.get_cached(TeamStores)
-    mirror = TeamMirror(session, in_team=True)
-    return Rotations(
-        stores.team, partial(_make_driver, stores), os.environ, int(time.time()), ask=ask, mirror=mirror, guard=guard
-    )
+    team = session.get_cached(TeamStores).team
+    mirror = TeamMirror(session, in_team=True, is_exposed=is_exposed)
+    maker = partial(_make_team_driver, session, ask)
+    return Rotations(team, maker, os.environ, int(time.time()), mirror=mirror, guard=guard)
 
 
-def _make_driver(stores: TeamStores, name: str, means: Means) -> Flow[Driver]:
+def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:
+    """A driver knows only the stored name, so the usual prompt gets the variable's here."""
+    if ask is None:
+        return make(name, means)
+
+    def ask_for_value(question: str) -> Secret:
+        if name == "by-hand" and find_variable(session, means.ref) is not None:
+            question = by_hand.format_question(escape_text(label_secret(session, means.ref)), means)
+        return ask(means.ref, question)
+
+    return make(name, means._replace(ask=ask_for_value))
+
+
+def _make_team_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:
     """Admin credentials are often not shared with the team, so they may come from the user's own store."""
+    stores = session.get_cached(TeamStores)
     admin = means.options.get("admin")
     if isinstance(admin, str) and stores.own is not None:
         ref = Ref.of(means.ref.service, admin)
         with suppress(FactoryWagerError):  # the driver reports that they are missing
             if not (yield from stores.team.exists(ref)) and (yield from stores.own.exists(ref)):
                 means = means._replace(operations=stores.own)
-    return (yield from make(name, means))
+    return (yield from _make_driver(session, ask, name, means))

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, cast
 from ....cli.results import Result, Table
 from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_variable
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso_seconds, format_local
@@ -18,7 +17,6 @@ from ....errors import CorruptError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....matching.parts import find_secret_parts
 from ....model import Ref
-from ....model.shell import quote_argument
 from ....records.journal import Journal, Stage
 from ..copies import read_text_values
 from ..record import RotationRecord, describe_state
@@ -34,19 +32,7 @@ def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -
     """Warn of the entries that would keep the old value: their users could no longer log in."""
     with suppress(FactoryWagerError):  # not every store can show all of its entries
         for ref, host in session.run(rotations.find_copies(task)):
-            name = find_variable(session, ref) or ref.name
-            also = f"use `--also {quote_argument(name)}` to rotate both"
-            if ref.service != task.ref.service:
-                session.output.warning(
-                    f"{label_secret(session, ref)} also contains the old value and will not be updated; update it with "
-                    f"`{format_entry_command(session, 'secret edit', ref)}`"
-                )
-            elif host is not None:
-                session.output.warning(
-                    f"{name} also contains the old value, for host {host}; if that is the same server, {also}"
-                )
-            else:
-                session.output.warning(f"{name} also contains the old value and will not be updated; {also}")
+            _warn_of_copy(session, ref, "" if host is None else f" (for host {host})")
     with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
         _warn_of_team_copies(session, task)
 
@@ -59,11 +45,15 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
     for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
         if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
-            edit = format_entry_command(session, "secret edit", ref, store=other.operations.name)
-            session.output.warning(
-                f"{ref} in {other.name_other_place(ref)} also contains the old value and will not be updated; update "
-                f"it with `{edit}`"
-            )
+            _warn_of_copy(session, ref, f" in {other.name_other_place(ref)}", other.operations.name)
+
+
+def _warn_of_copy(session: Session, ref: Ref, where: str, store: str | None = None) -> None:
+    edit = format_entry_command(session, "secret edit", ref, store=store)
+    session.output.warning(
+        f"{label_secret(session, ref)}{where} also contains the old value and will not be updated; "
+        f"if it is the same login, update it with `{edit}`"
+    )
 
 
 @contextmanager
@@ -99,19 +89,14 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
     if journal.stage is Stage.UNDOING:
         return f"Restored the old value of {name}."
     if journal.stage is Stage.DONE:
-        done = f"Rotated {name} (store: {session.store})."
         if remind and rotated.driver == "by-hand" and "check" not in rotated.options:  # the issuer could not be asked
-            page = rotated.options.get("page")
-            return (
-                f"{done} The old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}."
-            )
-        return done
+            where = rotated.options.get("page", "its issuer's website")
+            return f"Rotated {name}. The old value stays valid until you revoke it at {where}."
+        return f"Rotated {name}."
     if rotated.is_held and rotated.is_stored:
         return f"The rotation of {name} is waiting for its deployment; {rotated.advise_finishing()}."
     until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = format_entry_command(session, "rotate", rotated.ref, "--resume")
-    if rotated.ref in session.get_cached(HostQuestion).waiting and rotated.is_stored:
-        return f"The rotation of {name} is waiting, and both values are valid. Push and deploy, then run `{resume}`."
     return f"The rotation of {name} is waiting; run `{resume}` {until} to finish it."
 
 

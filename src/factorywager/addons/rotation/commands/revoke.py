@@ -68,29 +68,27 @@ def run(session: Session, options: Options) -> Result[Revoked]:
         )
     if not options.dry_run and (other := get_team_copy_updater(session)) is not None:
         other.warn_if_stale(ref, deleted=not session.run(session.operations.exists(ref)))
-    if not options.by_hand:
-        _check_hosts(session, ref, old)
     notes, left, how = revoking.RevocationOutcome([], old)
     if not options.by_hand:
+        _check_hosts(session, ref, old, yes=options.yes)
         notes, left, how = revoking.revoke_at_issuer(session, ref, old, options.at, yes=options.yes)
     if left and not options.dry_run:
         if not options.by_hand:
             _confirm_revoked(session, ref, how, notes)
         revoking.mark_revoked(session, ref, left)
     if left:
-        marked = "Would mark" if options.dry_run else "Marked"
-        notes.append(
-            f"{marked} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores "
-            "revoked values)."
-        )
+        marked = options.past_or_would("marked", "mark").capitalize()
+        notes.append(f"{marked} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked.")
     return _build_result(session, ref, len(old), notes)
 
 
-def _check_hosts(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
+def _check_hosts(session: Session, ref: Ref, old: Sequence[PreviousVersion], *, yes: bool) -> None:
     """Ask before a value that a host may still use is revoked, unless one has leaked."""
     if any(each.leak is not None for each in old):
         return
-    if not session.run(session.get_cached(HostQuestion).guard.allows(Revocation("revoke", [ref], {}))):
+    question = session.get_cached(HostQuestion)
+    question.is_agreed = yes
+    if not session.run(question.guard.allows(Revocation("revoke", [ref], {}))):
         raise session.operations.error(InteractionRequiredError, "nothing was revoked", ref)
 
 

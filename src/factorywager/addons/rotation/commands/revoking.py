@@ -196,11 +196,12 @@ class _TokenRevoker:
     def _find_holders(self, credential: str) -> list[str]:
         """The entries that use a token now, also in the team file."""
         session = self._session
-        found = list(map(str, session.run(revocation.find_holders(session.operations, self._ref, credential))))
+        holders = session.run(revocation.find_holders(session.operations, self._ref, credential))
+        found = [label_secret(session, ref) for ref in holders]
         if (other := get_team_copy_updater(session)) is not None:
             with suppress(FactoryWagerError):  # `revoke_hint` and `rotate` have warned that it cannot be read
                 holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
-                found += [f"{ref} in {other.name_other_place(ref)}" for ref in holders]
+                found += [f"{label_secret(session, ref)} in {other.name_other_place(ref)}" for ref in holders]
         return found
 
 
@@ -213,11 +214,8 @@ def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
     try:
         notes, left, how = revoke_at_issuer(session, ref, old, at)
     except FactoryWagerError as error:
-        notes, left, how = [format_sentence(error.message)], old, ""
+        notes, left, how = [format_sentence(error.message)], old, "Revoke it with its issuer."
     if left:
-        then = f"{how} Then run" if how else "To try again, run"
-        notes.append(
-            f"The old value stays valid until it is revoked. {then} "
-            f"`{format_entry_command(session, 'secret revoke', ref)}`."
-        )
+        command = format_entry_command(session, "secret revoke", ref)
+        notes.append(f"The old value stays valid until it is revoked. {how} Then run `{command}`.")
     return notes

@@ -47,7 +47,7 @@ from ....cli.session import Session
 from ....cli.times import parse_duration_option
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref, standard_names
-from ....model.storable import EMPTY_VALUE
+from ....model.storable import EmptyValueError
 from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
 from ..drivers import DRIVERS, detect_driver
@@ -56,6 +56,7 @@ from ..host_guard import HostInUseError
 from ..rotations import Rotations, RotationTask
 from ..schedule import plan_rotations
 from .existing import manage_existing
+from .host_question import HostQuestion
 from .opening import open_rotations
 from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
 from .revoking import parse_issuer_url, revoke_after_leak
@@ -195,6 +196,9 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
         return rotate_exposed(session, options, _group_options(options.given))
     if options.name is not None:
         session = choose_session(session, options.name)
+    question = session.get_cached(HostQuestion)
+    question.is_due = options.due
+    question.is_agreed = options.yes
     with closing(open_rotations(session)) as rotations:
         try:
             return _dispatch(session, options, rotations)
@@ -230,16 +234,15 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
     warn_of_copies(session, rotations, task)
     if options.dry_run:
         accepted = session.run(rotations.check_writable(task))
-        note = f"Would rotate {label_secret(session, task.ref)} (store: {session.store})"
+        note = f"Would rotate {label_secret(session, task.ref)}"
         return build_rotations_result(
             session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
     with warn_of_kept_secrets(session, task):
         try:
             journal = session.run(rotations.rotate(task))
-        except ArgumentValueError as error:
-            if error.message == EMPTY_VALUE:
-                error.hint = _advise_new_value(session, task)
+        except EmptyValueError as error:
+            error.hint = _advise_new_value(session, task)
             raise
     if not task.leaked:
         return build_rotations_result(session, [journal], describe_rotation(session, journal))

@@ -82,12 +82,14 @@ class TeamMirror:
 
     Args:
         in_team: whether the rotation changes the team file, so that the user's store has the copies.
+        is_exposed: whether it replaces an exposed value, so that any exposed value of the user's counts as a copy.
     """
 
-    def __init__(self, session: Session, *, in_team: bool) -> None:
+    def __init__(self, session: Session, *, in_team: bool, is_exposed: bool = False) -> None:
         self._session = session
         self._stores = session.get_cached(TeamStores)
         self._in_team = in_team
+        self._is_exposed = is_exposed
 
     def prepare(self, refs: Sequence[Ref]) -> Flow[None]:
         found = [each for each in map(self._find_pair, refs) if each is not None]
@@ -118,7 +120,7 @@ class TeamMirror:
             return
         if not is_copy and self._in_team:  # it is protected, or was outdated before
             is_copy = (yield from copies.find_changes([pair]))[pair] == "team"
-        if not is_copy and self._in_team and getattr(self._session.options, "exposed", False):
+        if not is_copy and self._is_exposed:
             is_copy = bool((yield from copies.find_exposed([pair])))  # an earlier value of the team's
             if not is_copy:
                 yield from self._warn_of_own_value(copies, pair)
@@ -126,13 +128,8 @@ class TeamMirror:
             return
         yield from operations.set(other, Secret(value.bytes))
         yield from self._record_copy(copies, pair)
-        label = copies.label_pair(pair)
-        if self._in_team:
-            self._session.output.note(f"Also updated {label} in {describe_own_store(copies.own.name)}.")
-        else:
-            self._session.output.note(
-                f"Also updated {label} in {copies.name_file(pair)}. Commit the file to share the change."
-            )
+        if not self._in_team:
+            self._session.output.note(f"Also updated {copies.label_pair(pair)} in {copies.name_file(pair)}; commit it.")
 
     def _warn_of_own_value(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Say that the user's value hides the new one. `Session.finish_changes` covers only the selected profile."""
@@ -141,7 +138,7 @@ class TeamMirror:
             return
         reported.add((copies.own.name, pair.own))
         is_protected = pair in (yield from copies.find_protected([pair]))
-        pull = copies.format_copy_command(pair, to_team=False, is_protected=is_protected, force=True)
+        pull = copies.format_copy_command(pair, to_team=False, is_protected=is_protected)
         self._session.output.warning(
             f"your own value of {copies.label_pair(pair)} in {describe_own_store(copies.own.name)} was not replaced, "
             f"so your app and your hosts still get it; to use the team's new value, run {pull}"
@@ -158,8 +155,8 @@ class TeamMirror:
         def check(store: Store, terms: Terms) -> Flow[None]:
             team = cast("TeamStore", store)
             for ref, advice in (yield from team.checkout.find_older_entries(refs, terms)).items():
-                problem, _, hint = advice.partition("; ")
-                raise ConflictError(f"{label_secret(self._session, ref)} was not rotated: {problem}", hint=hint or None)
+                label = label_secret(self._session, ref)
+                raise ConflictError(f"{label} was not rotated: {advice.message}", hint=advice.hint)
             shared = set(refs) if self._in_team else set(refs).intersection(list_team_entries())
             for service in {ref.service for ref in shared}:
                 yield from team.check_writable(service, {}, terms)
@@ -188,7 +185,6 @@ class TeamMirror:
         if value is not None and (yield from copies.own.exists(pair.own)):
             yield from copies.own.set(pair.own, value)
             yield from self._record_copy(copies, pair)
-            self._session.output.note(f"Updated your outdated copy of {pair.name} from {copies.name_file(pair)} first.")
 
     def _identify_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Unlock a protected entry if only its value can tell whether it is a copy of the team's."""

@@ -25,6 +25,12 @@ def make(means: Means) -> Flow[EmbeddedSecretDriver]:
     return EmbeddedSecretDriver(ManualDriver(means), means.options.get("member"))
 
 
+def format_question(name: str, means: Means) -> str:
+    """Return the prompt for the new value of a secret with this name."""
+    page = means.options.get("page")
+    return f"New value for {name}{f' (create it at {page})' if page else ''}"
+
+
 class ManualDriver:
     """Prompts for the new value, and verifies it if the ``check`` option gives a URL."""
 
@@ -35,11 +41,9 @@ class ManualDriver:
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         yield from ()
-        name = self._means.ref.name
         if self._means.ask is None:
             raise InteractionNotAllowedError("the new value must be entered manually, but prompts are disabled")
-        page = self._means.options.get("page")
-        new = self._means.ask(f"New value for {name}{f' (create it at {page})' if page else ''}")
+        new = self._means.ask(format_question(self._means.ref.name, self._means))
         if new == old:
             raise ConflictError("the new value is the same as the old one")
         return new

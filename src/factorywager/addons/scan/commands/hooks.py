@@ -153,9 +153,7 @@ def summarize(session: Session, report: ScanReport) -> str | None:
         {left.ref for left in report.left_out if left.why not in chosen and (left.is_secret or not left.is_replaced)}
     )
     if unsearched:
-        protected = len({left.ref for left in report.left_out if left.why == "protected"})
-        why = f", {protected} of them protected" if protected else ""
-        details.append(f"{format_count(unsearched, 'secret')} skipped{why}, see `fw scan --staged`")
+        details.append(f"{format_count(unsearched, 'secret')} skipped, see `fw scan --staged`")
     if report.unsearched and not report.findings:
         return "fw scan: Rejected, because the scan is incomplete. Fix the problem, or skip the hook with --no-verify."
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

@@ -77,7 +77,7 @@ def run(session: Session, options: Options) -> Result[Proof]:
     if options.key is not None:
         raise ArgumentValueError("--key requires --verify")
     should_seal = options.html or options.json
-    notes = _dry_run_notes(session, options) if options.dry_run else []
+    notes = [_check_dry_run(session)] if options.dry_run and should_seal else []
     report = proof.prove if should_seal and not options.dry_run else proof.build_unsealed_report
     with line.make_scan_progress(session.output) as on_progress:
         wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
@@ -91,19 +91,16 @@ def run(session: Session, options: Options) -> Result[Proof]:
     return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(report_data))
 
 
-def _dry_run_notes(session: Session, options: Options) -> list[str]:
-    """The notes of a dry run, which prints text in place of a page, and no seal."""
-    if not (options.html or options.json):
-        return ["--dry-run has no effect: a text report changes nothing."]
-    has_key = session.run(proof.check_sealing(session.get_cached(open_main_store)))
-    keys = "the store's keys" if has_key else "new keys that would be saved in the store"
-    return [f"Dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}."]
+def _check_dry_run(session: Session) -> str:
+    """Raise what sealing would, and return the note of a dry run, which prints text in place of a page."""
+    session.run(proof.check_sealing(session.get_cached(open_main_store)))
+    return "Dry run: the report is not sealed, and no key was saved in the store."
 
 
 def _exit_status(report_data: dict[str, Any]) -> int:
     if report_data["scan"]["found"]:
         return EXIT_FOUND
-    return 0 if report_data["clean"] and "Inconclusive" not in page.verdict(report_data) else EXIT_SCAN_INCOMPLETE
+    return 0 if page.is_proved(report_data) else EXIT_SCAN_INCOMPLETE
 
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 from ....cli.results import Table
 from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_manifest, find_project
 from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED_STORE
 from ....model.shell import quote_argument
@@ -78,24 +77,16 @@ def _label_entries(session: Session, report: ScanReport, finding: Finding) -> st
     return listing + f" ({old})" * finding.is_replaced
 
 
-def summarize_scan(session: Session, report: ScanReport, *, is_partial: bool, verbose: bool) -> str:
+def summarize_scan(report: ScanReport, *, is_partial: bool, verbose: bool) -> str:
     """The result in one line, which counts everything that was not searched."""
     searched = f"searched {describe_places(report.searched)}"
     gaps = ", ".join(count_gaps(report))
     gaps += ", see --verbose" if gaps and not verbose else ""
     if gaps and not report.findings and not any(report.searched.values()):
         return f"Nothing was scanned ({gaps})."
-    details = "; ".join(filter(None, (searched, _count_foreign(session, report), gaps)))
+    details = "; ".join(filter(None, (searched, gaps)))
     accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
     return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
-
-
-def _count_foreign(session: Session, report: ScanReport) -> str:
-    """Why the summary counts more secrets than the project has; empty if it does not."""
-    if report.findings or find_manifest(session) is None:
-        return ""
-    foreign = sum(find_project(session, ref.service) is None for ref in report.searched_for)
-    return f"includes {format_count(foreign, 'secret')} from outside this project" if foreign else ""
 
 
 def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
@@ -198,15 +189,19 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
         if finding.revoke is not None:
             ends.add((_label_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
     for ref, source in sorted(seen)[:_MAX_NAMED]:
-        step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `{_format_command(session, 'rotate', ref, source, '--leaked')}` to replace it"
+        step = _advise_step(session, ref, source, "replace", "rotate", "--leaked")
         yield f"{_label_entry(session, report, ref)} may have leaked; {step}."
     for subject, sentence in sorted(ends):
         yield f"To revoke {subject}: {sentence}"
     for ref, source in sorted(replaced)[:_MAX_NAMED]:
-        step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `{_format_command(session, 'secret revoke', ref, source)}`"
+        step = _advise_step(session, ref, source, "revoke", "secret revoke")
         yield f"A previous version of {_label_entry(session, report, ref)} may still be valid; {step}."
+
+
+def _advise_step(session: Session, ref: Ref, source: str, verb: str, command: str, *arguments: str) -> str:
+    if source in NOT_STORES:
+        return f"{verb} it {NOT_STORES[source]}"
+    return f"run `{_format_command(session, command, ref, source, *arguments)}` to {verb} it"
 
 
 def _format_command(session: Session, command: str, ref: Ref, source: str, *arguments: str) -> str:
@@ -221,11 +216,12 @@ def _list_details(session: Session, report: ScanReport, skipped: Sequence[Skippe
     """Everything that the summary only counts."""
     yield from map(_describe_skipped, skipped)
     for excluder, files, directories in report.excluded:
-        ending = "y" if directories == 1 else "ies"
-        yield f"Excluded by {excluder}: {format_count(files, 'file')}, {directories:,} director{ending}"
+        yield f"Excluded by {excluder}: {format_count(files, 'file')}, {format_count(directories, 'folder')}"
     for left in report.left_out:
         what = "a previous version of " * left.is_replaced + _label_entry(session, report, left.ref, left.member)
-        advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
+        advice = f"; use --only {report.variables.get(left.ref, left.ref.name)} to include it" * (
+            left.why == CONFIGURATION_ONLY
+        )
         yield f"Did not search for {what}: {describe_reason(left.why)}{advice}"
     if report.earlier:
         secrets = format_count(report.earlier, "secret")

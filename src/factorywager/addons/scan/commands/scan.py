@@ -164,7 +164,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     notes: list[str] = []
     if not (options.sarif or options.json):
         if options.hook is None or options.verbose:
-            answer = summarize_scan(session, report, is_partial=is_partial, verbose=options.verbose)
+            answer = summarize_scan(report, is_partial=is_partial, verbose=options.verbose)
             notes += list_notes(
                 session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None
             )
@@ -186,9 +186,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}."
         )
         status = 0
-    elif options.dry_run:
-        notes.append("--dry-run has no effect: a scan changes nothing.")
-    else:
+    elif not options.dry_run:
         notes += _mark_leaks_due(session, report)
     if options.sarif:
         return Result(lambda: _sarif(report, status), json=True, note=notes, status=status)
