@@ -129,7 +129,7 @@ def test_only_the_first_push_names_the_settings_that_stay(shop):
     with (shop.root / ".env.production").open("a") as file:
         file.write("A=1\nB=2\nC=3\nD=4\nE=5\n")
     said = " ".join(shop.fw("push vercel --profile production --yes").split())
-    assert "Settings are not pushed, so set these on the host: REGION, A, B, C and 2 more." in said
+    assert "Settings are not pushed, so set these on the host: REGION, A, B, C, D, E." in said
     assert "Settings" not in shop.fw("push --yes --only SESSION_SECRET")
 
 

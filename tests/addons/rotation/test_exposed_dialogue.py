@@ -41,7 +41,6 @@ def test_the_menu_accepts_only_a_letter_or_its_word(manual: Offboarding) -> None
     dialogue = [(MENU, "SK015b"), (MENU, "g7Hq"), (MENU, "Skip")]
     status, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
     assert (status, screen.count("SK015b"), read_value(manual.alice)) == (22, 1, LIVE), screen
-    assert "make it a setting" in screen
 
 
 def test_a_development_value_is_rejected_for_its_readers(manual: Offboarding) -> None:

@@ -42,10 +42,6 @@ Before you revoke:
   1. Commit and push the team file.
   2. Deploy the new values, also to any host that you do not push to from this computer.
 """
-_IDENTIFIER_ADVICE: Final = (
-    "If one is not a secret, such as an account ID, make it a setting: "
-    'see "After somebody leaves the team" in docs/guides/rotate.md.'
-)
 
 
 def rotate_exposed(session: Session, options: Options, driver_options: Mapping[str, Any]) -> Result[RotationsShown]:
@@ -234,8 +230,6 @@ class _ExposedRotation:
             notes.append(f"The selected secrets need no rotation. For the others, run `{command}`.")
         else:
             notes.append("Nothing is left to rotate.")
-        if has_run and ExposedItem("replace") in left.values():
-            notes.append(_IDENTIFIER_ADVICE)
         problems += dict.fromkeys(item.obstacle for item in left.values() if item.obstacle)
         return Result(
             lambda: {
