@@ -33,6 +33,24 @@ class AttentionReason(StrEnum):
     FREE = "no policy"
 
 
+class FixableDetail(str):
+    """An `AttentionItem.detail` that ends with the command that fixes it; the terminal UI offers to run that.
+
+    Attributes:
+        reason: the clause without the command.
+    """
+
+    __slots__ = ("command", "reason")
+    reason: str
+    command: str
+
+    def __new__(cls, reason: str, command: str, verb: str) -> FixableDetail:
+        detail = super().__new__(cls, f"{reason}; run `{command}` to {verb} it")
+        detail.reason = reason
+        detail.command = command
+        return detail
+
+
 class AttentionItem(NamedTuple):
     """An entry that needs attention.
 

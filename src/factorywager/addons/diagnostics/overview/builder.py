@@ -19,7 +19,7 @@ from ....project.location import get_current_directory
 from ....records.last_backup import find_last_backup
 from ....stores.provider import is_user_store
 from ...backup import local_backups
-from ..attention import find_unused
+from ..attention import FixableDetail, find_unused
 from .overview import Overview, add_plaintext_copies
 
 if TYPE_CHECKING:
@@ -219,18 +219,18 @@ class OverviewBuilder:
                 continue
             seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
             if leak.is_current:
-                present[leak.ref] = f"{seen}; {self._advise_rotation(leak.ref, store)}"
+                present[leak.ref] = FixableDetail(seen, self._format_rotation(leak.ref, store), "replace")
             else:
                 revoke = self._hints.format_entry_command("secret revoke", leak.ref, store=store)
-                replaced.append((leak.ref, f"a previous version {seen}; run `{revoke}` to revoke it"))
+                replaced.append((leak.ref, FixableDetail(f"a previous version {seen}", revoke, "revoke")))
         self._add(leaked=present, replaced=replaced)
 
-    def _advise_rotation(self, ref: Ref, store: str | None) -> str:
+    def _format_rotation(self, ref: Ref, store: str | None) -> str:
         """For a variable, `rotate` finds the team's value itself, unless the user has another one."""
         if store is not None and not self.subject.option and ref not in self._differing_in_team:
             name = self._hints.find_name(ref, store)
             store = None if name is not None and name.is_variable else store
-        return f"run `{self._hints.format_entry_command('rotate', ref, '--leaked', store=store)}` to replace it"
+        return self._hints.format_entry_command("rotate", ref, "--leaked", store=store)
 
     def _check_team_file(self) -> Flow[None]:
         """Values in the team file that a former member could read, have leaked, or differ from the user's."""
