@@ -200,7 +200,8 @@ def test_setup_switches_a_secret_on_again_only_by_name(edit, tmp_path):
 def test_setup_links_a_fresh_copy_of_the_example_again(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
     user.shell("cp .env.example .env")
-    assert "Updated .env to use the stored API_TOKEN." in user.fw("setup").err
+    user.do("setup")
+    assert "API_TOKEN=fw://" in (user.directory / ".env").read_text()
     assert run_env(user)["API_TOKEN"] == SECRET
 
 
