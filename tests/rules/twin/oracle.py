@@ -17,8 +17,9 @@ NOT_STARTED = "(the app did not start)"
 # These repair nothing: they start the app, leave for good, change other people's values, or show something.
 _NO_REPAIR = ("run", "import --undo", "team push", "get", "list", "project explain", "help")
 
-# A script's `fw set` may be a forgotten push, so the twin's value need not be the right one.
-_UNSHARED = "differs from factorywager.team"
+# A script's `fw set` may be a forgotten push, so the twin's value need not be the right one. The choice of the store is
+# announced once, by whichever command comes first.
+_NOT_ABOUT_THE_TWIN = re.compile(r"differs from factorywager\.team|no system keyring")
 
 _ADVICE = re.compile(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`")
 
@@ -82,7 +83,7 @@ class Comparison:
         if self.start not in (apps.start_with_run, apps.start_with_hook):
             return
         for message in self._start_messages:
-            if _UNSHARED in message:
+            if _NOT_ABOUT_THE_TWIN.search(message):
                 continue
             is_typed = any(self._has_typed(name) for name in files.KEYS if mentions(message, name))
             if not is_typed or message in self.checkout.mentioned:
