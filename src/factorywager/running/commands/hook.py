@@ -358,7 +358,7 @@ def _resolve_shell_values(
         names = [name for name in names if name not in reserved]
     values, resolver = {}, current.resolver(session)
     try:
-        found = session.run(resolver.resolve_all(names, files_first=True))
+        found = session.run(resolver.resolve_all(names, files_first=True, is_start=True))
         protected += [name for name, each in found.items() if each.is_protected]
         found = {name: each for name, each in found.items() if not each.is_protected}
         deliverable = select_deliverable(manifest, found, level, only=names)
