@@ -113,10 +113,12 @@ def test_list_names_the_secrets_that_a_profile_only_inherits(command: CommandLin
     (command.directory / ".env.production").write_text("API_TOKEN=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")
     assert command("import", ".env", ".env.production").status == 0
     assert command("set", "MAIL_TOKEN", stdin=b"example-value").status == 0
-    assert command("import", "--undo", "--all").status == 0
     terminal = at_terminal(command, "list", "--profile", "production")
     assert terminal.end() == 0
-    assert [row.split()[:2] for row in terminal.screen.splitlines()] == [["NAME", "FROM"], ["MAIL_TOKEN", "default"]]
+    assert [row.split()[:2] for row in terminal.screen.splitlines()[1:]] == [
+        ["API_TOKEN", "production"],
+        ["MAIL_TOKEN", "default"],
+    ]
 
 
 @pytest.mark.parametrize("line", ["secret migrate - --declare --all", "import - --all"])

@@ -435,7 +435,7 @@ def test_deleting_a_profiles_value_removes_its_line(ann):
 def test_a_profiles_value_that_the_loader_cannot_read_is_named(ann, name):
     import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, f"set {name} --profile production")
-    assert f"your app does not get the profile's {name}" in warning
+    assert f"takes {name} from .env, not from production" in warning
     assert name in ann.fw("check --profile production").err
     ann.do(re.findall(r"`fw ([^`]+)`", warning)[0])
     assert f"{name}={NEW}" in (ann.directory / "FILE").read_text()

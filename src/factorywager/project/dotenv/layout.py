@@ -188,7 +188,7 @@ class DotenvLayout:
             vars(self).pop(name, None)
         self._is_unread.clear()
 
-    def select_modes(self, _profiles: Sequence[str] = ()) -> DotenvLayout:
+    def select_modes(self) -> DotenvLayout:
         """Return the layout in which the files of the selected profiles always count, and override the others."""
         layout = DotenvLayout(self.table, self.search_root)
         layout.files, layout._nearby = self.files, self._nearby

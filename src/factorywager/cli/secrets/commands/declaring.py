@@ -190,7 +190,7 @@ def _find_line(session: Session, project: Project, variable: str) -> tuple[Doten
     if not project.manifest.dotenvs:
         return None
     with closing(current.create_resolver(session, project)) as resolver:
-        layout = resolver.dotenv.layouts[-1].select_modes(project.manifest.profiles)
+        layout = resolver.dotenv.layouts[-1].select_modes()
     file = layout.find_primary_file(variable)
     return None if file is None else (layout, file)
 
