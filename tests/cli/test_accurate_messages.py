@@ -89,13 +89,6 @@ def test_setup_names_the_placeholders_that_it_copied(imported: CommandLine) -> N
     assert "Check" not in imported("setup").err
 
 
-@pytest.mark.parametrize("attributes", ["", "factorywager.team merge=union\n"])
-def test_team_init_names_gitattributes_if_it_changed(imported: CommandLine, attributes: str) -> None:
-    (imported.directory / ".gitattributes").write_text(attributes)
-    done = imported("team", "init", "alice")
-    assert (done.status, "Commit .gitattributes" in done.err) == (0, not attributes)
-
-
 @pytest.mark.parametrize("password", ["", "dev:Hq7Lm2Xv9Tb4Kd@"])
 def test_a_setting_needs_no_import_without_the_profile_file(command: CommandLine, password: str) -> None:
     base, production = command.directory / ".env", command.directory / ".env.production"

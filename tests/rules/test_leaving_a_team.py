@@ -192,7 +192,8 @@ def test_no_advice_shares_an_exposed_value(team):
     said.append(alice.fw(f"team pull API_KEY {PRODUCTION}"))
     for done in said:
         text = done.out.decode() + done.err
-        assert ("fw team pull" in text, "fw team push" in text) == (True, False), text
+        assert re.search("fw team pull|--store team", text), text
+        assert not re.search("fw team push|--to-store team", text), text
 
 
 @pytest.mark.long

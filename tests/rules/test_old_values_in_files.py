@@ -111,12 +111,14 @@ def test_a_value_that_the_team_has_replaced_is_never_newer(tmp_path):
         bob.do(f"set API_KEY --profile {profile} --store team --yes", value)
     bob.share()
     alice.git("pull -q")
-    for line in (f"{IMPORT} --yes", "run -- true", f"run {PRODUCTION} -- true", "status"):
+    for line in (f"{IMPORT} --yes", "check", f"check {PRODUCTION}", "status"):
         done = alice.fw(line)
         said = " ".join(f"{done.out.decode()} {done.err}".split())
         assert "newer" not in said
-        assert re.search("fw team (pu..)", said)[1] == "pull", said
+        assert "--to-store team" not in said, said
         assert ("the team has replaced" if line.startswith("import") else "is outdated") in said, said
-    for command in re.findall("`fw (team pull [^`]*)`", said):
-        alice.do(f"{command} --yes")
+    assert "is outdated" not in alice.fw("setup").err
+    for command in re.findall("`fw (secret copy [^`]*)`", said):
+        alice.do(command)
+    assert "is outdated" not in alice.fw("check").err
     assert [read_value(alice, ""), read_value(alice)] == list(NEW.values())

@@ -132,7 +132,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
 
         has_copied = copy_examples(session, resolver)
     names = resolver.list_inputs(options.names) or only
-    outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False))
+    outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False, is_start=True))
     wipe_outcomes(outcomes)
     setup = _Setup(session, options, resolver, options.names or only)
     has_edited_files = has_copied
@@ -350,7 +350,9 @@ class _Setup:
         """The error that `run` would report now; a variable that the user has named must have a value."""
         if self._options.dry_run:
             return None
-        outcomes = self._session.run(self._resolver.resolve_all(self._names, files_first=not self._options.names))
+        outcomes = self._session.run(
+            self._resolver.resolve_all(self._names, files_first=not self._options.names, is_start=True)
+        )
         wipe_outcomes(outcomes)
         try:
             self._resolver.require(outcomes, is_for_run=False)

@@ -92,7 +92,7 @@ def link_stored_secrets(session: Session, resolver: Resolver, wanted: Collection
     dotenv = resolver.dotenv
     for layout in dotenv.layouts:
         layout.entry_profiles.clear()  # a prompt may have given the profile a value of its own
-    outcomes = session.run(resolver.resolve_all(list(dotenv.layout_by_variable)))
+    outcomes = session.run(resolver.resolve_all(list(dotenv.layout_by_variable), is_start=True))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
     stored = {name: value for name, value in reveal_and_wipe(outcomes).items() if name in is_stored}
     return link_variables(session, resolver, stored, named=wanted, is_setup=True)
