@@ -57,6 +57,7 @@ EXCEPTIONS = {
         "stores/vault/examine.py",
     ),
     "the import has not created the project yet": (
+        "migration/commands/import_report.py",
         "migration/importing/cautions.py",
         "migration/importing/planning.py",
         "migration/importing/reading.py",

@@ -228,7 +228,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err
-        assert "would " in dry.err.lower() or dry.out.startswith(b"Would ") or name in ("demo", "doctor", "migrate")
+        assert "would " in dry.err.lower() or b"would " in dry.out.lower() or name in ("demo", "doctor", "migrate")
 
 
 def test_every_verb_that_writes_is_rehearsed() -> None:

@@ -109,7 +109,6 @@ if shutil.which("terraform"):  # no package index has it
             assert "cannot remove outputs.handle.value" in refused.err
         done = command("migrate", "--secrets", state.name)
         assert done.status == 0
-        assert "Delete those lines" not in done.err
         assert state.read_bytes() == before
         assert run("plan", "-detailed-exitcode") == 0  # nothing to change
         names = command("list", "--json").out.decode()

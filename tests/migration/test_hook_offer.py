@@ -20,7 +20,6 @@ from factorywager.migration.hook_fit import (
     _resolve_deliverable,
     describe_overwritten_options,
     describe_shell_readers,
-    find_start_runtime,
     find_unloadable,
     map_runtimes,
 )
@@ -35,7 +34,6 @@ from project.start_hooks.hook_files import plant_environment, plant_node_hook, p
 
 _ENV = {".env": f"API_TOKEN={SECRET}\n"}
 _PYTHON = {"requirements.txt": "python-dotenv\n", "main.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
-_COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 _DROPS = "NODE_OPTIONS=--no-warnings node app.js"
 
 
@@ -75,49 +73,39 @@ def turn_on(shop: CommandLine, states: str) -> None:
     steps = {
         "node": plant_node_hook,
         "broken-node": lambda: plant_node_hook("/gone/fw"),
-        "no-shell-hook": lambda: shop.env.pop("NODE_OPTIONS"),
         "no-node": lambda: shop.env.update(PATH=""),
         "venv": lambda: plant_environment(root / ".venv"),
         "python": lambda: plant_python_hook(root / ".venv", root),
         "broken-python": lambda: plant_python_hook(root / ".venv", root, program="/gone/fw"),
         "emptied-python": lambda: os.unlink(plant_python_hook(root / ".venv", root).path),
-        "python-elsewhere": lambda: shop.env.update(VIRTUAL_ENV=plant_python_hook(root.parent / "env", root)[0]),
         "own-python": lambda: shop.env.update(VIRTUAL_ENV=sys.prefix),
     }
     for state in states.split():
         steps[state]()
 
 
-# The project's files, the hooks, whether the start command needs `fw run`, and the hook that is offered.
-_STARTS = {
-    "Node": (_NODE, "node", False, None),
-    "Node hook off": (_NODE, "", True, "node"),
-    "Node hook broken": (_NODE, "broken-node", True, "node"),
-    "no shell hook": (_NODE, "node no-shell-hook", True, None),
-    "script drops the hook": (build_package(dev=_DROPS), "node", True, None),
-    ".npmrc drops the hook": (_NODE | {".npmrc": "node-options=--no-warnings\n"}, "node", True, None),
-    "another loader": (_NODE | _COMPOSE, "node", True, None),
-    "Node without a loader": ({"package.json": '{"scripts": {"dev": "node a"}}'} | _PYTHON, "node python", True, None),
-    "Python has no environment": (_NODE | _PYTHON, "node", True, None),
-    "Python": (_PYTHON, "python", False, None),
-    "Python hook off": (_PYTHON, "venv", True, "python"),
-    "Python hook broken": (_PYTHON, "broken-python", True, "python"),
-    "Python hook deleted": (_PYTHON, "emptied-python", True, "python"),
-    "Python of fw": (_PYTHON, "own-python", True, None),
-    "Python without a loader": (build_package() | {"manage.py": ""}, "node", True, None),
-    "Node is not installed": (build_package() | _PYTHON, "python no-node", True, None),
-    "uv": (_PYTHON | {"uv.lock": ""}, "python", False, None),
-    "uv ignores the environment": (_PYTHON | {"uv.lock": ""}, "python-elsewhere", True, None),
-    "make": (_PYTHON | {"Makefile": "dev:\n\tpython main.py\n"}, "python", True, None),
+# The project's files, the hooks, and the hook that is offered.
+_OFFERS = {
+    "Node": (_NODE, "node", None),
+    "Node hook off": (_NODE, "", "node"),
+    "Node hook broken": (_NODE, "broken-node", "node"),
+    "script drops the hook": (build_package(dev=_DROPS), "node", None),
+    ".npmrc drops the hook": (_NODE | {".npmrc": "node-options=--no-warnings\n"}, "node", None),
+    "Python has no environment": (_NODE | _PYTHON, "node", None),
+    "Python": (_PYTHON, "python", None),
+    "Python hook off": (_PYTHON, "venv", "python"),
+    "Python hook broken": (_PYTHON, "broken-python", "python"),
+    "Python hook deleted": (_PYTHON, "emptied-python", "python"),
+    "Python of fw": (_PYTHON, "own-python", None),
+    "Node is not installed": (build_package() | _PYTHON, "python no-node", None),
 }
 
 
-@pytest.mark.parametrize("case", _STARTS)
-def test_start_command_lacks_fw_run_only_if_a_hook_serves_it(shop: CommandLine, case: str) -> None:
-    files, states, needs_run, offered = _STARTS[case]
+@pytest.mark.parametrize("case", _OFFERS)
+def test_hook_is_offered_if_it_fits_and_is_off(shop: CommandLine, case: str) -> None:
+    files, states, offered = _OFFERS[case]
     turn_on(shop, states)
     output = import_files(shop, _ENV | files)
-    assert ("fw run --" in output) == needs_run
     assert re.findall(r"fw integrate (\w+)", output) == ([offered] if offered else [])
     assert ("NODE_OPTIONS" in output) == ("drops" in case)
 
@@ -260,16 +248,6 @@ def test_undo_ends_allow_shell_but_keeps_the_permission(shop: CommandLine, optio
         assert shop(*words).status == 0
     (record,) = Path.home().glob(".local/state/factorywager/allowed/*")
     assert json.loads(record.read_text()).keys() & {"shell", "digests"} == {"digests", *(["shell"] if options else [])}
-
-
-def test_hook_is_certain_only_for_programs_of_its_runtime() -> None:
-    programs = {
-        "node": "npm pnpm yarn node",
-        "python": "python uv poetry pdm pipenv flask fastapi uvicorn streamlit",
-        None: "make bun docker",
-    }
-    for runtime, names in programs.items():
-        assert {find_start_runtime(f"{name} run dev") for name in names.split()} == {runtime}
 
 
 @pytest.mark.parametrize(

@@ -70,13 +70,12 @@ def test_a_secret_that_an_option_leaves_is_named(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nB_TOKEN=made-up-2\nC_TOKEN=${X:-made-up-3}\nPORT=1\n")
     done = command("migrate", "--only", "A_TOKEN")
     assert done.status == 0
-    assert "B_TOKEN looks like a secret but was not selected.\n" in done.err
+    assert "Not selected, but probably secret: B_TOKEN\n" in done.err
     assert "Skipped C_TOKEN: " in done.err
     assert "PORT" not in done.err
     done = command("migrate", "--from-env", env={"MADE_UP_API_TOKEN": "made-up-4", "DATABASE_USER": "wager"})
     assert done.status == 0
-    assert "MADE_UP_API_TOKEN" in done.err
-    assert "Use --secrets to migrate every detected secret" in done.err
+    assert "Not selected, but probably secret: MADE_UP_API_TOKEN" in done.err
     assert "PWD" not in done.err
     assert "made-up-4" not in done.err
 
@@ -86,14 +85,14 @@ def test_a_second_run_says_that_everything_is_a_reference(command: CommandLine) 
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nPORT=1\n")
     first = command("migrate", "--replace")
     assert "Replaced the secrets in .env with references" in first.err
-    assert first.err.index("docker compose, Node, Bun") < first.err.index("Replaced the secrets")
+    assert first.err.index("will get the reference") < first.err.index("Replaced the secrets")
     for options in ([], ["--secrets"], ["--replace"], ["--dry-run"]):
         done = command("migrate", *options)
         assert done.status == 0
-        assert "Nothing to migrate: every secret is already a reference" in done.err
-        assert "docker compose" not in done.err
+        assert "already a reference.\n" in done.err
+        assert "warning" not in done.err
     done = command("migrate", "--all", "--except", "PORT", "--replace")
-    assert "Nothing was changed: every value is empty or already a reference" in done.err
+    assert "Nothing was changed." in done.err
 
 
 def test_an_earlier_line_that_still_has_a_value_is_said_again(command: CommandLine) -> None:
@@ -101,7 +100,6 @@ def test_an_earlier_line_that_still_has_a_value_is_said_again(command: CommandLi
     command("migrate", "--replace")
     done = command("migrate")
     assert "Skipped A_TOKEN: duplicate lines with different values" in done.err
-    assert "every secret is already a reference" not in done.err
 
 
 @pytest.mark.long
@@ -134,13 +132,6 @@ def test_a_secret_that_a_script_has_in_a_list_is_left_and_said(command: CommandL
     done = command("migrate", "a.sh", "--json")
     left = {one["variable"]: one["looks_like"] for one in json.loads(done.out)["left"]}
     assert (done.status, left) == (EXIT_FOUND, {"plugins": None, "TOKENS": "name", "B_TOKEN": None})
-
-
-def test_what_programs_find_after_blanking_is_said_before(command: CommandLine) -> None:
-    (command.directory / ".git-credentials").write_text("https://bob:made-up-1@example.com\n")
-    done = command("migrate", "--blank", ".git-credentials")
-    assert "git will send an empty password, and delete the line" in done.err
-    assert "reference" not in done.err
 
 
 @pytest.mark.long

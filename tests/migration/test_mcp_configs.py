@@ -199,7 +199,7 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
     file.chmod(0o640)
     (fw.directory / ".mcp.json").symlink_to(file.name)
     original, before = file.read_bytes(), observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key")
-    assert "would end like this:\nMoved 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
+    assert "would report:\nMoved 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
     assert file.read_bytes() == original
     done = fw("import", ".mcp.json", "--yes", "--json")
     assert [each["outcome"] for each in json.loads(done.out)["entries"]] == ["migrated"] * 6

@@ -69,7 +69,7 @@ def test_the_default_is_what_looks_like_a_secret_and_the_rest_is_said(project: C
     assert entries(project) == ["api-token"]
     again = project("migrate", "--replace")
     assert again.status == 0
-    assert "API_TOKEN is already a reference" in again.err
+    assert "API_TOKEN: already a reference" in again.err
 
 
 @pytest.mark.parametrize("verb", ["--undo", "--forget"])

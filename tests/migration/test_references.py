@@ -82,7 +82,7 @@ def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine)
 def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> None:
     """Next.js begins with this file alone."""
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-1234567\nPORT=3000\n")
-    assert "run `fw import` to import the secrets in .env.local" in command("run", "--", "true").err
+    assert "run `fw import`" in command("run", "--", "true").err
     assert command("import").status == 0
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"
     assert command("import", "--undo").status == 0

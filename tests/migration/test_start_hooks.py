@@ -30,7 +30,6 @@ PYTHON = {
     "settings.py": "from dotenv import load_dotenv\n\nload_dotenv()\n",
     "main.py": "import os\n\nprint('got', os.environ.get('API_TOKEN'))\n",
 }
-COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
 OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
 SHELL_READERS = {
     "Makefile": "include .env\nexport\n\ndev:\n\t.venv/bin/python main.py\n",
@@ -103,8 +102,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     create_environment(user)
     shell.type("VIRTUAL_ENV_DISABLE_PROMPT=1 . .venv/bin/activate")
     imported = shell.type("fw import", [MOVE, YES])
-    assert (imported.status, find_start(imported.text)) == (0, "python main.py")
-    assert imported.text.index("Moved 1 secret") < imported.text.index(".env.test") < imported.text.index("[y/N]")
+    assert (imported.status, find_start(imported.text)) == (0, "fw run -- python main.py")
+    assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]") < imported.text.index(".env.test")
     assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
     assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
@@ -114,24 +113,13 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    ("has_shell_hook", "files", "start"),
-    [
-        (True, {}, "npm run dev"),
-        (False, {}, "fw run -- npm run dev"),
-        (True, COMPOSE, "fw run -- npm run dev"),
-        (True, {"package.json": json.dumps({"scripts": OVERWRITING})}, "fw run -- npm run dev"),
-    ],
-    ids=["covered", "no shell hook", "another loader", "overwritten options"],
-)
-def test_the_start_command_works_after_accepting_node(user, shell, has_shell_hook, files, start):
+@pytest.mark.parametrize("files", [{}, {"package.json": json.dumps({"scripts": OVERWRITING})}])
+def test_accepted_node_hook_starts_the_app_or_a_warning_says_why_not(user, shell, files):
     write(user, ENV, NODE, files)
-    if has_shell_hook:
-        shell.type('eval "$(fw hook bash)"')
+    shell.type('eval "$(fw hook bash)"')
     imported = shell.type("fw import", [MOVE, YES])
-    assert (imported.status, find_start(imported.text)) == (0, start)
-    assert ("overwrites NODE_OPTIONS" in " ".join(imported.text.split())) == ("package.json" in files)
-    assert f"got {SECRET}" in shell.type(start).text
+    assert (imported.status, "overwrites NODE_OPTIONS" in " ".join(imported.text.split())) == (0, bool(files))
+    assert (f"got {SECRET}" in shell.type("npm run dev").text) == (not files)
 
 
 @pytest.mark.long
@@ -343,13 +331,11 @@ def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
 
 
 @pytest.mark.long
-def test_the_hook_ends_the_warning_about_a_python_editor(user):
+def test_only_the_import_warns_about_a_python_editor(user):
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
     create_environment(user)
-    user.do("import")
-    (warning,) = list_warnings(user)
-    follow_hint(user, warning)
+    assert "fw integrate python" in " ".join(user.fw("import").err.split())
     assert list_warnings(user) == []
 
 

@@ -43,7 +43,7 @@ def read_files(user):
 @each_loader
 def test_set_reaches_the_app_and_a_teammate(ann, loader):
     commit_shop(ann, make_app(loader=loader))
-    assert "fw set NAME" in ann.do("import")
+    assert "Fill in a secret:    fw set " in ann.do("import")
     assert "Nothing was changed" in ann.do("import")
     assert start_app(ann)[1] == ""
     ann.do("check")
@@ -117,7 +117,7 @@ def test_each_app_of_a_monorepo_is_set_up(ann, api_text):
     ann.do("import")
     ann.do("import --undo")
     assert read_files(ann) == before
-    assert "cd apps/web && fw set NAME" in ann.do("import")
+    assert "cd apps/web && fw set " in ann.do("import")
     assert "Nothing was changed" in ann.do("import")
     ann.do("check")
     assert ann.fw("run -- true").err == ""

@@ -5,14 +5,14 @@ from __future__ import annotations
 import os
 from contextlib import closing
 from functools import cache
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ..model.home import user_home
 from ..model.paths import format_path
 from ..model.plurals import join_first
 from ..project.delivery import list_deliverable
 from ..project.dotenv.layout import DotenvLayout
-from ..project.dotenv.loaders import LOADERS, NODE, PYTHON, RUNNERS
+from ..project.dotenv.loaders import LOADERS, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ..system.repositories import find_worktree_root
 from .checkout import load_project
@@ -27,12 +27,6 @@ if TYPE_CHECKING:
     from ..flow import Flow
     from ..project.project import Project
     from ..project.resolver import Resolver
-
-# The first words of the commands of `find_start_command`.
-_RUNTIME_OF_PROGRAM: Final = {
-    **dict.fromkeys(("npm", "pnpm", "yarn", "node"), NODE),
-    **dict.fromkeys(("python", "uv", "poetry", "pdm", "pipenv", "flask", "fastapi", "uvicorn", "streamlit"), PYTHON),
-}
 
 
 def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
@@ -52,11 +46,6 @@ def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
 def list_app_folders(project: Project) -> list[str]:
     """The folders of a project, its monorepo and its apps."""
     return list(dict.fromkeys([project.root, project.directory, *project.list_member_folders()]))
-
-
-def find_start_runtime(command: str) -> str | None:
-    """The hook that gives a start command its secrets; ``None`` if that is not certain, as for `make dev`."""
-    return _RUNTIME_OF_PROGRAM.get(command.partition(" ")[0])
 
 
 def find_unloadable(resolver: Resolver) -> Flow[dict[str, str]]:

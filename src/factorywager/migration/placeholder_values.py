@@ -12,9 +12,8 @@ from ..operations.follow import reject_reserved_service
 from ..project.dotenv.lines import get_shadowed_entry_name
 from ..project.inventory import take_inventory
 from ..project.outcome import ValueStatus, wipe_outcomes
-from ..stores.team.profiles import OutsiderError
 from .checkout import open_resolver
-from .write_back import NOT_STORED, FileWithPlaceholders, Placeholder, StoredEntry
+from .write_back import FileWithPlaceholders, Placeholder, StoredEntry
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -33,16 +32,12 @@ class PlaceholderValues:
         delivered: by file and variable, the value that `run` delivers, or why it cannot be read.
         reference_values: the values of the referenced entries, for placeholders that no manifest resolves.
         absent: the places of references that have no value.
-        read_failures: the reasons in `delivered` that make `fw get` fail too.
-        outsider_failures: those of them that are about a restricted profile, of which the user is no member.
     """
 
     def __init__(self, operations: Operations, open_store: Callable[[str], Operations], *, is_needed: bool) -> None:
         self.delivered: dict[str, dict[str, Secret | str]] = {}
         self.reference_values: dict[StoredEntry, Secret] = {}
         self.absent: set[StoredEntry] = set()
-        self.read_failures = {NOT_STORED}
-        self.outsider_failures: set[str] = set()
         self._operations = operations if is_needed else operations.locked()
         self._resolved: list[dict[str, Secret | str]] = []  # kept only to be wiped
         self._open_store = open_store
@@ -150,11 +145,7 @@ class PlaceholderValues:
         """The error as a clause; one that only needs the user's consent is raised before any file is changed."""
         if isinstance(error, CanceledError) or (self._is_needed and error.is_protected):
             raise error
-        reason = error.message if error.hint is None else f"{error.message} ({error.hint})"
-        self.read_failures.add(reason)
-        if isinstance(error, OutsiderError):
-            self.outsider_failures.add(reason)
-        return reason
+        return error.message if error.hint is None else f"{error.message} ({error.hint})"
 
 
 def _read_stored(

@@ -27,7 +27,7 @@ _BLOCK = re.compile(r"^((?:<!--.*-->\n+)*)```(\w+)\n((?s:.*?))^```$", re.M)
 _VARYING = ".{1,120}"  # enough for a temporary path, but not for an unexpected paragraph
 _CHOICE = re.compile(r"(.*\[\w+(?:/\w+)+\]:) ?(.*)")
 # Pages show a machine with a keyring, but most tests use the vault, which announces itself when it is created.
-_NEW_VAULT = re.compile(r"created a vault in [^(]*\([^)]*\)\.? ?", re.I)
+_NEW_VAULT = re.compile(r"created a vault in [^(]*?(?:\([^)]*\)\.?|, protected by [\w ]+\.) ?", re.I)
 _HIDDEN_INPUT = re.compile(r"(?:(?:New v|V)alue for \S+|(?:\w+ )*[Pp]assphrase(?: for \S+)?|Type it again|Token):")
 
 

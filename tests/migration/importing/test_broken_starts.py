@@ -71,12 +71,12 @@ BROKEN = {
     "docker -p -v": ({"run.sh": "docker run -p 80:80 -v $PWD:/app a"}, "run.sh: `docker run` mounts", True),
     "dev container": ({".devcontainer/devcontainer.json": '{"image": "node"}'}, "the dev container", False),
     "runArgs": ({".devcontainer.json": '{"runArgs": ["--env-file", ".env"]}'}, "the dev container", True),
-    "envFile": (write_launch_file(envFile="${workspaceFolder}/.env"), "launch.json: an app that the editor", True),
+    "envFile": (write_launch_file(envFile="${workspaceFolder}/.env"), "launch.json: an app that the editor", False),
     "launch": (write_launch_file(program="app.js"), "launch.json: an app that the editor", False),
     "JetBrains": ({".run/app.run.xml": JETBRAINS.format("NodeJSConfigurationType")}, "app.run.xml: an app", False),
     "systemd": ({"deploy/shop.service": f"{UNIT}EnvironmentFile=-%h/shop/.env"}, "shop.service: the systemd", True),
     "systemd and a loader": ({"shop.service": UNIT}, "shop.service: the systemd", False),
-    "Zed": ({".zed/debug.json": '[{"envFile": "$ZED_WORKTREE_ROOT/.env",},]'}, "debug.json: an app that", True),
+    "Zed": ({".zed/debug.json": '[{"envFile": "$ZED_WORKTREE_ROOT/.env",},]'}, "debug.json: an app that", False),
     "Zed's program": ({".zed/debug.json": '[{"program": "app.js"}]'}, "debug.json: an app that the editor", False),
     "Quadlet": ({"deploy/a.container": f"{QUADLET}%h/shop/.env"}, "a.container: the Quadlet", True),
     "Supervisor": ({"supervisord.conf": PROGRAM}, "supervisord.conf: Supervisor", False),
@@ -177,14 +177,12 @@ def test_a_mount_of_a_monorepo_has_the_files_of_its_apps() -> None:
 @pytest.mark.parametrize(
     ("written", "shown"),
     [
-        ("${API_TOKEN:-changeme}", 'API_TOKEN ("changeme");'),
-        (f"${{API_TOKEN:-{OTHER}}}", "API_TOKEN;"),
-        (f"${{API_TOKEN:-{SECRET[:4]}}}", "API_TOKEN;"),
+        ("${API_TOKEN:-changeme}", "API_TOKEN;"),
         (f"${{API_TOKEN:-{SECRET}}}", None),
         ("${API_TOKEN:-}${API_TOKEN:?}$${API_TOKEN:-a}${PORT:-80} # ${API_TOKEN:-a}", None),
     ],
 )
-def test_a_compose_default_is_shown_unless_it_may_be_secret(written: str, shown: str | None) -> None:
+def test_a_compose_default_is_named_unless_it_is_the_value(written: str, shown: str | None) -> None:
     top = Path.cwd()
     write_files(top, {**TOKEN, "compose.yaml": f"{SERVICE}    command: a {written}\n"})
     moved = MovedSecrets(str(top / ".env"), str(top), ["API_TOKEN"], [], "fw run")
@@ -242,7 +240,7 @@ def test_the_advice_has_the_profile_of_the_import(command: CommandLine) -> None:
     import_files(command, {".env.staging": f"OTHER_TOKEN={OTHER}\n"}, ".env.staging")
     write(command, {**APP, "run.sh": "docker run --env-file .env app"})
     said = import_files(command, TOKEN, ".env", "--profile", "staging")
-    assert "Start your app:      fw run --profile staging -- node app.js" in said
+    assert "Start your app: fw run --profile staging -- node app.js" in said
     assert "`fw run --profile staging --only API_TOKEN -- docker run -e API_TOKEN" in said
     assert run_env(command, "--profile", "staging", "--only", "API_TOKEN")["API_TOKEN"] == SECRET
 

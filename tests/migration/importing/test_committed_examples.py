@@ -100,7 +100,7 @@ def test_an_import_that_moves_nothing_names_it(command, options):
     commit_example(command)
     said = import_files(command, {".env": SAMPLE}, *options)
     assert "  DATABASE_URL\n" in said
-    assert "No secrets to move in .env yet." in said
+    assert "No secrets to move yet." in said
     (left,) = json.loads(command("import", "--json", *options).out)["left"]
     assert (left["variable"], left["why"]) == ("DATABASE_URL", "the same as the committed example")
 

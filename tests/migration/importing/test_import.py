@@ -60,7 +60,7 @@ def test_nothing_is_written_if_nothing_moves(command: CommandLine) -> None:
 
 
 def test_a_dry_run_changes_nothing(command: CommandLine) -> None:
-    assert "nothing was changed. A real run would end like this:\nMoved 1 secret." in import_files(
+    assert "nothing was changed. A real run would report:\nMoved 1 secret." in import_files(
         command, {".env": f"API_KEY={SECRET}\n"}, "--dry-run"
     )
     assert [path.name for path in command.directory.iterdir()] == [".env"]

@@ -85,7 +85,7 @@ def test_random_settings_are_named_and_the_advice_moves_one(command: CommandLine
     settings = f"PORT=1\nAPP_URL=https://d1x9k2m4p7q3z8w5v6b0.cloudfront.net\nLICENSE={UUID}\n"
     settings += "FACTORY=com.acme.DefaultAuthenticationProviderFactoryBean\n"
     said = import_files(command, {".env": f"API_KEY={SECRET}\n{settings}"})
-    assert ("warning: LICENSE in .env has a long or random value" in said, "APP_URL" in said, UUID in said) == (
+    assert ("warning: .env has a long or random value for LICENSE" in said, "APP_URL" in said, UUID in said) == (
         True,
         False,
         False,
@@ -166,14 +166,6 @@ def test_a_committed_secret_is_named_and_the_advice_moves_it(command: CommandLin
     assert (".env is committed with API_KEY;" in said, "Nothing was moved" in said) == (True, True)
     assert "rotate them" in import_files(command, {}, *said.split("`")[1].split()[2:])
     assert list(read_manifest(command)["secrets"]) == ["API_KEY"]
-
-
-@pytest.mark.external
-def test_a_new_table_in_a_committed_manifest_is_announced(command: CommandLine) -> None:
-    write(command, {"factorywager.toml": '[project]\nname = "shop"\n'})
-    commit(command, "factorywager.toml")
-    assert "gets a [dotenv] table" in import_files(command, DOTENV)
-    assert "[dotenv]" not in import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
 
 
 @pytest.mark.long

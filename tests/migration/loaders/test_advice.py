@@ -49,7 +49,7 @@ def test_a_default_for_a_secret(command: CommandLine) -> None:
     project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
     said = project.run_import(moved=MOVED)
     probe = make_compose_probe("compose.yaml")
-    assert f'default for API_TOKEN ("{project.read(probe, through_fw=False)["API_TOKEN"]}")' in said
+    assert ("default for API_TOKEN;" in said, project.read(probe, through_fw=False)["API_TOKEN"]) == (True, "changeme")
     (project.root / "compose.yaml").write_text(service + re.findall(r"write (\S+) there", said)[0])
     assert project.read(probe, through_fw=True) == MOVED
     words = probe.build_command(project.root, MOVED)

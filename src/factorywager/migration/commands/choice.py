@@ -21,6 +21,7 @@ from ..selection import (
     select_values,
 )
 from .labels import describe_kind
+from .selection_prompt import ask_which
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -162,28 +163,10 @@ def _find_declared_entries(session: Session, destination: MigrationDestination) 
     return {}
 
 
-def _ask(session: Session, offered: Sequence[SkippedValue], preselected: set[str]) -> set[str]:
+def _ask(session: Session, offered: Sequence[SkippedValue], preselected: set[str]) -> frozenset[str]:
     """Ask which of these values to migrate."""
-    note = session.output.note
-    first = {value.found.key: value for value in reversed(offered)}
-    keys = list(dict.fromkeys(value.found.key for value in offered))
-    width = len(str(len(keys)))
-    note("Found these variables (* = selected):")
-    for number, key in enumerate(keys, 1):
-        mark = "*" if key in preselected else " "
-        note(f"  {number:>{width}} {mark} {key}  ({describe_kind(first[key].secret_reason)})")
-    numbers = {str(number): key for number, key in enumerate(keys, 1)}
-    while True:
-        answer = session.prompts.line("Migrate which? Enter names or numbers, * for the selected, all or none", "*")
-        words = answer.replace(",", " ").split()
-        match words:
-            case ["*"]:
-                return preselected & set(keys)
-            case ["all"]:
-                return set(keys)
-            case ["none"]:
-                return set()
-        names = {word if word in first else numbers.get(word, word) for word in words}
-        if names and names <= set(keys):
-            return names
-        note("Unknown variable. Enter names or numbers from the list above.")
+    reasons: dict[str, str] = {}
+    for value in offered:
+        reasons.setdefault(value.found.key, describe_kind(value.secret_reason))
+    session.output.note("Found these variables (* = selected):")
+    return ask_which(session, "Migrate", reasons, preselected)

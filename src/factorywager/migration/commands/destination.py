@@ -73,7 +73,7 @@ def find_destination(
     if not session.has_named_service and (named_service := find_tool_service(sources)) is not None:
         return MigrationDestination(named_service, session.settings.service, cwd)
     folder = find_common_folder([source.path for source in sources if source.path is not None])
-    if folder is None and options.declare and (session.command == "import" or may_have_project(cwd)):
+    if folder is None and options.declare and (options.is_import or may_have_project(cwd)):
         folder = cwd  # piped values are for this project
     if folder is None:
         return MigrationDestination(session.service, session.service, cwd)

@@ -22,12 +22,11 @@ from ...model.shell import chain_commands
 from ...project.dotenv.loaders import NODE, PYTHON
 from ...project.location import is_within
 from ...project.start_hooks.checkouts import is_own_project
-from ...project.start_hooks.node_hook import has_shell_hook, is_node_hook_broken
+from ...project.start_hooks.node_hook import is_node_hook_broken
 from ...project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
 from ...project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
 from ..hook_fit import (
     describe_overwritten_options,
-    find_start_runtime,
     find_unloadable,
     list_app_folders,
     map_runtimes,
@@ -51,7 +50,6 @@ class HookOffer:
         self._project: Project | None = None
         self._fits_node = False
         self._environments: list[str] = []
-        self._is_every_loader_covered = False
 
     def examine_project(self, folder: str) -> None:
         """Find the hooks that would give this folder's programs their secrets."""
@@ -74,7 +72,6 @@ class HookOffer:
             self._project = project
             self._fits_node = fits_node
             self._environments = list(dict.fromkeys(usable))
-            self._is_every_loader_covered = None not in folders and usable == found and fits_node == (NODE in folders)
 
     @property
     def has_question(self) -> bool:
@@ -112,18 +109,6 @@ class HookOffer:
         commands = [format_python_command(self._project, each) for each in self._list_unhooked()]
         commands += ["fw integrate node"] if self._needs_node_hook() else []
         return chain_commands(*commands) if commands else None
-
-    def covers_command(self, command: str) -> bool:
-        """Whether a start command needs no `fw run`."""
-        if self._project is None or not self._is_every_loader_covered or self.format_command() is not None:
-            return False
-        runtime = find_start_runtime(command)
-        if runtime == NODE:
-            is_active = self._fits_node and has_shell_hook(self._session.parent_pid)
-            return is_active and not any(describe_overwritten_options(list_app_folders(self._project)))
-        if runtime == PYTHON and command.split()[1] == "run":  # uv and its like ignore an environment elsewhere
-            return any(is_within(environment, self._project.root) for environment in self._environments)
-        return runtime == PYTHON and bool(self._environments)
 
     def _needs_node_hook(self) -> bool:
         return self._fits_node and (not is_node_hook_on() or is_node_hook_broken())

@@ -34,7 +34,6 @@ from ...cli.intent import Intent
 from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
-from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
@@ -58,7 +57,8 @@ from ..mcp.configs import is_mcp_file
 from ..mcp.tokens import list_files_with_tokens
 from ..migrations import Migrator
 from . import migrate, ownership
-from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
+from .import_jobs import run_jobs
+from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve, reject_resolve_op
 from .import_recovery import recover_interrupted
 from .import_report import ImportReport
 
@@ -120,13 +120,12 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 
 def _import_other_formats(session: Session, options: Options) -> Result[Any]:
     """Import from a pipe, or from files that no dotenv loader reads."""
-    if options.resolve_op:
-        raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
+    reject_resolve_op(options)
     arguments = {name: getattr(options, name) for name in options._given if name != "yes"}
     if options.yes and not (options.only or options.all):
         arguments["secrets"] = True
     has_files = any(file != STDIN and os.path.isfile(file) for file in options.files)  # a pipe cannot be rewritten
-    session.options = migrate.Options(**arguments, replace=has_files, declare=True)
+    session.options = migrate.ImportOptions(**arguments, replace=has_files, declare=True)
     return migrate.run(session, session.options)
 
 
@@ -205,14 +204,8 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
 def _carry_out(
     session: Session, migrations: Migrator, context: ImportContext, batch: ImportBatch, report: ImportReport
 ) -> None:
-    jobs = list(zip(batch.jobs, report.job_progresses, strict=True))
-    if session.dry_run or len(jobs) > 1:  # no app is changed if another one cannot be
-        for job, job_progress in jobs:
-            session.run(migrations.check_writable(job, job_progress))
-    if jobs and not session.dry_run:
-        with line.make_step_progress(session.output) as progress:
-            for job, job_progress in jobs:
-                session.run(migrations.migrate(job, job_progress, progress=progress))
+    run_jobs(session, migrations, batch.jobs, report.job_progresses)
+    if batch.jobs and not session.dry_run:
         session.run(verify_batch(migrations, context, batch, report.job_progresses, report.warn))
         ownership.claim_services(each.target for each in batch.plans if each.moves)
     for plan in batch.plans:
@@ -236,8 +229,7 @@ def _import_encrypted(
             f"{plain[0]} is not encrypted, so it cannot be imported together with sops files",
             hint="import the encrypted files and the other files separately",
         )
-    if options.resolve_op:
-        raise ArgumentValueError("--resolve-op cannot be used with sops files", hint="remove --resolve-op")
+    reject_resolve_op(options)
     migrate.check_interrupted(session, {source.path or "" for source in sources}, services.journals)
     sources = decrypt_all(session, sources)
     _check_names(session, options, sources)
@@ -308,6 +300,5 @@ def _check_names(session: Session, options: Options, sources: Sequence[ValueFile
             f"variable not found in {files}: {', '.join(absent)}; nothing was imported",
             hint=f"did you mean {suggestion}?" if suggestion else "run `fw import --dry-run` to see the secrets",
         )
-    for name in dict.fromkeys(options.without):
-        if name not in known_names:
-            session.output.warning(f"excluded variable not found in {files}: {name}")
+    if unknown := set(options.without) - known_names:
+        session.output.warning(f"excluded variable not found in {files}: {', '.join(sorted(unknown))}")

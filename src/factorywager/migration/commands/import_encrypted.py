@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
-from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
 from ...model.paths import format_path, identify_path
@@ -20,6 +19,7 @@ from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted
 from ..importing.finding import find_app_folder, is_app, locate_file
 from ..importing.targets import find_project, find_target
 from ..transaction import MigrationProgress
+from .import_jobs import run_jobs
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_current_store, describe_manifests, describe_replaced, format_run, format_summary
 from .migrated_document import build_migration_document, describe_step
@@ -74,12 +74,8 @@ def import_encrypted(
     job_progresses = [MigrationProgress() for _ in jobs]
     failure = None
     try:
-        for job, job_progress in zip(jobs, job_progresses, strict=True):
-            session.run(migrations.check_writable(job, job_progress))
+        run_jobs(session, migrations, jobs, job_progresses)
         if not session.dry_run:
-            with line.make_step_progress(session.output) as progress:
-                for job, job_progress in zip(jobs, job_progresses, strict=True):
-                    session.run(migrations.migrate(job, job_progress, progress=progress))
             try:
                 session.run(check_encrypted(session.operations, plan, session.output.warning))
             except FactoryWagerError as error:

@@ -12,7 +12,6 @@ from ...cli.output import adapt_program_name
 from ...cli.program_path import locate_program
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
-from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model.paths import identify_path
@@ -20,7 +19,7 @@ from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
 from ...system.git import read_committed_file
-from ..importing.cautions import join_names
+from ..importing.cautions import describe_tracked, join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
 from ..mcp.names import choose_mcp_service
@@ -29,7 +28,8 @@ from ..mcp.tokens import McpToken, find_tokens
 from ..migrations import Migrator
 from ..transaction import MigrationProgress
 from . import migrate
-from .import_prompts import confirm_overwriting, confirm_step
+from .import_jobs import run_jobs
+from .import_prompts import confirm_overwriting, confirm_step, reject_resolve_op
 from .import_report import ImportOptions, describe_current_store, format_summary
 from .migrated_document import build_migration_document, describe_step
 
@@ -42,8 +42,7 @@ _EXCLUDED: Final = "excluded by --only or --except"
 
 def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Result[Any]:
     """Move the tokens of each file, one migration for each.  All get a dry run before any file changes."""
-    if options.resolve_op:
-        raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
+    reject_resolve_op(options)
     files = _read_files(session, options.files)
     found = [find_tokens(config, None if options.all else options.only) for config, _ in files]
     _check_names(session, options, [token for tokens in found for token in tokens])
@@ -74,11 +73,7 @@ def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Re
         jobs = [plan.job for plan in active if plan.job is not None]
         force = options.force or confirm_overwriting(session, migrations, jobs, may_ask=may_ask)
         try:
-            for job, job_progress in zip(jobs, job_progresses, strict=True):
-                session.run(migrations.check_writable(job._replace(force=force), job_progress))
-            with line.make_step_progress(session.output) as progress:
-                for job, job_progress in () if session.dry_run else zip(jobs, job_progresses, strict=True):
-                    session.run(migrations.migrate(job._replace(force=force), job_progress, progress=progress))
+            run_jobs(session, migrations, [job._replace(force=force) for job in jobs], job_progresses)
         except BaseException as error:  # Ctrl-C too: the report must say what was written
             if all(job_progress.plan is None for job_progress in job_progresses):
                 raise
@@ -143,17 +138,13 @@ def _print_findings(session: Session, plan: McpPlan) -> None:
     committed = session.run(read_committed_file(file, Deadline(session.options.timeout))) if plan.moved else None
     if committed is not None:
         is_leaked = any(token.reason and token.value.encode() in committed for token in plan.moved)
-        suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
-        output.warning(
-            f"{file} is tracked by git: once you commit this change, your teammates will need fw too{suffix}"
-        )
+        output.warning(describe_tracked(file, is_leaked=is_leaked))
 
 
 def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPlan]) -> Iterator[str]:
     left = sum(len(plan.skipped) for plan in plans)
     if not done:
-        named = join_names(plan.config.given_path for plan in plans)
-        yield "Nothing was moved." if left else f"No secrets to move in {named}. Nothing was changed."
+        yield "Nothing was moved." if left else "No secrets to move. Nothing was changed."
         return
     files = [plan.config.given_path for plan in done]
     secrets = format_count(sum(len(plan.moved) for plan in done), "secret")

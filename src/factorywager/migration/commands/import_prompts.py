@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...cli.output import write_stderr
 from ...cli.secrets.reference_warnings import warn_of_shared_entries
+from ...errors import ArgumentValueError
 from ...model import Ref
 from ...model.ref import escape_text
 from ..importing.cautions import join_names
@@ -13,6 +14,7 @@ from ..transaction import describe_conflicts
 from .import_report import describe_current_store
 from .labels import describe_kind
 from .old_values import label_step, warn_of_old_values
+from .selection_prompt import ask_which
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from ..importing.onepassword import OpValue
     from ..migrations import MigrationJob, Migrator
     from ..plan import MigrationStep
+    from .import_report import ImportOptions
 
 
 def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
@@ -39,28 +42,19 @@ def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
     if answer != "choose":
         return None if answer == "yes" else frozenset()
     others = {each.name: _describe_skipped(each) for plan in batch.plans for each in plan.skipped if not each.must_stay}
-    return _choose(session, proposed, others)
+    return ask_which(session, "Move", {**proposed, **others, **proposed}, proposed)  # the proposed ones come first
 
 
 def _describe_skipped(candidate: ImportCandidate) -> str:
     return f"same as in {candidate.example}" if candidate.is_public_sample else describe_kind(candidate.secret_reason)
 
 
-def _choose(session: Session, proposed: dict[str, str], others: dict[str, str]) -> frozenset[str]:
-    reasons = proposed | {name: reason for name, reason in others.items() if name not in proposed}
-    numbers = {str(number): name for number, name in enumerate(reasons, 1)}
-    for number, name in numbers.items():
-        mark = "*" if name in proposed else " "
-        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({reasons[name]})")
-    while True:
-        words = session.prompts.line("Move which? Enter names or numbers, * for the marked ones, all or none", "*")
-        groups = {"*": list(proposed), "all": list(reasons), "none": []}
-        names = {
-            name for word in words.replace(",", " ").split() for name in groups.get(word, [numbers.get(word, word)])
-        }
-        if names <= reasons.keys():
-            return frozenset(names)
-        session.output.note("Unknown variable. Enter names or numbers from the list above.")
+def reject_resolve_op(options: ImportOptions) -> None:
+    """For a source in which `import` does not look for 1Password references."""
+    if options.resolve_op:
+        raise ArgumentValueError(
+            "--resolve-op can be used only with plaintext dotenv files", hint="remove --resolve-op"
+        )
 
 
 def confirm_step(session: Session, question: str) -> bool:

@@ -21,7 +21,6 @@ from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.modes import is_loaded_in
-from ...system.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import COMMITTED_SKIP_REASON, ImportCandidate
@@ -39,7 +38,7 @@ from ..start_command import find_start_command
 from ..transaction import MigrationProgress
 from ..unparsed import find_unparsed_secrets
 from .hook_offer import HookOffer
-from .labels import describe_skip
+from .labels import DRY_RUN_HEADING, describe_skip
 from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
@@ -51,7 +50,6 @@ if TYPE_CHECKING:
     from ..migrations import MigrationJob
     from .documents import Migrated
 
-_DRY_RUN_HEADING: Final = "Dry run: nothing was changed. A real run would end like this:"
 _MAX_FILES: Final = 8  # files in a hint
 _DEPLOYED_MODES: Final = {"production", "staging", "preview"}
 _EXPLANATIONS: Final = {
@@ -115,7 +113,6 @@ class ImportReport:
         ]
         self._left = [each for each in left if each.file.is_selected and each.found.value]
         encrypted = (each.file.display_path for each in self._left if each.skip_reason == DOTENVX_ENCRYPTED)
-        self._offer = HookOffer(session)
         self._dotenvx_files = list(dict.fromkeys(encrypted))
         self._unmovable = [each for each in self._left if self._is_unmovable(each)]
 
@@ -134,7 +131,7 @@ class ImportReport:
             self._session.output.note(f"  {join_names(each.name for each in self._waiting)}")
         for text in self._describe_samples():
             self._session.output.note(text)
-        for text in (*self._describe_leftovers(), *self._describe_new_tables()):
+        for text in self._describe_leftovers():
             self._session.output.warning(text)
         self.print_cautions()
 
@@ -184,27 +181,27 @@ class ImportReport:
     def _describe_import(self, *, may_ask: bool) -> list[str]:
         """Return the lines to end with. If a question about a start hook comes between, print those before it."""
         session = self._session
-        if not (session.dry_run or session.options.json):
-            self._offer.examine_project(self.batch.root.folder)
         undo = f"fw import --undo{session.store_option}"
         is_first = may_ask or any(plan.table.files and not plan.target.dotenv_table.files for plan in self.batch.plans)
         if not is_first:
-            self._offer.warn_of_scripts()
             *summary, last = [*self._summarize("")] or ["Updated factorywager.toml."]
             summary.append(f"{last} To undo: {undo}")
             starts = [f"Start your app: {command}" for profile, command in self._list_starts() if profile]
             return [*summary, *starts, *self._describe_other_files(), *self._describe_deployment()]
+        offer = HookOffer(session)
+        if not (session.dry_run or session.options.json):
+            offer.examine_project(self.batch.root.folder)
         is_checked = not (self.warnings or session.dry_run)
         summary = list(self._summarize(" and checked that your app gets the same values" if is_checked else ""))
         summary += describe_manifests(self.batch.manifests.values())
         offers = []
-        if may_ask and not self._unmovable and self._offer.has_question:
+        if may_ask and not self._unmovable and offer.has_question:
             session.output.write_line(_join_lines(summary))
             summary = []
-            self._offer.ask_user()
-        elif integrate := self._offer.format_command():
+            offer.ask_user()
+        elif integrate := offer.format_command():
             offers.append(("To skip the prefix", integrate))
-        self._offer.warn_of_scripts()
+        offer.warn_of_scripts()
         runs = [("Start your app", command) for _, command in self._list_starts()]
         steps = [*self._list_blanks(), *self._list_more_files(), *runs, *offers, ("Undo (for 30 days)", undo)]
         return [*summary, "", *self._describe_other_files(), *map(_format_step, steps), *self._describe_deployment()]
@@ -265,18 +262,6 @@ class ImportReport:
             ]
             yield from describe_copied_secrets(secrets, layout)
 
-    def _describe_new_tables(self) -> Iterator[str]:
-        """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""
-        for plan in self.batch.plans:
-            target, deadline = plan.target, Deadline(self._session.options.timeout)
-            is_new = plan.moves and target.manifest_file is not None and "dotenv" not in target.manifest_tables
-            change = self.batch.manifests.get(target.folder) if is_new else None
-            if change is not None and self._session.run(read_committed_file(change.path, deadline)) is not None:
-                yield (
-                    f"{format_path(change.path)} gets a [dotenv] table, which fw rejects before release 1.4.0; "
-                    f"ask your teammates to upgrade before you commit it"
-                )
-
     def _is_unmovable(self, candidate: ImportCandidate) -> bool:
         """Whether a value stays that the user expects to move."""
         if candidate.skip_reason == COMMITTED_SKIP_REASON:
@@ -295,8 +280,7 @@ class ImportReport:
         if updated:
             yield f"Updated the lines for {join_names(updated)} so that your dotenv loader finds their values."
         if self._waiting:
-            files = join_names(each.file.display_path for each in self._waiting)
-            yield f"No secrets to move in {files} yet. The project is now set up."
+            yield "No secrets to move yet. The project is now set up."
         yield from self._describe_settings()
         if self._moved:
             yield f"Moved {format_count(len(self._moved), 'secret')}{checked}."
@@ -352,8 +336,6 @@ class ImportReport:
         if not where and folder != os.curdir:
             start = find_start_command(identify_path(os.curdir))
         run = add_profile_option(format_run(self._session, apps), profile)
-        if start is not None and run == "fw run" and self._offer.covers_command(start):
-            return chain_commands(start, directory=where)
         return chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
 
     def _describe_deployment(self) -> Iterator[str]:
@@ -409,7 +391,7 @@ def _join_lines(lines: Iterable[str]) -> str:
 def format_summary(session: Session, lines: Iterable[str]) -> str | None:
     """The text that an import ends with. A dry run shows the same text, under a heading."""
     text = _join_lines(lines)
-    return f"{_DRY_RUN_HEADING}\n{text}" if text and session.dry_run else text or None
+    return f"{DRY_RUN_HEADING}\n{text}" if text and session.dry_run else text or None
 
 
 def _format_step(step: tuple[str, str]) -> str:

@@ -36,6 +36,7 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model import Ref, standard_names
 from ...model.paths import get_current_directory
+from ...model.plurals import join_first
 from ...model.ref import validate_name
 from ...model.settings import DEFAULT_SERVICE
 from ...project import value_files
@@ -54,7 +55,7 @@ from .declare import mark_undeclarable, plan_manifest, write_initial_manifest
 from .destination import MigrationDestination, find_destination
 from .ownership import check_journals, check_service
 from .readers import offer_credential_helpers, warn_of_readers
-from .report import MigrateReport, format_name_list
+from .report import MigrateReport
 from .runs import (
     ask_for_migration,
     build_forget_result,
@@ -102,6 +103,7 @@ def _parse_mapping(text: str) -> tuple[str, str]:
 
 
 class Options(DryRunOptions):
+    COMMAND = "secret migrate"
     EXCLUSIVE = (
         ("keep", "blank", "replace"),
         ("resume", "undo", "forget", "list"),
@@ -174,8 +176,18 @@ class Options(DryRunOptions):
             return FileTreatment.BLANK
         return FileTreatment.REPLACE if self.replace else FileTreatment.KEEP
 
+    @property
+    def is_import(self) -> bool:
+        return isinstance(self, ImportOptions)
+
     def get_intent(self) -> Intent:
         return Intent(checks_itself=True, is_import=True)
+
+
+class ImportOptions(Options):
+    """The options with which `import` runs this command, for a pipe or a file in another format."""
+
+    COMMAND = "import"
 
 
 COMPLETERS = {"only": lambda **_: list[str]()}  # keys in the files, not names of secrets
@@ -244,7 +256,9 @@ def _migrate(
         )
     chosen = choice.chosen
     filenames = None if options.from_env else options.files or (".env",)
-    report = MigrateReport(session, filenames, options.treatment, choice, dry_run=options.dry_run)
+    report = MigrateReport(
+        session, filenames, options.treatment, choice, dry_run=options.dry_run, command=options.COMMAND
+    )
     other = session.store_override
     provider = None if "://" in (other or "") else other  # a reference cannot hold a store address
     if not chosen:
@@ -287,7 +301,7 @@ def _migrate(
 
 def _check_delivery(session: Session, options: Options, destination: MigrationDestination, *, is_piped: bool) -> None:
     """Warn if the app does not get the entries that were written for it from a pipe, or by `import`."""
-    if not (session.command == "import" or (options.declare and is_piped)):
+    if not (options.is_import or (options.declare and is_piped)):
         return
     from ...cli.secrets.after_change import check_entries
 
@@ -319,7 +333,7 @@ def _would_overwrite(
     foreign = find_entries_of_other_folders(plan, session.run(migrations.list_journals())) if plan.conflicts else []
     if foreign:
         session.output.warning(
-            f"{choice.service} already has a different value for {format_name_list(foreign)}, "
+            f"{choice.service} already has a different value for {join_first(foreign)}, "
             f"so this folder uses its own service, {fallback.service} "
             f"(to overwrite instead, add `--service {choice.service} --force`)"
         )
@@ -338,13 +352,10 @@ def _confirm_overwriting(session: Session, options: Options, migrations: Migrato
         warn_of_old_values(session, {job.service: [step for step in plan.steps if step.state == "conflict"]})
         paths = {value.source.path or "" for value in job.chosen}
         warn_of_shared_entries(session, [Ref(job.service, name) for name in conflicts], paths)
-    if not conflicts or not session.can_prompt_at_terminal or options.dry_run or options.json:
-        return job
-    message = (
-        f"{'A different value is' if len(conflicts) == 1 else 'Different values are'} already stored for "
-        f"{', '.join(conflicts)}"
-    )
-    return job._replace(force=session.prompts.confirm(f"{message}. Overwrite?"))
+        if session.can_prompt_at_terminal and not (options.dry_run or options.json):
+            question = f"A different value is already stored for {', '.join(conflicts)}. Overwrite?"
+            return job._replace(force=session.prompts.confirm(question))
+    return job
 
 
 def _plan_service_record(session: Session, destination: MigrationDestination) -> list[ManifestChange]:
@@ -447,7 +458,7 @@ def _read_sources(session: Session, options: Options) -> list[ValueFile]:
         for number, file in enumerate(options.files or (".env",)):
             password = partial(read_password, session)
             source = session.run(value_files.read_value_file(file, options.format, deadline, password, options.column))
-            if session.command == "import" and source.path is None and not source.raw.strip():
+            if options.is_import and source.path is None and not source.raw.strip():
                 raise NotFoundError(f"{source.given_path} is empty", hint="check the command that writes to it")
             found.setdefault(
                 source.path or str(number), _decrypt(session, options, source) if source.is_encrypted else source

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from ...project.migrated.file_records import FileTreatment
 
@@ -57,84 +57,19 @@ def offer_credential_helpers(session: Session, sources: list[ValueFile]) -> list
     return remaining
 
 
-class _ReaderWarnings(NamedTuple):
-    """The warnings for one format: what its readers do with a reference, and with an empty value."""
-
-    reference: str
-    blank: str | None = None
-
-
-_LOGIN: Final = "log in again, or use --keep"
-_WARNINGS: Final = {
-    "git-credentials": _ReaderWarnings(
-        "git will send the reference as the password, and delete the line when the server rejects it",
-        "git will send an empty password, and delete the line when the server rejects it",
-    ),
-    "netrc": _ReaderWarnings(
-        "curl, git and other tools that read .netrc will send the reference as the password",
-        "curl, git and other tools that read .netrc will send an empty password",
-    ),
-    "docker": _ReaderWarnings(
-        f"docker will send the reference as the password ({_LOGIN})", f"docker will find no password ({_LOGIN})"
-    ),
-    "npmrc": _ReaderWarnings("npm will send the reference as the token", "npm will find no token"),
-    "pypirc": _ReaderWarnings("twine will send the reference as the password", "twine will prompt for the password"),
-    "aws": _ReaderWarnings(
-        "AWS tools will use the reference as the key, so requests will fail", "AWS tools will find no key"
-    ),
-    "pgpass": _ReaderWarnings(
-        "psql and other clients will send the reference as the password", "psql and other clients will find no password"
-    ),
-    "pg-service": _ReaderWarnings(
-        "psql and other clients will send the reference as the password", "psql and other clients will find no password"
-    ),
-    "mysql": _ReaderWarnings(
-        "MySQL clients will send the reference as the password", "MySQL clients will send no password"
-    ),
-    "kube": _ReaderWarnings(
-        "kubectl cannot resolve references, so authentication will fail", "kubectl will find no credentials"
-    ),
-    "cargo": _ReaderWarnings("cargo will send the reference as the token", "cargo will find no token"),
-    "gh": _ReaderWarnings("gh will send the reference as the token", f"gh will find no token ({_LOGIN})"),
-    "bundler": _ReaderWarnings(
-        "Bundler will send the reference as the credentials", "Bundler will find no credentials"
-    ),
-    "keyring": _ReaderWarnings(
-        "python-keyring will return the reference as the password, unless you set "
-        "PYTHON_KEYRING_BACKEND=factorywager.contrib.keyring.Keyring",
-        "python-keyring will return an empty password",
-    ),
-    "pip": _ReaderWarnings("pip will use the reference as the URL or password", "pip will find no index URL"),
-    "dotenv": _ReaderWarnings(
-        "without `fw run`, docker compose, Node, Bun and python-dotenv will read the reference as the value",
-    ),
-    "shell": _ReaderWarnings(
-        "commands will get the reference as the value unless you start them with `fw run`; to look the secret up in "
-        'the script, write NAME="$(fw get SECRET)"',
-        "commands started from this shell will get an empty value",
-    ),
-    "fish": _ReaderWarnings(
-        "commands will get the reference as the value unless you start them with `fw run`",
-        "commands started from this shell will get an empty value",
-    ),
-}
-_DEFAULT_WARNINGS: Final = _ReaderWarnings("tools that read this file will get the reference instead of the value")
-
-
 def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: FileTreatment) -> None:
-    """Warn how the programs that read these files will react, before the files are changed."""
-    if treatment is FileTreatment.KEEP:
+    """Warn that the programs that read these files will take a reference for the value, before they are changed."""
+    if treatment is not FileTreatment.REPLACE:
         return
     for source in sources:
         if source.format is not None and source.path is not None:
-            readers = _WARNINGS.get(source.format.name, _DEFAULT_WARNINGS)
-            message = readers.reference if treatment is FileTreatment.REPLACE else readers.blank
-            if message is not None:
-                tool = find_helper_tool(source)
-                suggestion = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
-                output.warning(f"{source.given_path}: {message}{suggestion}")
-            if source.format.name == "shell" and treatment is FileTreatment.REPLACE:
-                _warn_of_direct_readers(output, source.path, source.given_path or "")
+            problem = "will get the reference instead of the value"
+            if tool := find_helper_tool(source):
+                output.warning(f"{source.given_path}: {tool} {problem}; run `fw integrate {tool}` to use the store")
+            else:
+                output.warning(f"{source.given_path}: a program that reads this file itself {problem}")
+            if source.format.name == "shell":
+                _warn_of_direct_readers(output, source.path, str(source.given_path))
 
 
 def _warn_of_direct_readers(output: Output, path: str, filename: str) -> None:

@@ -13,13 +13,13 @@ from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
 from ...formats.document import DUPLICATES_STAY_REMARK
 from ...model.paths import get_current_directory
-from ...model.plurals import join_first
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
 from ...project.migrated.file_records import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file
+from ..importing.cautions import join_names
 from ..runs import belongs_to_folder
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
@@ -31,6 +31,7 @@ from .starts import StartAdvice
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.migrated.file_records import FileRecord
+    from ...project.value_files import ValueFile
     from ...records.journal import Journal
     from ..plan import MigrationPlan, MigrationStep
     from ..selection import SkippedValue
@@ -40,7 +41,6 @@ if TYPE_CHECKING:
 _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}
 
 _UNREPORTED_SKIP_REASONS: Final = ("configuration", "empty", "not taken", "--except")
-_ALREADY_REFERENCE_PHRASES: Final = ("is already a reference", "are already references")
 
 
 class MigrateReport:
@@ -49,6 +49,7 @@ class MigrateReport:
     Args:
         given: the files as the user named them; ``None`` for the environment.
         choice: the values to migrate, and those that are skipped.
+        command: the one that the user has run, which can undo it too.
 
     Attributes:
         progress: the changes so far; the migration fills it.
@@ -63,7 +64,9 @@ class MigrateReport:
         choice: MigrateChoice,
         *,
         dry_run: bool,
+        command: str,
     ) -> None:
+        self._command = command
         self._session = session
         self._given = given
         self._treatment = treatment
@@ -83,11 +86,11 @@ class MigrateReport:
             for remark in step.found.remarks:
                 keys_by_remark.setdefault(remark, []).append(f"{step.found.key}{line}")
         for remark, keys in keys_by_remark.items():
-            output.warning(f"{format_name_list(keys)}: {remark}")
+            output.warning(f"{join_names(keys)}: {remark}")
         for state, reason in (("empty", "empty"), ("reference", "already a reference")):
-            skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
+            skipped = [step.found.key for step in plan.steps if step.state == state]
             if skipped:
-                output.note(f"Skipped {format_name_list(skipped)}: {reason}.")
+                output.note(f"Skipped {join_names(skipped)}: {reason}.")
         for note in self._describe_skipped():
             output.note(note)
         if not self._choice.is_confirmed:
@@ -98,19 +101,11 @@ class MigrateReport:
         steps = () if self.progress.plan is None else self.progress.plan.steps
         notes: list[str] = []
         if not steps:
-            notes = [
-                *(
-                    [f"{_format_names_with(self._choice.references, *_ALREADY_REFERENCE_PHRASES)}."]
-                    if self._choice.references
-                    else []
-                ),
-                *self._describe_skipped(),
-                self._describe_no_migration(),
-                *(
-                    f"To move the secrets in {file}, run `fw import {quote_argument(file)}`."
-                    for file in self.other_files
-                ),
-            ]
+            if self._choice.references:
+                notes.append(f"Skipped {join_names(self._choice.references)}: already a reference.")
+            notes += self._describe_skipped()
+            notes.append("Nothing was migrated." if self._find_exit_status() else "Nothing to migrate.")
+            notes += self._suggest_other_files()
         elif failure is None and not self._dry_run:
             notes = list(self._list_final_notes())
         table = self._build_table(steps) if steps else None
@@ -127,11 +122,9 @@ class MigrateReport:
     def _describe_skipped(self) -> Iterator[str]:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""
         choice = self._choice
-        secrets = list(dict.fromkeys(skipped.found.key for skipped in self._left if _is_selectable(skipped)))
+        secrets = [skipped.found.key for skipped in self._left if _is_selectable(skipped)]
         if secrets and choice.is_explicit:
-            advice = " Use --secrets to migrate every detected secret." if self._given is None else ""
-            phrases = ("looks like a secret but was", "look like secrets but were")
-            yield f"{_format_names_with(secrets, *phrases)} not selected.{advice}"
+            yield f"Not selected, but probably secret: {join_names(secrets)}"
         keys_by_reason: dict[str, list[str]] = {}
         migrated = {skipped.found.key for skipped in choice.chosen}  # `warn` has reported these
         for skipped in self._left:
@@ -145,22 +138,15 @@ class MigrateReport:
                 or skipped.found.key in choice.named
             ):
                 keys_by_reason.setdefault(skipped.skip_reason, []).append(skipped.found.key)
-        plain = list(
-            dict.fromkeys(skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration")
-        )
+        plain = [skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration"]
         if plain and not (choice.is_explicit or choice.is_confirmed):
-            yield f"Skipped {format_name_list(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
+            yield f"Skipped {join_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
         for reason, keys in keys_by_reason.items():
-            yield f"Skipped {format_name_list(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
+            yield f"Skipped {join_names(keys)}: {describe_skip(reason)}."
 
-    def _describe_no_migration(self) -> str:
-        if self._find_exit_status():
-            return "Nothing was migrated."
-        if self._choice.references and not any(
-            skipped.secret_reason or skipped.skip_reason == DUPLICATES_STAY_REMARK for skipped in self._left
-        ):
-            return "Nothing to migrate: every secret is already a reference."
-        return "Nothing to migrate."
+    def _suggest_other_files(self) -> Iterator[str]:
+        for file in self.other_files:
+            yield f"To move the secrets in {file}, run `fw import {quote_argument(file)}`."
 
     def _find_exit_status(self) -> int:
         """`EXIT_FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
@@ -175,62 +161,53 @@ class MigrateReport:
     def _list_final_notes(self) -> Iterator[str]:
         """Notes on the new state of the files, on the programs that read them, and on undoing."""
         plan, journal = self.progress.plan, self.progress.journal
-        if plan is not None and plan.moves:
-            if self._given is None:
-                yield (
-                    "The values are still in your environment. "
-                    "Remove them from where they are set, such as your shell profile."
-                )
-            for source in self._sources:
-                encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
-                if source.path is not None and source.path not in self.progress.changed and not encrypted:
-                    deletion = "Delete those lines once your tools read from the store."
-                    advice = (
-                        deletion
-                        if any(found.slots for found in source.values)
-                        else "Anyone who can read the file can see them."
-                    )
-                    yield f"{source.given_path} still contains the values in plaintext. {advice}"
-            changed = [source.given_path or "" for source in self._sources if source.path in self.progress.changed]
-            if changed:
-                yield from self._describe_change(plan, ", ".join(changed))
+        assert plan is not None  # there are steps
+        if plan.moves:
+            yield from self._describe_originals()
+            yield from self._describe_change()
             yield from self._describe_git_history(plan)
-            for start_advice in self._start_advice:
-                yield from start_advice.notes()
-            if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
-                yield (f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE.")
-            named = (
-                plan is not None and plan.provider and plan.rewrites and not may_have_project(get_current_directory())
-            )
-            if self._session.store_override is not None and not named:  # a manifest names no store
-                yield (
-                    f"To use these secrets, pass `--store {self._session.store_override}` or set FACTORYWAGER_STORE."
-                )
-        if self.other_files:
-            yield f"Found more secrets in {', '.join(self.other_files)}. To move them, run `fw import FILE`."
-        if plan is not None and not plan.moves:
-            yield "Nothing was changed: every value is empty or already a reference."
-        if journal is None and not self.progress.stored and plan is not None and plan.moves and self._given is not None:
-            yield "Nothing was changed: every value is already in the store."
+            yield from self._describe_use(plan)
+        yield from self._suggest_other_files()
         if journal is not None:
             until = time.strftime("%Y-%m-%d", time.localtime(journal.undo_until))
-            forget = "" if self._session.command == "import" else " (--forget deletes the backup)"
-            yield f"Undo until {until} with `{self._format_undo_command(journal)}`{forget}."
+            yield f"Undo until {until} with `{self._format_undo_command(journal)}`."
+        elif not self.progress.stored:
+            yield "Nothing was changed."
+
+    def _describe_originals(self) -> Iterator[str]:
+        """Name the places that still have the values."""
+        if self._given is None:
+            yield "The values are still in your environment. Remove them from where they are set."
+        for source in self._sources:
+            encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
+            if source.path is not None and source.path not in self.progress.changed and not encrypted:
+                yield f"{source.given_path} still contains the values in plaintext."
+
+    def _describe_use(self, plan: MigrationPlan) -> Iterator[str]:
+        """Notes on what else it takes to get the values."""
+        for start_advice in self._start_advice:
+            yield from start_advice.notes()
+        if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
+            yield f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE."
+        named = plan.provider and plan.rewrites and not may_have_project(get_current_directory())
+        if self._session.store_override is not None and not named:  # a manifest names no store
+            yield f"To use these secrets, pass `--store {self._session.store_override}` or set FACTORYWAGER_STORE."
 
     def _describe_git_history(self, plan: MigrationPlan) -> Iterator[str]:
         """A note on changed files that the last commit has with one of these values."""
-        found = []
-        for source in self._sources:
-            if source.path is not None and source.path in self.progress.changed:
-                committed = self._session.run(read_committed_file(source.path, Deadline(self._session.options.timeout)))
-                values = (step.found.value for step in plan.moves.values() if step.source is source)
-                if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
-                    found.append(source.given_path or "")
-        if found:
-            yield (
-                f"The values are still in the git history of {', '.join(found)}. "
-                "Run `fw scan` to see which ones to rotate."
+        for source in self._list_changed():
+            committed = self._session.run(
+                read_committed_file(str(source.path), Deadline(self._session.options.timeout))
             )
+            values = (step.found.value for step in plan.moves.values() if step.source is source)
+            if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
+                yield (
+                    f"The values are still in the git history of {source.given_path}. "
+                    "Run `fw scan` to see which ones to rotate."
+                )
+
+    def _list_changed(self) -> list[ValueFile]:
+        return [source for source in self._sources if source.path in self.progress.changed]
 
     def _own_services(self) -> Sequence[str]:
         """The services in which commands look for entries from here; the manifest may have changed."""
@@ -240,22 +217,23 @@ class MigrateReport:
         services = list_current_services(lambda: current.load_project(session, session.settings.profiles))
         return services or (session.settings.service,)
 
-    def _describe_change(self, plan: MigrationPlan, files: str) -> tuple[str, str]:
+    def _describe_change(self) -> Iterator[str]:
         """What happened to the changed files, and how to get the values now."""
+        files = ", ".join(str(source.given_path) for source in self._list_changed())
+        if not files:
+            return
         if self._treatment is FileTreatment.BLANK:
-            return f"Removed the values from {files}.", self._advise_on_blanks()
-        references = "references (fw://…)" if plan.files_with_references else "commented-out references"
-        return f"Replaced the secrets in {files} with {references}.", self._advise_on_references()
+            yield f"Removed the values from {files}."
+            yield from self._advise_on_blanks()
+        else:
+            yield f"Replaced the secrets in {files} with references (fw://…)."
+            yield self._advise_on_references()
 
     @cached_property
     def _start_advice(self) -> Sequence[StartAdvice]:
         """The ways to start the programs that read the changed files of variables."""
         plan = self.progress.plan
-        changed = [
-            source
-            for source in self._sources
-            if source.format is not None and source.format.name == "dotenv" and source.path in self.progress.changed
-        ]
+        changed = [source for source in self._list_changed() if source.format and source.format.name == "dotenv"]
         return [StartAdvice.for_file(self._session, source, plan) for source in changed if plan is not None]
 
     def _advise_on_references(self) -> str:
@@ -266,23 +244,16 @@ class MigrateReport:
             return "Open a new shell, then start your app with `fw run -- COMMAND`."
         return "Only `fw get` and HybridConfig resolve these references."
 
-    def _advise_on_blanks(self) -> str:
+    def _advise_on_blanks(self) -> Iterator[str]:
         """The command that reads the store in the place of an empty value, as a sentence."""
-        if not self._start_advice:
-            return "Tools that used them must now read from the store."
-        first = self._start_advice[0]
-        return (
-            first.describe_command()
-            if first.has_project
-            else f"Run `fw project init` first. {first.describe_command()}"
-        )
+        for first in self._start_advice[:1]:
+            yield ("" if first.has_project else "Run `fw project init` first. ") + first.describe_command()
 
     def _format_undo_command(self, journal: Journal[FileRecord]) -> str:
         """The command that undoes a migration from the current folder."""
-        is_here = belongs_to_folder(journal, get_current_directory())
-        words = ["fw import --undo" if self._session.command == "import" and is_here else "fw secret migrate --undo"]
-        if not is_here:
-            words.append(f"--run {journal.identity[-8:]}")
+        words = [f"fw {self._command} --undo"]
+        if not belongs_to_folder(journal, get_current_directory()):
+            words = [f"fw secret migrate --undo --run {journal.identity[-8:]}"]
         if not any(file.path for file in journal.items):
             words.append("--force")  # the values may no longer be where they came from
         if self._session.options.store is not None:
@@ -345,12 +316,3 @@ def _describe_step_kind(step: MigrationStep) -> str:
     if step.state in ("empty", "reference"):
         return "-"
     return describe_kind(find_secret_reason(step.source, step.found))
-
-
-def format_name_list(keys: Sequence[str]) -> str:
-    """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
-    return join_first(keys)
-
-
-def _format_names_with(keys: Sequence[str], singular: str, plural: str) -> str:
-    return f"{format_name_list(keys)} {singular if len(keys) == 1 else plural}"

@@ -15,6 +15,7 @@ from ..checkout import find_checkout
 from ..leftover_drafts import list_remaining_drafts
 from ..moves import find_relocated_migrations, select_project_journals
 from ..runs import MigrationSelector
+from .labels import DRY_RUN_HEADING
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -90,17 +91,10 @@ def build_undo_result(
         "files": [file.given for file in journal.items],
         "undone": [item._asdict() for item in undone],
     }
+    files = ", ".join(file.title for file in journal.items)
     began = format_iso_seconds(journal.begun)
-    notes = [f"{'Would undo' if dry_run else 'Undid'} migration {format_short_id(journal)} from {began}."]
-    if resumed:
-        count = sum(len(file.entries) for file in journal.items)
-        values = format_count(count, "value")
-        files = ", ".join(file.title for file in journal.items)
-        notes = [
-            f"Would resume migration {format_short_id(journal)} of {files} ({values})."
-            if dry_run
-            else f"Finished migration {format_short_id(journal)} of {files} ({values} stored)."
-        ]
+    notes = [DRY_RUN_HEADING] if dry_run else []
+    notes.append(f"{'Finished' if resumed else 'Undid'} migration {format_short_id(journal)} of {files} from {began}.")
     notes += [_explain_kept(item) for item in undone if item.reason is not None]
     if journal.items[0].moved and any(item.what == "entry" and item.outcome == "removed" for item in undone):
         notes.append("Other checkouts of this project share these secrets and lose access to them too.")
@@ -126,9 +120,8 @@ def build_forget_result(session: Session, journals: Sequence[Journal[FileRecord]
         "forgotten": count,
         "runs": [journal.identity for journal in journals],
     }
-    backups = "backup of 1 migration" if count == 1 else f"backups of {count} migrations"
-    pronoun = "It" if count == 1 else "They"
-    note = f"Would delete the {backups}." if dry_run else f"Deleted the {backups}. {pronoun} can no longer be undone."
+    backups = f"the backup of {format_count(count, 'migration')}"
+    note = f"Would delete {backups}." if dry_run else f"Deleted {backups}, which can no longer be undone."
     return Result(
         lambda: cast("Forgotten", document),
         table=_build_table(journals) if journals and dry_run else None,

@@ -9,6 +9,7 @@ from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError
 from ...project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
 from ...stores.team.file import STORE
+from ..hook_problems import describe_with_hint
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -26,7 +27,7 @@ def suggest_team_file(session: Session, manifest: Manifest, missing: Sequence[st
     try:
         session.run(TeamOperations(operations).status())
     except FactoryWagerError as error:
-        return f"{has}, but you cannot read it yet: {error}{f'; {error.hint}' if error.hint else ''}"
+        return f"{has}, but you cannot read it yet: {describe_with_hint(error)}"
     finally:
         operations.close()
     return f"{has}; to use it, {MANUAL_SETUP_HINT}"

@@ -155,6 +155,12 @@ def list_guard_warnings(layout: DotenvLayout, survey: RepositorySurvey) -> Itera
             )
 
 
+def describe_tracked(file: str, *, is_leaked: bool) -> str:
+    """The warning about an imported file that git tracks."""
+    suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
+    return f"{file} is tracked by git: once you commit this change, your teammates will need fw too{suffix}"
+
+
 def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
     """The start of a sentence, with the first such line of each file: ``Makefile:12, rotate.sh:3 use``."""
     lines: dict[str, int] = {}
@@ -222,11 +228,7 @@ def _shares_preload(layout: DotenvLayout, loader: DotenvLoader) -> bool:
 def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:
     if file.committed_content is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed_content for move in moves)
-        suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
-        yield (
-            f"{file.display_path} is tracked by git: "
-            f"once you commit this change, your teammates will need fw too{suffix}"
-        )
+        yield describe_tracked(file.display_path, is_leaked=is_leaked)
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
         if disputed := [name for name, remark in remarks if isinstance(remark, DialectRemark)]:

@@ -68,9 +68,9 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
         strays = find_unparsed_secrets(file.source) if file.is_selected else []
         numbers = [each.line for each in strays if not file.is_line_from_example(each.line)]
         if lines := [str(number) for number in numbers if not file.is_line_committed(number)]:
-            where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
             warnings.append(
-                f"{file.display_path} seems to have a secret in a comment or command ({where}); remove it by hand"
+                f"{file.display_path} seems to have a secret in a comment or command (line {join_names(lines)}); "
+                "remove it by hand"
             )
     warnings += describe_keys_in_examples(
         each for each in candidates if each.is_public_sample and has_issued_token(each.found.value)
@@ -142,10 +142,9 @@ def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout
             f"`{_format_import(file, names)}` and rotate it"
         )
     for file, names in _group_names(each for each in candidates if _is_random_setting(each, layout)):
-        subject = "has a long or random value" if len(names) == 1 else "have long or random values"
         yield (
-            f"{join_names(names)} in {file.display_path} {subject}; to move a secret that was missed, run "
-            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], needs_only=True)}`"
+            f"{file.display_path} has a long or random value for {join_names(names)}; to move a secret that was "
+            f"missed, run `{_format_import(file, names if len(names) == 1 else ['NAME'], needs_only=True)}`"
         )
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -12,7 +11,6 @@ from ...model.home import shorten_path
 from ...model.paths import format_path, get_current_directory
 from ...model.plurals import join_first
 from ...model.shell import quote_argument
-from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.loaders import LOADERS
 from ...project.location import is_within
 from ...project.start_hooks.python_hooks import list_python_hooks
@@ -23,7 +21,6 @@ if TYPE_CHECKING:
     from .detection.starts.record import BrokenStart
     from .readers import RepositorySurvey
 
-_SHOWN_DEFAULT: Final = re.compile(r"[\w.!-]{1,32}")
 _PREFERS_FILE: Final = (
     "the container will not get {names}, because CODE prefers the container's own copy of {file} to the environment "
     "(LOADER); change it to prefer the environment"
@@ -105,21 +102,19 @@ def describe_compose_defaults(survey: RepositorySurvey, file: MovedSecrets, valu
     """A warning if Compose without `fw run` would silently use a default in place of one of these secrets.
 
     Args:
-        values: those of the secrets, so that none is shown.
+        values: those of the secrets, because a default that equals one does no harm.
     """
     places: dict[str, None] = {}
-    defaults: dict[str, str] = {}
+    defaults: list[str] = []
     for default in survey.find_compose_defaults(file.path):
         is_used = default.replaces_empty or default.name not in file.references  # an unexpanded reference is empty
         if default.name in file.names and is_used and values.get(default.name) != default.text:
-            is_related = any(default.text in value or value in default.text for value in values.values() if value)
-            is_shown = _SHOWN_DEFAULT.fullmatch(default.text) and not is_related and not may_be_real(default.text)
             places[format_path(default.path)] = None
-            defaults.setdefault(default.name, f'{default.name} ("{default.text}")' if is_shown else default.name)
+            defaults.append(default.name)
     if defaults:
         yield (
             f"{_join(places)}: without `fw run`, Compose will silently use the file's default for "
-            f"{', '.join(defaults.values())}; to make it fail instead, write ${{{next(iter(defaults))}:?}} there"
+            f"{', '.join(dict.fromkeys(defaults))}; to make it fail instead, write ${{{defaults[0]}:?}} there"
         )
 
 

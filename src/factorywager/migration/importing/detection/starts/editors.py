@@ -87,7 +87,7 @@ def _find_launch_starts(
         words += re.findall(r'"([^"]+)"', json.dumps(configuration["envFile"]))
     start = _describe_start(path, is_python=kind in ("python", "debugpy") or configuration.get("adapter") == "Debugpy")
     if words:
-        yield start._replace(paths=locate_dotenv_files(tree, [workspace], words), is_repeated=True)
+        yield start._replace(paths=locate_dotenv_files(tree, [workspace], words))
     elif not _PROGRAM_KEYS.isdisjoint(configuration):
         yield start._replace(paths=list_files_below(tree, workspace), needs_loader=True)
         if kind in ("python", "debugpy"):  # the Python extension loads .env by default
