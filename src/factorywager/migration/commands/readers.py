@@ -65,7 +65,8 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
         if source.format is not None and source.path is not None:
             problem = "will get the reference instead of the value"
             if tool := find_helper_tool(source):
-                output.warning(f"{source.given_path}: {tool} {problem}; run `fw integrate {tool}` to use the store")
+                hint = f"run `fw integrate {tool}` to use the store instead"
+                output.warning(f"{source.given_path}: {tool} {problem}; {hint}")
             else:
                 output.warning(f"{source.given_path}: a program that reads this file itself {problem}")
             if source.format.name == "shell":
