@@ -178,7 +178,7 @@ MORE_ALONE = {
     "leaked": Case(
         [add_keys('on_leak = "due"'), *leak(TOKEN), "fw scan . || true"],
         "fw status",
-        "leaked   leaked on",
+        "leaked leaked on",
         ONLY_DEFAULT,
     ),
     "no driver": Case(
@@ -257,7 +257,7 @@ IN_TEAM = {
     "member removed, in a profile": Case(
         ["fw team remove mate"],
         "fw status",
-        "API_TOKEN (production)  leaked   a removed",
+        "API_TOKEN (production) leaked a removed",
         {"API_TOKEN": ROTATED, "API_TOKEN production": ROTATED},
         advice="fw rotate --exposed",
     ),
@@ -309,7 +309,7 @@ MORE_IN_TEAM = {
     "deleted here, and changed by the team": Case(
         [MATE_SETS_PRODUCTION],
         "fw delete API_TOKEN --profile production",
-        "still has a value at",
+        "still has a value in the team file",
         recheck="fw list --store team --all",
         after="production",
     ),
@@ -324,19 +324,19 @@ MORE_IN_TEAM = {
     "member removed, in an app": Case(
         ["fw team remove mate"],
         "fw status",
-        "WEB_SECRET (local.shop.apps.web)   leaked   a removed",
+        "WEB_SECRET (local.shop.apps.web) leaked a removed",
         {"WEB_SECRET apps/web": ROTATED},
     ),
     "member removed, and an own value": Case(
         [set_value("API_TOKEN"), "fw team remove mate"],
         "fw status",
-        "API_TOKEN                          leaked   a removed",
+        "API_TOKEN leaked a removed",
         {"API_TOKEN": OTHER},
     ),
     "member removed, and an inherited own value": Case(
         ["fw delete API_TOKEN --profile production", "fw team remove mate"],
         "fw status",
-        "API_TOKEN (production)  leaked   a removed",
+        "API_TOKEN (production) leaked a removed",
         {"API_TOKEN production": ROTATED},
     ),
     "leaked in the team file, by status": Case(
@@ -460,10 +460,15 @@ def paste_command(shell, command, typed):
     shell.user.directory = folder
 
 
+def read_report(shell, line):
+    """A command's output, without the padding of its tables."""
+    return re.sub(" +", " ", shell.read_output(line))
+
+
 def follow_advice(shell, case):
     for step in case.steps:
         shell.require_success(step)
-    report = shell.read_output(case.report)
+    report = read_report(shell, case.report)
     print(report)
     assert case.problem in report
     commands = find_commands(report, report.index(case.problem))[: case.commands]
@@ -473,7 +478,7 @@ def follow_advice(shell, case):
         assert ("--service" in command) == case.is_exact
         paste_command(shell, command, case.typed)
     if case.recheck is not None:
-        assert (case.after or case.problem).lower() not in shell.read_output(case.recheck or case.report).lower()
+        assert (case.after or case.problem).lower() not in read_report(shell, case.recheck or case.report).lower()
     shell.user.env.pop("FACTORYWAGER_SERVICE", None)
     for place, expected in case.values.items():
         delivered = shell.read_delivered(*place.split())

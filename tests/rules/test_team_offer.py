@@ -281,9 +281,9 @@ def test_a_change_during_the_question_is_no_success(alice, bob):
     send(bob, alice)
     terminal.type("y\n")
     assert terminal.end() != 0
-    assert "Stored API_KEY in the vault.\n" in terminal.screen
+    assert "Changed API_KEY for the team" not in terminal.screen
     assert "error: the team's value was not changed" in terminal.screen
-    assert alice.do("get API_KEY --store team").strip() == OTHER
+    assert [alice.do(f"get API_KEY --store {each}").strip() for each in ("vault", "team")] == [NEW, OTHER]
 
 
 def test_a_merge_conflict_is_not_offered(alice, bob):

@@ -48,14 +48,13 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
         closing(current.create_resolver(session, project)) as resolver,
         closing(session.run(take_inventory(resolver, names, everywhere=is_undeclared))) as inventory,
     ):
-        team_advice = {} if session.intent.is_cleanup else _advise_pruning(session, inventory.places)
         for name in names:
             ref = variables[name]
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
             if not session.intent.is_cleanup:
-                _warn_of_remaining_value(session, project, name, places, team_advice)
+                _warn_of_remaining_value(session, project, name, places)
             if is_undeclared:
                 continue
             possible = list(filter(may_supply, places))  # one that cannot be read may have a value
@@ -89,9 +88,7 @@ def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
             session.output.note(describe_removal(session, name, files))
 
 
-def _warn_of_remaining_value(
-    session: Session, project: Project, name: str, places: Sequence[ValueLocation], team_advice: Mapping[Ref, str]
-) -> None:
+def _warn_of_remaining_value(session: Session, project: Project, name: str, places: Sequence[ValueLocation]) -> None:
     places = sorted(places, key=lambda place: not place.is_used)  # the team's value wins over an inherited one
     place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
     if place is None:
@@ -100,25 +97,12 @@ def _warn_of_remaining_value(
         session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
         where, advice = advise_removal(session, place)
-        if place.ref is not None and place.ref in team_advice and _is_in_team(place):
-            advice = team_advice[place.ref]
+        if place.ref and place.operations and place.operations.name == "team":
+            from .team_changes import find_push_obstacle
+
+            advice = find_push_obstacle(session, place.ref, in_team=True) or advice
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
-
-
-def _advise_pruning(session: Session, places: Sequence[ValueLocation]) -> Mapping[Ref, str]:
-    """For the team's copies of deleted entries, how to pass the deletion on to the team file."""
-    refs = [place.ref for place in places if place.ref is not None and _is_in_team(place) and place.error is None]
-    if not refs:
-        return {}
-    from .team_changes import get_team_copy_updater
-
-    other = get_team_copy_updater(session)
-    return {} if other is None or other.in_team else other.advise_deletions(refs)
-
-
-def _is_in_team(place: ValueLocation) -> bool:
-    return place.operations is not None and place.operations.name == "team"
 
 
 def _is_inherited(project: Project, place: ValueLocation) -> bool:

@@ -75,7 +75,7 @@ class TeamCopyUpdater:
         return None if pair is None else self._split(pair)[1]
 
     def find_obstacles(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, str]]:
-        """Why `team push` and `team pull` would not copy these secrets here. That replaces the advice to run them."""
+        """Why these secrets must not be copied or deleted here. That replaces the advice to do so."""
         team = self.copies.team
         terms = team.terms()
         store = cast("TeamStore", (yield from team.serving(terms)))
@@ -88,17 +88,6 @@ class TeamCopyUpdater:
                 rejected[service] = "; ".join(filter(None, (error.message, error.hint)))
         found = {pair: older.get(pair) or rejected.get(pair.team.service) for pair in pairs}
         return {pair: obstacle for pair, obstacle in found.items() if obstacle}
-
-    def advise_deletions(self, refs: Iterable[Ref]) -> dict[Ref, str]:
-        """How to delete entries of the other store, for those whose copy the command's store has lost."""
-        session = self._session
-        in_team = not self.in_team
-        found = (self.copies.find_pair(ref, in_team=in_team) for ref in refs)
-        pairs = [pair for pair in found if pair and not session.run(self._command_store.exists(self._split(pair)[0]))]
-        advice = session.run(self.find_obstacles(pairs))
-        for pair in () if session.intent.purges else pairs:  # the advised command would keep the previous versions
-            advice.setdefault(pair, f"run {self.copies.format_delete_command(pair, in_team=in_team)} to delete it")
-        return {self._split(pair)[1]: text for pair, text in advice.items()}
 
     def warn_if_stale(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
@@ -280,11 +269,15 @@ def _open_team_copy_updater(session: Session) -> TeamCopyUpdater | None:
     return None if own_store.partition("://")[0] == STORE else TeamCopyUpdater(session, manifest)
 
 
-def find_push_obstacle(session: Session, ref: Ref) -> str | None:
-    """See `TeamCopyUpdater.find_obstacles`; ``None`` also if the team file cannot be read."""
+def find_push_obstacle(session: Session, ref: Ref, *, in_team: bool = False) -> str | None:
+    """See `TeamCopyUpdater.find_obstacles`; ``None`` also if the team file cannot be read.
+
+    Args:
+        in_team: whether ``ref`` is the team's entry, and not the user's.
+    """
     with suppress(FactoryWagerError):
         updater = get_team_copy_updater(session)
-        if updater is not None and (pair := updater.copies.find_pair(ref, in_team=False)) is not None:
+        if updater is not None and (pair := updater.copies.find_pair(ref, in_team=in_team)) is not None:
             return session.run(updater.find_obstacles([pair])).get(pair)
     return None
 

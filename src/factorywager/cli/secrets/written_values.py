@@ -61,7 +61,7 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
             }
             for problem in group_warnings(filter(None, problems.values())):
                 session.output.warning(problem)
-            if manifest.dotenvs:
+            if manifest.dotenvs and not session.intent.is_restore:  # each start that it concerns says the same
                 _try_delivery(session, resolver, {name: outcomes[name] for name in needed if not problems[name]})
         finally:
             wipe_outcomes(outcomes)

@@ -323,9 +323,7 @@ class TeamCopies:
         """Say how to replace the user's value with the team's."""
         return f"to use the team's value, run {self.format_copy_command(pair, to_team=False)}"
 
-    def format_copy_command(
-        self, pair: EntryPair, *, to_team: bool, is_protected: bool = False, force: bool = False
-    ) -> str:
+    def format_copy_command(self, pair: EntryPair, *, to_team: bool, is_protected: bool = False) -> str:
         """The commands that give one entry the value of the other; a team file takes no protected value."""
         if not to_team:
             return self._format_copy(pair.team, pair.own, STORE, self._own_store or self.own.name)
