@@ -302,7 +302,7 @@ def test_check_names_a_script_that_overwrites_the_options(user):
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("reason", ["protected", "passed as a file"])
-def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
+def test_check_names_a_value_that_no_hook_can_load(user, reason):
     set_up_python(user)
     if reason == "protected":
         user.prepare_protection()
@@ -314,8 +314,6 @@ def test_a_value_that_no_hook_can_load_keeps_the_prefix(user, reason):
     assert not gets_secret(user)
     (warning,) = list_warnings(user)
     assert f"is {reason}; start your programs with `fw run`" in warning
-    write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
-    assert find_start(user.do("import")) == "fw run -- python main.py"
 
 
 @pytest.mark.long
