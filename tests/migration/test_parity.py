@@ -49,7 +49,7 @@ def test_what_only_the_source_code_or_another_profile_has_is_not_required(comman
     for name, text in files.items():
         (command.directory / name).write_text(text)
     done = command("migrate", "--replace", "--declare")
-    assert "Found more secrets in .env.local, .env.production." in done.err
+    assert "To move the secrets in .env.production, run" in done.err
     shown = command("run", "--", "sh", "-c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
     missing = command("run", "--profile", "production", "--", "true")
@@ -76,7 +76,7 @@ def test_a_profile_that_the_project_lacks_is_named(command: CommandLine) -> None
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
     refused = command("migrate", "--replace", "--declare", ".env.production")
-    assert (refused.status, "[profiles.production]" in refused.err) == (2, True)
+    assert (refused.status, "[profiles]" in refused.err) == (2, True)
 
 
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:

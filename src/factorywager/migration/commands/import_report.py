@@ -125,6 +125,10 @@ class ImportReport:
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
+            if unread := [move.file.display_path for move in self._moved if move.replacement and not move.file.readers]:
+                self._session.output.note(
+                    f"Found nothing that loads {join_names(unread)}. A tool that uploads the file gets no secrets."
+                )
         if self._waiting:
             files = join_names(each.file.display_path for each in self._waiting)
             self._session.output.note(f"Found only empty or sample values for the secrets in {files}:")
