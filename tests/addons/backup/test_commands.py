@@ -90,8 +90,8 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("set", "token", stdin=b"one").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
-    assert "Would also restore the records of 1" in new("vault", "restore", "file", "--key", "key", "--dry-run").err
-    new("vault", "restore", "file", "--key", "key")
+    assert json.loads(new("vault", "restore", "file", "--key", "key", "--dry-run", "--json").out)["runs"]
+    assert new("vault", "restore", "file", "--key", "key").status == 0
     assert new("rotate", "token", "--undo").status == 0
     assert new("get", "token").out == b"one\n"
     # again, beside a run of its own, whose fingerprints are made with another key
