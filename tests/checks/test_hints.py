@@ -48,7 +48,6 @@ EXCEPTIONS = {
         "addons/integrations/helpers/ssh_agent.py",
         "addons/integrations/passwords.py",
         "addons/rotation/claims.py",
-        "cli/secrets/not_found_hints.py",
         "running/standalone.py",
     ),
     "the command must reach an entry that `run` does not use, or works on the vault in any folder": (
