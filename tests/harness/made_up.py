@@ -6,6 +6,7 @@ from collections import Counter
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from factorywager.addons.diagnostics.attention import FixableDetail
 from factorywager.addons.diagnostics.overview.details import EntryDetails
 from factorywager.addons.diagnostics.overview.overview import Overview
 from factorywager.addons.diagnostics.overview.usage import EntryUsage
@@ -54,9 +55,14 @@ def overview(**parts: Any) -> Overview:
         "variables": {
             Ref(SHOP, name): name.upper().replace("-", "_") for name, *_ in _ENTRIES[SHOP] if name != "mail-password"
         },
-        "leaked": {token: "leaked on 2026-11-29 (notes.md:3); run `fw rotate GITHUB_TOKEN --leaked` to replace it"},
+        "leaked": {
+            token: FixableDetail("leaked on 2026-11-29 (notes.md:3)", "fw rotate GITHUB_TOKEN --leaked", "replace")
+        },
         "refused": [
-            (payment, f"{request} was blocked twice; run `fw agent rule add PAYMENT_KEY '{request}'` to allow it"),
+            (
+                payment,
+                FixableDetail(f"{request} was blocked twice", f"fw agent rule add PAYMENT_KEY '{request}'", "allow"),
+            ),
         ],
         "usage": usage,
         "unused": {search: "not read since 2026-09-01"},

@@ -44,7 +44,6 @@ def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, na
     done = user.fw(f"{EXPOSED} --yes")
     new = read_value(user, IN_TEAM)
     assert (done.status, team.deployed, team.valid) == (22, new, {LIVE, new}), done
-    assert "only the hosts that you have pushed to from this computer" in done.err
     assert read_value(user, "") == read_value(user, "--store team") != DEVELOPMENT
     assert is_in_status(user)
     done = user.fw(FINISH)

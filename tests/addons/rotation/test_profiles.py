@@ -59,7 +59,7 @@ def test_status_and_resume_name_another_profiles_rotation(tmp_path: Path) -> Non
     for option in ("--status", "--resume"):
         done = team.alice.fw(f"rotate {option}")
         assert (done.status, "No rotations" in done.err) == (0, False), done
-        assert f"it, run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
+        assert f"; run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
     assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
 
 

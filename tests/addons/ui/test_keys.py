@@ -10,7 +10,7 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 
 from textual.pilot import Pilot
 
-from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason, FixableDetail
 from factorywager.addons.diagnostics.overview.overview import Overview
 from factorywager.addons.ui.actions import ACTIONS, split_fix
 from factorywager.addons.ui.app import OverviewApp
@@ -199,7 +199,9 @@ def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> N
 def test_only_a_suggested_command_is_a_fix() -> None:
     ref = Ref(SHOP, "token")
     leak = "leaked on 2026-11-29 (`fw delete x`)"
-    assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, f"{leak}; run `fw secret revoke y` to revoke it")) == (
+    assert split_fix(
+        AttentionItem(AttentionReason.LEAKED, ref, FixableDetail(leak, "fw secret revoke y", "revoke"))
+    ) == (
         leak,
         "secret revoke y",
     )

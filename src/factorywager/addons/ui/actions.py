@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 from ...model import Ref
-from ..diagnostics.attention import AttentionItem, AttentionReason
+from ..diagnostics.attention import AttentionItem, AttentionReason, FixableDetail
 
 if TYPE_CHECKING:
     from ...cli.options import CommonOptions
@@ -21,7 +21,6 @@ RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""
 
 _COMMAND: Final = re.compile(r"`fw ([^`]+)`")
-_FIX: Final = re.compile(r"(.*); run `fw (.+)` to \w+ it", re.DOTALL)  # how `OverviewBuilder` ends a reason
 _INTERACTIVE_COMMANDS: Final = ("rule add", "vault unlock", "allow", "setup", "edit")  # these ask at a terminal
 
 
@@ -99,9 +98,10 @@ def suggest_fix(selection: ActionContext) -> str | None:
 
 
 def split_fix(item: AttentionItem) -> tuple[str, str | None]:
-    """The reason, and the command that it suggests; none for a difference, where the user has to choose a side."""
-    found = None if item.why is AttentionReason.DIFFERS else _FIX.fullmatch(item.detail)
-    return (item.detail, None) if found is None else (found[1], found[2])
+    """The reason, and the command that fixes it, without the program's name."""
+    if isinstance(item.detail, FixableDetail):
+        return item.detail.reason, item.detail.command.removeprefix("fw ")
+    return item.detail, None
 
 
 def find_suggested_command(text: str) -> str | None:

@@ -225,7 +225,7 @@ def _name_rows(
 
 def _attention_rows(overview: Overview, item: AttentionItem, column: int, width: int) -> list[ListRow]:
     mark = MARKS[item.why]
-    reason = item.detail.partition("; ")[0] if item.why is AttentionReason.DIFFERS else split_fix(item)[0]
+    reason = "differs from the team's value" if item.why is AttentionReason.DIFFERS else split_fix(item)[0]
     lines = [partial(tuple, [(line, mark[1], 0)]) for line in wrap_text(reason, width - 2 - column)]
     name = _mark_protected(overview, item.ref, overview.get_label(item.ref))
     return _name_rows(item.ref, mark, name, lines, column, width)
