@@ -10,7 +10,7 @@ import signal
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from textual.app import App, SuspendNotSupported
 
@@ -32,14 +32,25 @@ from .value import REVEAL_SECONDS, ValueView
 
 if TYPE_CHECKING:
     from ...cli.options import CommonOptions
-    from ...cli.secrets.commands.set import Options as SetOptions
-    from ..rotation.commands.rotate import Options as RotateOptions
     from .source import OverviewSource
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched
 _NEEDS_TERMINAL: Final = (8, 9)  # exit statuses of errors that a terminal fixes
 # These switch to and from xterm's alternate screen, which has no scrollback.
 _ENTER_ALT_SCREEN, _LEAVE_ALT_SCREEN = ("\x1b[?1049h\x1b[H\x1b[2J", "\x1b[?1049l")
+
+
+class SetOptions(Protocol):
+    """What the UI reads of the options of `set`; it may not import a command."""
+
+    value: str | None
+    generates: bool
+
+
+class RotateOptions(Protocol):
+    """Likewise for `rotate`."""
+
+    driver: str | None
 
 
 class CommandRunnerApp(App[None]):
