@@ -19,7 +19,7 @@ MENU = "q = quit [s]"
 def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -> None:
     assert "much shorter than the old one" in manual.alice.fw(REPLACE, "null").err
     assert (read_value(manual.alice), manual.deployed) == (LIVE, LIVE)
-    dialogue = [(MENU, "e"), ("value for", "s"), ("Use it anyway?", ""), ("value for", "4821"), ("Use it anyway?", "y")]
+    dialogue = [(MENU, "e"), ("value for", "s"), ("anyway?", ""), ("value for", "4821"), ("anyway?", "y")]
     _, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue, ("Make 1 change", "n"))
     assert read_value(manual.alice) == "4821"
     assert "Replaced API_KEY (production)." in screen
