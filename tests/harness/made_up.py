@@ -51,6 +51,7 @@ def overview(**parts: Any) -> Overview:
         "services": (SHOP,),
         "is_everywhere": True,
         "project": "shop",
+        "service": SHOP,
         "entries": infos,
         "variables": {
             Ref(SHOP, name): name.upper().replace("-", "_") for name, *_ in _ENTRIES[SHOP] if name != "mail-password"
