@@ -448,7 +448,7 @@ def find_commands(report, start=0):
 def paste_command(shell, command, typed):
     """Run an advised command. If it has a question for a terminal, run the form that it advises for scripts."""
     if command == "fw rotate --exposed":  # a checklist of all three secrets
-        generating = [("g = generate", "g"), ("[y/N]", "y")]
+        generating = [("[g]enerate", "g"), ("[y/N]", "y")]
         status, screen = answer(shell.user, "rotate --exposed", *generating * 3, ("Revoke the", "y"))
         assert status == 0, screen
         return

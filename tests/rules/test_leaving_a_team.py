@@ -231,7 +231,7 @@ def test_rotating_says_that_it_keeps_a_personal_value(team):
 def test_generating_is_explained_before_a_value_is_stored(tmp_path):
     team = Offboarding(tmp_path)
     team.remove_bob()
-    dialogue = [("g = generate", "g"), ("Generating revokes nothing", None), ("session key?", ""), ("s = skip", "s")]
+    dialogue = [("[g]enerate", "g"), ("Generating revokes nothing", None), ("session key?", ""), ("[s]kip", "s")]
     status, screen = answer(team.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
     assert (status, read_value(team.alice), read_steps(team.alice)["production"]) == (22, LIVE, "replace"), screen
 
@@ -241,6 +241,6 @@ def test_an_issuer_s_token_cannot_be_generated(tmp_path):
     team = Offboarding(tmp_path)
     team.alice.push_value("MTA5ODc2NTQzMjEwOTg3NjU0Mw" + ".Gx7Kq2." + "Zt4p7Rw2nXc9Lk4Hs8Dq1FzB6vJ3mY5aE0uWgT")
     team.remove_bob()
-    dialogue = [("g = generate", "g"), ("session key?", "y"), ("value, s = skip", "g")]
-    answer(team.alice, EXPOSED, *dialogue, ("value, s = skip", "q"))
+    dialogue = [("[g]enerate", "g"), ("session key?", "y"), ("value, [s]kip", "g")]
+    answer(team.alice, EXPOSED, *dialogue, ("value, [s]kip", "q"))
     assert read_steps(team.alice)["production"] == "replace"

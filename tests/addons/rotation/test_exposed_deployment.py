@@ -115,7 +115,7 @@ def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
 
 def test_the_app_can_log_in_at_every_moment(shop: Shop) -> None:
     terminal = shop.machine.open_terminal(*EXPOSED, env={"NO_COLOR": "1"})
-    for question, typed in (("r = rotate it", "r"), ("Make 1 change on GitHub", "y"), ("Revoke the", "y")):
+    for question, typed in (("[r]otate", "r"), ("Make 1 change on GitHub", "y"), ("Revoke the", "y")):
         terminal.expect(question)
         shop.check_app()
         shop.deploy()

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.long, pytest.mark.external]
 
 NEW = "next3Bv7Xc1Zq9Wd"
 REPLACE = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
-MENU = "q = quit [s]"
+MENU = "[q]uit? [s]"
 
 
 def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -> None:

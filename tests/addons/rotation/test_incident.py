@@ -73,9 +73,9 @@ def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
 
     first = [("clean?", "y"), ("api-key: e =", "e"), ("New value", "made-up-new"), ("revoked it?", "n")]
     pasted = [("region: e =", "npm_pasted-at-the-menu"), ("Answer enter, ", "n")]
-    assert answer(*first, ("r = rotate", "r"), *pasted, ("stripe: e =", "q")) == 22
+    assert answer(*first, ("[r]otate", "r"), *pasted, ("stripe: [e]", "q")) == 22
     assert read_steps(fw) == {"api-key": "revoke", "jwt-signing-key": "done", "region": "ignored", "stripe": "replace"}
-    second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: e =", "e"), ("New value", "made-up-too")]
+    second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: [e]", "e"), ("New value", "made-up-too")]
     assert answer(*second, ("revoked it?", "y")) == 0
     assert fw("get", "fw://local.shop/stripe").out == b"made-up-too\n"
     assert (fw("status").status, fw(*ALL, "--yes").status) == (0, 0)
@@ -89,7 +89,7 @@ def test_a_protected_secret_is_ticked_off_after_one_prompt(command: CommandLine)
         protect(store, *secret, "made-up-5Tg1")
         assert read_steps(command, "--yes") == {"jwt-signing-key": "replace"}  # nobody can unlock it
         terminal = at_terminal(command, *ALL)
-        for question, typed in (("clean?", "y"), ("Passphrase", PASSPHRASE), ("r = rotate", "r")):
+        for question, typed in (("clean?", "y"), ("Passphrase", PASSPHRASE), ("[r]otate", "r")):
             terminal.expect(question)
             terminal.type(f"{typed}\n")
         assert terminal.end() == 0, terminal.screen

@@ -71,7 +71,8 @@ def test_it_names_the_file_of_a_restricted_profile(tmp_path: Path) -> None:
         assert "Also updated API_KEY (production) in factorywager.production.team;" in done.err
     alice.do("delete API_KEY --yes")
     alice.do(f"delete API_KEY {PRODUCTION} --yes")
-    assert "`git log -- factorywager.production.team`" in alice.fw(f"secret history API_KEY {PRODUCTION}").err
+    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}").err
+    assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team").err
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
@@ -86,5 +87,5 @@ def test_an_inherited_secret_is_rotated_where_it_is_stored(tmp_path: Path, name:
     user = getattr(team, name)
     done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}")
     assert (done.status, "is stored in" in done.err, "is inherited" in done.err) == (3, False, True), done
-    assert "`fw rotate NEW_TOKEN --driver generated`" in done.err
-    user.do("rotate NEW_TOKEN --driver generated")
+    assert "pass `--profile default`" in done.err
+    user.do("rotate NEW_TOKEN --driver generated --profile default")

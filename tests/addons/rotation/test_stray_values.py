@@ -190,7 +190,7 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
 def test_a_rejected_value_is_asked_for_again(tmp_path: Path, second: str) -> None:
     team = Offboarding(tmp_path)
     team.remove_bob()
-    dialogue = [("s = skip", "e"), ("value for", LIVE), ("exposed too", None), ("value for", second)]
+    dialogue = [("[s]kip", "e"), ("value for", LIVE), ("exposed too", None), ("value for", second)]
     dialogue += [("Revoke the old value", "n")] if second else []
     status, screen = answer(team.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
     assert (status, read_value(team.alice)) == (22, second or LIVE), screen

@@ -36,7 +36,7 @@ def test_a_new_member_gets_a_profile_only_when_it_is_typed(restricted, tmp_path)
     alice.share()
     dave.clone()
     assert (dave.do("get API_KEY"), dave.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
-    alice.do(find_command(done.err, "team add"))
+    alice.do("team add dave --profile production")
     alice.share()
     dave.git("pull -q")
     assert dave.do(GET) == f"{LIVE}\n"

@@ -168,7 +168,7 @@ class Week:
             questions.append(line)
             if len(questions) > _MAX_QUESTIONS:
                 return "\x03"
-            if "e = enter" in line:
+            if "[e]nter" in line:
                 return "e\n"
             if _VALUE_PROMPT.search(line):
                 entered.append(self.draw_value())

@@ -14,7 +14,7 @@ from . import destinations
 from .client import HostClient
 from .explanations import SCOPE_ADVICE
 from .hosts import HOSTS
-from .journal import PushJournal, doubt_rival_writes
+from .journal import PushJournal
 from .plan import PushRequest, PushStep, plan_step
 from .values import TargetValues
 
@@ -197,9 +197,6 @@ class Push:
             if sibling.scope and sibling.target.folder == record.target.folder:
                 self._show_warning(f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`")
         self._journal = PushJournal(records, record, siblings)
-        for other in same:
-            if destinations.has_rival_writes(record, other):
-                self._journal.secrets = doubt_rival_writes(self._journal.secrets, other)
 
     def _require_own_names(self, names: Sequence[str]) -> None:
         """Fail if another profile has pushed one of these names to the destination."""

@@ -47,12 +47,11 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
         return None
     if place.operations is None or place.ref is None:
         return f"`fw run` takes its value from {place.description}"
-    if (store := place.operations.name) != session.store:
-        return f"its value is in {describe_store(store)}; add `--store {store}`"
-    if select_writable_service(session, place.ref.service) == place.ref.service:
-        return None
-    profile = place.resolver.manifest.find_profile(place.ref.service)
-    return f"its value is inherited from another profile; to use that one, pass `--profile {profile}`"
+    if select_writable_service(session, place.ref.service) != place.ref.service:
+        profile = place.resolver.manifest.find_profile(place.ref.service)
+        return f"its value is inherited from another profile; to use that one, pass `--profile {profile}`"
+    store = place.operations.name
+    return None if store == session.store else f"its value is in {describe_store(store)}; add `--store {store}`"
 
 
 def advise_legacy_service(session: Session) -> str | None:

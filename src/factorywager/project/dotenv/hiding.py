@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path
-from ...model.plurals import join_first
+from ...model.plurals import join_first, join_with_and
 from ..location import get_current_directory, is_within
 from .compose import list_involved_loaders
 from .grouping import VariableWarning, format_subject
@@ -200,7 +200,7 @@ def _find_missing_reference(
         return None
     has_comment = any(line.refers_to_store for line in lines)  # the loader came after the comment
     file = layout.find_primary_file(variable) or files[0]
-    subject = f"{' and '.join(readers)} {'does' if len(readers) == 1 else 'do'}"
+    subject = f"{join_with_and(readers)} {'does' if len(readers) == 1 else 'do'}"
 
     def describe(names: Sequence[str]) -> str:
         fix = _advise_command(resolver, layout, "import") if has_comment else _advise_setup(resolver, layout, names)

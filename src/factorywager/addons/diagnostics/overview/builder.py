@@ -368,7 +368,5 @@ class OverviewBuilder:
 def _describe_blocked_request(use: RuleUse, hints: HintBuilder) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
     command = hints.format_command("agent rule add", use.name, use.request)
-    return (
-        f"{use.request} was blocked {times}; if you did not expect it, find out what made the agent send it; "
-        f"otherwise run `{command}` to allow it"
-    )
+    reason = f"{use.request} was blocked {times} (if you did not expect that, find out what made the agent send it)"
+    return FixableDetail(reason, command, "allow")

@@ -81,7 +81,7 @@ class ExposedReplacer:
         if not session.can_prompt_at_terminal:
             return task if options.name is not None else None  # the value is on standard input
         may_generate = is_manual and identify_token(self.known.get(ref, "")) is None  # a token needs its issuer
-        extra = {"generate": "generate one (for a key of your app's own)"} if may_generate else {}
+        extra = ["generate"] if may_generate else []
         answer = choose_action(session, title, task, extra)
         while answer == "generate" and not self._confirm_generating(ref):
             answer = choose_action(session, title, task, extra)

@@ -153,7 +153,7 @@ class IncidentRotation:
             return None if is_manual else task
         if self._options.yes and not is_manual:
             return task
-        answer = choose_action(session, title, task, {"not a secret": "not a secret"})
+        answer = choose_action(session, title, task, ["not a secret"])
         if answer == "rotate":
             return task
         if answer == "not a secret":

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ....cli.results import Table
 from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
+from ....cli.secrets.naming import find_manifest
 from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED_STORE
 from ....model.shell import quote_argument
@@ -158,11 +159,14 @@ def warn_of_keys_in_examples(session: Session, report: ScanReport) -> None:
             f"a committed example already has the value of {names}, which may be a real key; run `fw scan .` to see "
             "where, and rotate it if it is real"
         )
+    manifest = find_manifest(session)
+    settings = set() if manifest is None else {name for name, each in manifest.declarations.items() if not each.secret}
     for path, variables in report.keys_in_examples.items():
-        session.output.warning(
-            f"{path} is committed with what may be a real key for {join_first(variables, _MAX_NAMED)}; rotate it if "
-            "it is real, or else list the file in .fwignore"
-        )
+        if keys := [name for name in variables if name not in settings]:
+            session.output.warning(
+                f"{path} is committed with what may be a real key for {join_first(keys)}; rotate it if "
+                "it is real, or else list the file in .fwignore"
+            )
 
 
 def _list_skipped(session: Session, report: ScanReport, why: str) -> str:

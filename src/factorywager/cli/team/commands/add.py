@@ -22,7 +22,6 @@ from ....stores.team.identity import MAX_RSA_BITS
 from ...options import argument, optional
 from ...public_keys import read_public_keys
 from ...results import Result
-from ...secrets.hints import get_hint_builder
 from ...session import Session
 from .. import current
 from ..profile_option import MemberOptions, select_profile
@@ -50,11 +49,10 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     place, files = (f" to {profile}", "the team files") if profile else ("", format_path(team.path))
     added = f"{name}{several}{place}"
     note = f"Would add {added}." if options.dry_run else f"Added {added}. Commit {files}."
-    return make_change_result(session, team, [note, *_describe_other_profiles(session, team, name, profile)])
+    return make_change_result(session, team, [note, *_describe_other_profiles(team, name, profile)])
 
 
-def _describe_other_profiles(session: Session, team: TeamStatus, name: str, added: str | None) -> Iterator[str]:
+def _describe_other_profiles(team: TeamStatus, name: str, added: str | None) -> Iterator[str]:
     for profile in team.profiles:
         if profile.name != added and name not in profile.members:
-            command = get_hint_builder(session).format_store_command("team add", name, "--profile", profile.name)
-            yield f"{name} cannot read {profile.name}; one of its members can change that with `{command}`."
+            yield f"{name} cannot read {profile.name}."
