@@ -332,6 +332,11 @@ def format_trust_hint(command: str) -> str:
     return f"review the manifest, then run `{command}`"
 
 
+def join_hint(error: FactoryWagerError) -> str:
+    """Return an error's message and its hint as one clause, for a warning."""
+    return f"{error.message}; {error.hint}" if error.hint else error.message
+
+
 def again(error: E) -> E:
     """Return a copy of an error, so that several callers can each attach their own secret to it."""
     from copy import copy

@@ -365,11 +365,11 @@ def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
     assert ann.fw("check").status == 0
 
 
-@pytest.mark.parametrize("line", ["secret move API_TOKEN NEW_TOKEN", "delete API_TOKEN --undeclare"])
-def test_a_line_that_is_built_from_a_removed_variable_is_named(ann, line):
+def test_a_line_that_is_built_from_a_removed_variable_is_named(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}API_URL=https://${{API_TOKEN}}@api\n")
-    assert change(ann, line) == ["warning: API_URL is still built from API_TOKEN; update .env:7"]
+    warning = "warning: API_URL is still built from API_TOKEN; update .env:7"
+    assert change(ann, "delete API_TOKEN --undeclare") == [warning]
 
 
 def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):

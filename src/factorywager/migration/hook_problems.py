@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..errors import FactoryWagerError
+from ..errors import FactoryWagerError, join_hint
 from ..model.paths import format_path, identify_path
 from ..model.settings import Settings, is_behind_broker
 from ..project.dotenv.loaders import PYTHON
@@ -50,13 +50,8 @@ def find_hook_warnings(resolver: Resolver, *, offline: bool) -> Flow[list[str]]:
         if not offline and (reasons := (yield from find_unloadable(resolver))):
             warnings.append(describe_unloadable(reasons, format_project_command(resolver, "run")))
     except FactoryWagerError as error:
-        return [f"cannot check the start hooks: {describe_with_hint(error)}"]
+        return [f"cannot check the start hooks: {join_hint(error)}"]
     return warnings
-
-
-def describe_with_hint(error: FactoryWagerError) -> str:
-    """An error as the end of a warning."""
-    return f"{error.message}; {error.hint}" if error.hint else error.message
 
 
 def uses_hooks(project: Project) -> bool:

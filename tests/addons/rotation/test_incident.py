@@ -71,8 +71,8 @@ def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
         assert "made-up" not in terminal.screen
         return status
 
-    first = [("clean?", "y"), ("api-key: e =", "e"), ("New value", "made-up-new"), ("revoked it?", "n")]
-    pasted = [("region: e =", "npm_pasted-at-the-menu"), ("Answer enter, ", "n")]
+    first = [("clean?", "y"), ("api-key: [e]", "e"), ("New value", "made-up-new"), ("revoked it?", "n")]
+    pasted = [("region: [e]", "npm_pasted-at-the-menu"), ("Answer enter, ", "n")]
     assert answer(*first, ("[r]otate", "r"), *pasted, ("stripe: [e]", "q")) == 22
     assert read_steps(fw) == {"api-key": "revoke", "jwt-signing-key": "done", "region": "ignored", "stripe": "replace"}
     second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: [e]", "e"), ("New value", "made-up-too")]

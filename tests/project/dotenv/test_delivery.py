@@ -43,7 +43,7 @@ def test_the_options_of_run_decide_on_undeclared_names(
         ({".env": "KEY="}, "", "./app", {"KEY": ""}, None),
         ({".env": "KEY=", **TEST_FILE}, "", "pytest", {}, None),
         ({".env": "KEY= # disabled"}, "", "./app", {}, None),
-        ({".env": ""}, "", "./app", {}, "note: no value for KEY*`fw setup KEY`"),
+        ({".env": ""}, "", "./app", {}, "warning: no value for KEY*`fw setup KEY`"),
         ({".env": ""}, "required = false", "./app", {}, None),
         ({".env": "KEY= # comment", **TEST_FILE}, "", "pytest", {}, None),
         ({".env": "KEY=${UNSET}"}, "", "./app", {}, None),

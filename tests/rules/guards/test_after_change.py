@@ -325,6 +325,36 @@ def test_delete_keeps_the_line_of_a_value_that_the_team_may_have(ada, shop, is_r
     assert read(shop) == LINK
 
 
+def test_move_renames_the_uses_in_every_profile(ada, shop):
+    uses = "\nURL=db://${KEY}@$KEY/${KEY:-x}/${KEYS}/\\$KEY"
+    shop.add({name: text + uses for name, text in PROFILES.items()})
+    ada.sit_at_terminal("yes")
+    assert change(ada, "secret move KEY NEW_KEY") == []
+    for name in PROFILES:
+        assert "URL=db://${NEW_KEY}@$NEW_KEY/${NEW_KEY:-x}/${KEYS}/\\$KEY" in (shop.root / name).read_text()
+
+
+def test_an_app_does_not_rename_the_roots_variable_at_a_terminal(ada, monorepo):
+    monorepo.add({".env": OTHER}, PYTHON, folder="web")
+    ada.directory /= "web"
+    ada.sit_at_terminal("yes")
+    assert ada.fw("secret move KEY NEW_KEY").status == 12
+    assert ada.do("get KEY") == "dev\n"
+
+
+def test_undeclare_names_every_value_that_remains(ada, shop):
+    shop.add(PROFILES | {".env.staging": "KEY=test # comment"})
+    assert_warns(sorted(change(ada, "delete KEY --undeclare")), "(production)", "(staging)")
+
+
+def test_a_profiles_only_value_is_not_advised_away(ada, shop):
+    shop.add(PROFILES)
+    ada.do("delete KEY --profile production")
+    shop.write({".env.production": "KEY=typed\n"})
+    said = ada.fw("check --profile production").err
+    assert ("remove that line" in said, "`fw import .env.production`" in said) == (False, True)
+
+
 def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
     shop.add(COMMENT, declare={"KEY": 'deliver = "run", name = "key"'})
     ada.do("secret move KEY NEW_KEY --dry-run")

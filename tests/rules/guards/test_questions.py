@@ -74,6 +74,7 @@ def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, na
     [
         ("set PORT", "4000", 2),
         ("set MAP_TOKEN", NEW, 2),
+        ("set PORT --profile staging", "4000", 2),
         ("set PORT --yes", "4000", 0),
         ("set PORT --profile production", "4000", 0),
         ("set PORT", "postgres://shop:k4Fg6Hj8Aa2@db/shop", 0),
@@ -82,7 +83,7 @@ def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, na
     ],
 )
 def test_a_setting_is_not_made_a_secret_at_a_terminal(ada, shop, line, value, status):
-    shop.add(SETTINGS, toml=PRODUCTION + PUBLIC)
+    shop.add(SETTINGS | {".env.staging": "KEY=test # comment"}, toml=PRODUCTION + PUBLIC)
     before = read(shop), read_manifest(shop), ada.do("list --names")
     ada.sit_at_terminal("no")
     assert ada.fw(line, value).status == status

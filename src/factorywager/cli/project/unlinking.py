@@ -9,7 +9,7 @@ from ...errors import FactoryWagerError
 from ...model.paths import format_path
 from ...model.plurals import join_with_and
 from ...project.dotenv.linking import plan_edit
-from ...project.dotenv.rewriting import remove_link, rename_link
+from ...project.dotenv.rewriting import remove_link, rename_link, rename_uses
 from ...project.dotenv.values import list_used_variables
 from ...project.location import is_within
 
@@ -24,6 +24,8 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
     edited = [
         file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
     ]
+    if any(file.mode is None for file in edited):  # else a profile inherits the variable
+        _warn_of_uses(session, layout.imported, variable)
     return [format_path(file.path) for file in edited]
 
 
@@ -33,10 +35,11 @@ def describe_removal(session: Session, variable: str, files: Sequence[str]) -> s
 
 
 def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str]) -> None:
-    """Rename a variable in the files of every profile but the kept ones."""
+    """Rename a variable in the files of every profile but the kept ones, also where other lines are built from it."""
     for file in layout.imported:
         if file.mode not in kept:
-            _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
+            _edit_file(session, layout, file, old, lambda raw: rename_uses(rename_link(raw, old, new, entry), old, new))
+    _warn_of_uses(session, [file for file in layout.imported if file.mode in kept and old not in file.lines], old)
 
 
 def _edit_file(
@@ -53,13 +56,11 @@ def _edit_file(
     except FactoryWagerError as error:
         session.output.warning(f"could not change the line of {variable} in {format_path(file.path)}: {error.message}")
         return False
-    if file.mode is None:  # a profile inherits the variable
-        _warn_of_uses(session, layout, variable)
     return True
 
 
-def _warn_of_uses(session: Session, layout: DotenvLayout, variable: str) -> None:
-    for file in layout.imported:
+def _warn_of_uses(session: Session, files: Sequence[DotenvFile], variable: str) -> None:
+    for file in files:
         for name, line in file.lines.items():
             if line.form == "value" and variable in list_used_variables(line.text):
                 session.output.warning(f"{name} is still built from {variable}; update {file.format_location(name)}")

@@ -54,7 +54,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
             if not session.intent.is_cleanup:
-                _warn_of_remaining_value(session, project, name, places)
+                _warn_of_remaining_values(session, project, name, places)
             if is_undeclared:
                 continue
             possible = list(filter(may_supply, places))  # one that cannot be read may have a value
@@ -88,11 +88,15 @@ def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
             session.output.note(describe_removal(session, name, files))
 
 
-def _warn_of_remaining_value(session: Session, project: Project, name: str, places: Sequence[ValueLocation]) -> None:
+def _warn_of_remaining_values(session: Session, project: Project, name: str, places: Sequence[ValueLocation]) -> None:
+    """Name the place that `run` uses next, or every place if the variable is leaving the manifest."""
     places = sorted(places, key=lambda place: not place.is_used)  # the team's value wins over an inherited one
-    place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
-    if place is None:
-        return
+    places = [place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES]
+    for place in places if session.intent.undeclares else places[:1]:
+        _warn_of_remaining_value(session, project, name, place)
+
+
+def _warn_of_remaining_value(session: Session, project: Project, name: str, place: ValueLocation) -> None:
     if place.error is not None:
         session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
@@ -100,7 +104,7 @@ def _warn_of_remaining_value(session: Session, project: Project, name: str, plac
         if place.ref and place.operations and place.operations.name == "team":
             from .team_changes import find_push_obstacle
 
-            advice = find_push_obstacle(session, place.ref, in_team=True) or advice
+            advice = find_push_obstacle(session, place.ref, in_team=True) or f"{advice} for everybody"
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value in {where}{inherited}; {advice}")
 

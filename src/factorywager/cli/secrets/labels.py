@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .naming import find_manifest, find_variable
+from ...model.paths import format_path
+from .naming import find_manifest, find_project, find_variable
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -20,8 +21,14 @@ def label_secret(session: Session, ref: Ref) -> str:
 
 
 def label_service(session: Session, service: str) -> str:
-    """A service's name for a message: this folder's profile, such as ``production``, or else the service itself."""
+    """A service's name for a message: ``production``; in a monorepo also ``apps/web`` or ``shared, production``."""
     manifest = find_manifest(session)
-    if manifest is None:
+    project = None if manifest is None else find_project(session, service)
+    if manifest is None or project is None:
         return service
-    return manifest.profiles[0] if service == manifest.service else service.removeprefix(f"{manifest.service}/")
+    profile = project.manifest.find_profile(service)
+    base = service.removesuffix(f"/{profile}")
+    if base == manifest.service:
+        return profile
+    folder = format_path(project.directory) if base == project.manifest.service else "shared"
+    return folder if base == service else f"{folder}, {profile}"

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
-from ...errors import ConflictError, FactoryWagerError, UnavailableError
+from ...errors import ConflictError, FactoryWagerError, UnavailableError, join_hint
 from ...model import Ref, Secret
 from ...model.ref import describe_own_store
 from ...model.settings import Settings
@@ -85,7 +85,7 @@ class TeamCopyUpdater:
             try:
                 yield from store.check_writable(service, {}, terms)
             except (ConflictError, OutsiderError) as error:
-                rejected[service] = "; ".join(filter(None, (error.message, error.hint)))
+                rejected[service] = join_hint(error)
         found = {pair: older.get(pair) or rejected.get(pair.team.service) for pair in pairs}
         return {pair: obstacle for pair, obstacle in found.items() if obstacle}
 

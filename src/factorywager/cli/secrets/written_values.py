@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
+from ...errors import FactoryWagerError, join_hint
 from ...model.paths import format_path
 from ...project.dotenv.grouping import group_warnings
 from ...project.hints import HintBuilder, format_project_command
@@ -104,7 +104,7 @@ def _link_lines(
     try:
         return link_variables(session, resolver, stored, named=stored if is_named else ())
     except FactoryWagerError as error:  # the check that follows names the variables that this matters for
-        session.output.warning("; ".join(filter(None, (error.message, error.hint))))
+        session.output.warning(join_hint(error))
         return False
 
 
@@ -202,7 +202,7 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
     warnings: list[str] = []
     error = session.run(try_delivery(resolver, outcomes, warnings))
     if error is not None:
-        session.output.warning(f"`fw run` will fail, because {error.message}; {error.hint}")
+        session.output.warning(f"`fw run` will fail, because {join_hint(error)}")
     unrelated: list[str] = []
     if warnings:
         session.run(try_delivery(resolver, {}, unrelated))

@@ -13,7 +13,7 @@ from ...cli.command_session import CommandSession
 from ...cli.output import STDOUT
 from ...cli.project import current
 from ...cli.reader import parse_options
-from ...errors import FactoryWagerError
+from ...errors import FactoryWagerError, join_hint
 from ...model.home import start_hooks_directory
 from ...model.paths import format_path, identify_path
 from ...model.ref import escape_text
@@ -31,7 +31,7 @@ from ..hook_fit import (
     list_app_folders,
     map_runtimes,
 )
-from ..hook_problems import describe_with_hint, format_python_command
+from ..hook_problems import format_python_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -159,7 +159,7 @@ def _warn_of_failure(session: Session, result: str) -> Iterator[None]:
     try:
         yield
     except FactoryWagerError as error:
-        session.output.warning(f"{result}: {describe_with_hint(error)}")
+        session.output.warning(f"{result}: {join_hint(error)}")
 
 
 def _can_integrate() -> bool:

@@ -125,7 +125,8 @@ class ImportReport:
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
-            if unread := [move.file.display_path for move in self._moved if move.replacement and not move.file.readers]:
+            emptied = [move.file for move in self._moved if move.replacement and move.file.mode is None]
+            if unread := [file.display_path for file in emptied if not file.readers]:
                 self._session.output.note(
                     f"Found nothing that loads {join_names(unread)}. A tool that uploads the file gets no secrets."
                 )

@@ -6,10 +6,9 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ...cli.team.team import TeamOperations
-from ...errors import FactoryWagerError
+from ...errors import FactoryWagerError, join_hint
 from ...project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
 from ...stores.team.file import STORE
-from ..hook_problems import describe_with_hint
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -27,7 +26,7 @@ def suggest_team_file(session: Session, manifest: Manifest, missing: Sequence[st
     try:
         session.run(TeamOperations(operations).status())
     except FactoryWagerError as error:
-        return f"{has}, but you cannot read it yet: {describe_with_hint(error)}"
+        return f"{has}, but you cannot read it yet: {join_hint(error)}"
     finally:
         operations.close()
     return f"{has}; to use it, {MANUAL_SETUP_HINT}"

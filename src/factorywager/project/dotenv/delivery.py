@@ -226,7 +226,7 @@ class DotenvDelivery:
             outcomes_to_check[name] = self._make_optional_if_unused(outcome)
         if self._request.mention is not None:
             for warning in describe_absent(self._resolver, outcomes_to_check.values()):
-                self._request.mention(warning)
+                self._request.warn(warning)
         return outcomes_to_check
 
     def _make_optional_if_unused(self, outcome: ValueOutcome) -> ValueOutcome:

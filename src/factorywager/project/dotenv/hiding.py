@@ -165,6 +165,9 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
             if is_inherited:
                 return f"{fact}, and the profile {file.mode} has no stored value of its own; {setup} to enter one"
             return f"{fact}, so `fw run` does not pass the stored value; {_advise_setup(resolver, layout, names)}"
+        if is_inherited:  # without the line, the profile would get another one's value
+            fact = _locate(names, state, file)
+            return f"{fact}, and not stored for the profile {file.mode}; run `fw import {format_path(file.path)}`"
         fix = "remove that line"
         if is_editable and any(loader.ignores_environment for loader in layout.loaders):
             fix += f" and {setup}"

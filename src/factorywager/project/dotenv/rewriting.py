@@ -69,6 +69,15 @@ def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
     return _edit_link(raw, old, rename)
 
 
+def rename_uses(raw: bytes, old: str, new: str) -> bytes:
+    """The file in which the lines that are built from a variable use its new name."""
+    text = _decode(raw)
+    spans = sorted(line.span for line in index_lines(text).values() if old in list_used_variables(line.text))
+    for begin, end in reversed(spans):
+        text = text[:begin] + re.sub(rf"(?<!\\)(\$\{{?){old}\b", rf"\g<1>{new}", text[begin:end]) + text[end:]
+    return _encode(text, like=raw)
+
+
 def _edit_link(raw: bytes, name: str, edit: Callable[[str], str]) -> bytes:
     """Apply an edit to the row, with its newline, that has a variable's comment or reference."""
     text = _decode(raw)

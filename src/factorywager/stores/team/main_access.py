@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, StoreError, warn
+from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, StoreError, join_hint, warn
 from ...flow import Flow, Work
 from ...model import Ref
 from ...model.ref import TEAM_KEYS_SERVICE
@@ -144,7 +144,7 @@ class MainAccess(TeamAccess):
             if is_writing or not self.own_keys.uses_file:
                 raise error
             # A CI runner may use one key and one workspace for several teams.
-            warn(f"{error.message}; {error.hint}", BestPracticeWarning)
+            warn(join_hint(error), BestPracticeWarning)
             teams = {}
         if not any(teams.values()) and not self.own_keys.uses_file:
             yield from self._import_trusted_keys(path, opened, terms)

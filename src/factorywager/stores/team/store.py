@@ -17,6 +17,7 @@ from ...errors import (
     FactoryWagerError,
     StoreError,
     UnreadableWarning,
+    join_hint,
     warn,
 )
 from ...flow import Deadline, Flow
@@ -321,7 +322,7 @@ class TeamStore:
             except OutsiderError:
                 continue
             except StoreError as error:
-                warn(f"the profile {access.profile} is left out: {error.message}; {error.hint}", UnreadableWarning)
+                warn(f"the profile {access.profile} is left out: {join_hint(error)}", UnreadableWarning)
         return files
 
     def _list_present(self, service: str, names: Sequence[str], terms: Terms) -> Flow[builtins.list[str]]:

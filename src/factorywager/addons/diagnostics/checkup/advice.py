@@ -14,10 +14,9 @@ from collections.abc import Collection, Sequence
 from functools import partial
 from typing import Final
 
-from ....errors import DeadlineError, FactoryWagerError
+from ....errors import DeadlineError, FactoryWagerError, join_hint
 from ....flow import Deadline, Flow, blocking
 from ....formats import registry
-from ....migration.hook_problems import describe_with_hint
 from ....migration.importing.finding import is_home
 from ....model.home import shorten_path
 from ....model.paths import identify_path, make_relative_path
@@ -208,7 +207,7 @@ def _run_dry_run(dry_run: Flow[FixPreview]) -> FixPreview:
     except DeadlineError:
         return FixPreview(True)
     except FactoryWagerError as error:
-        return FixPreview(False, (f"{describe_with_hint(error)}.",), has_steps=True)
+        return FixPreview(False, (f"{join_hint(error)}.",), has_steps=True)
 
 
 def _choose_command_or_steps(fix: ExposureFix, preview: FixPreview, manual_steps: str) -> ExposureFix:

@@ -23,7 +23,7 @@ from ....cli.output import STDOUT
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.session import Session
-from ....errors import ArgumentValueError, FactoryWagerError
+from ....errors import ArgumentValueError, FactoryWagerError, join_hint
 from ....model.credential_request import INTEGRATION_TOOLS
 from ....model.home import shorten_path
 from ....model.paths import get_current_directory
@@ -233,7 +233,6 @@ def _report_outcome(
 
 
 def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
-    from ....migration.hook_problems import describe_with_hint
     from ..setup.agents import check_server
     from ..setup.states import list_integration_states
 
@@ -251,7 +250,7 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
         try:
             session.run(check_server(os.environ))
         except FactoryWagerError as error:
-            session.output.warning(describe_with_hint(error))
+            session.output.warning(join_hint(error))
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
     found += [state for runtime in RUNTIMES for state in load_hook(runtime).list_states(session)]
     show = shorten_path if os.isatty(STDOUT) else str

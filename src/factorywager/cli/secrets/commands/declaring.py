@@ -141,14 +141,14 @@ class PendingDeclaration(NamedTuple):
         advice = f"To share it, run `{push}` and commit both files."
         if obstacle is not None:
             advice = f"It cannot be shared from here: {obstacle}."
-        return [f"Only you have this value, so `fw run` will fail for your teammates. {advice}"]
+        return [f"Your teammates lack this value. {advice}"]
 
 
 def reject_setting(session: Session, name: str, ref: Ref, value: Secret) -> None:
     """At a terminal, reject a value for a plain setting. A script stores it, as in earlier releases.
 
     Raises:
-        ArgumentValueError: a file of the selected profile has the variable's value, and it is no secret.
+        ArgumentValueError: a dotenv file has the variable's value, and it is no secret.
     """
     project = find_project(session, ref.service)
     if project is None or session.is_confirmed or not session.can_prompt_at_terminal:
@@ -160,8 +160,11 @@ def reject_setting(session: Session, name: str, ref: Ref, value: Secret) -> None
     from ....detection.placeholders import is_placeholder
 
     with closing(current.create_resolver(session, project)) as resolver:
-        file = next((each for each in resolver.dotenv.layouts[-1].list_profile_files() if variable in each.lines), None)
-    if file is None:
+        layout = resolver.dotenv.layouts[-1]
+        own_files = layout.list_profile_files()
+    inherited = [each for each in layout.imported if each.mode is None]
+    file = next((each for each in (*own_files, *inherited) if variable in each.lines), None)
+    if file is None or not own_files:  # a profile without a file can override a setting only in the store
         return
     line = file.lines[variable]
     text = line.text.strip("'\"`")
@@ -169,8 +172,9 @@ def reject_setting(session: Session, name: str, ref: Ref, value: Secret) -> None
         return
     if declaration is not None or _is_setting(file, variable, value):
         command = get_hint_builder(session).format_store_command("import", format_path(file.path), "--only", variable)
+        place = file.format_location(variable) if file in own_files else format_path(own_files[-1].path)
         raise ArgumentValueError(
-            f"{variable} is a setting, not a secret; edit {file.format_location(variable)}",
+            f"{variable} is a setting, not a secret; edit {place}",
             hint=f"to make it a secret, run `{command}`",
         )
 

@@ -113,6 +113,8 @@ def relocate_secret(
         new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
         moves, kept = RenamePlan()
         is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
+        if is_move and is_in_place and variable is None:
+            _reject_variable_of_other_folder(session, source)
         if variable and new_variable and variable != new_variable and is_in_place:
             moves, kept = plan_rename(session, (variable, source), (new_variable, new.ref))
         pairs = list_locations(session, old.operations, moves) if moves else [(old, new)]
@@ -146,6 +148,16 @@ def relocate_secret(
         },
         note=[f"{options.past_or_would(*verb).capitalize()} {what}{without}.", *notes],
     )
+
+
+def _reject_variable_of_other_folder(session: Session, source: Ref) -> None:
+    """At a terminal, reject moving only the entry of a variable that an app inherits, which would stop every app."""
+    is_elsewhere = session.in_project and source.service != session.service
+    if is_elsewhere and session.can_prompt_at_terminal and list_declarations(session, source):
+        raise ConflictError(
+            f"{label_secret(session, source)} was not renamed: another folder declares it",
+            hint="run the command in the folder of that factorywager.toml",
+        )
 
 
 def _plan_transfer(

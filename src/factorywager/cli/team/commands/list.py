@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
+from ....errors import FactoryWagerError, join_hint
 from ....model import __version__
 from ....model.plurals import join_with_and
 from ....project.hints import HintBuilder
@@ -85,7 +85,7 @@ def _list_profile_rows(session: Session, profile: RestrictedProfile) -> Iterator
 
 def _describe_problem(profile: RestrictedProfile) -> str | None:
     error = profile.problem
-    return None if error is None else "; ".join(filter(None, (error.message, error.hint)))
+    return None if error is None else join_hint(error)
 
 
 def describe_exposure(team: TeamStatus) -> str:
