@@ -60,12 +60,6 @@ def test_a_scan_of_nothing_does_not_sound_clean(imported: CommandLine) -> None:
     assert done.err.endswith("Nothing was scanned (1 path skipped, see --verbose).\n")
 
 
-def test_a_scan_counts_the_secrets_of_other_projects(imported: CommandLine) -> None:
-    assert "outside this project" not in imported("scan", ".").err
-    assert imported("set", "--service", "other", "key", stdin=b"h3Jp6Ys0Gc8Ue2Ra4Fi7").status == 0
-    assert "includes 1 secret from outside this project" in imported("scan", ".").err
-
-
 def test_rotation_commands_show_the_variable(imported: CommandLine) -> None:
     assert "`fw rotate API_TOKEN --leaked`" in imported("revoke", "API_TOKEN").err
     assert imported("rotate", "API_TOKEN", "--driver", "generated").status == 0

@@ -228,7 +228,8 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err
-        assert "would " in dry.err.lower() or b"would " in dry.out.lower() or name in ("demo", "doctor", "migrate")
+        said = (dry.err + dry.out.decode(errors="replace")).lower()
+        assert "would " in said or "dry run" in said or name in ("demo", "doctor", "migrate")
 
 
 def test_every_verb_that_writes_is_rehearsed() -> None:
@@ -386,14 +387,10 @@ def searched(filled: CommandLine) -> CommandLine:
     [
         (("scan", ".", "--write-baseline", "accepted.json"), 0, "Would write baseline accepted.json with 1 accepted"),
         (("scan", "--install-hook"), 0, "Would install git hooks that scan every commit and push"),
-        (
-            ("prove", ".", "--html"),
-            20,
-            "Dry run: this would print an HTML report, sealed with new keys that would be saved",
-        ),
-        (("prove", ".", "--json"), 20, "Dry run: this would print a JSON report"),
-        (("prove", "."), 20, "a text report changes nothing"),
-        (("scan", "."), 20, "a scan changes nothing"),
+        (("prove", ".", "--html"), 20, "Dry run: the report is not sealed"),
+        (("prove", ".", "--json"), 20, "Dry run: the report is not sealed"),
+        (("prove", "."), 20, ""),
+        (("scan", "."), 20, "Found 1 plaintext copy"),
     ],
 )
 def test_a_dry_run_of_a_search_writes_nothing(

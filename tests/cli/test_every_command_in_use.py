@@ -107,7 +107,7 @@ CHANGING = (
     Step("team remove", "bob", "Removed bob"),
     Step("team list", "", "to rotate"),
     Step("rotate", "--exposed --dry-run", "to replace"),
-    Step("team repair", "", "team file"),
+    Step("team repair", "", "factorywager.team"),
     Step("team restrict", "production carol", "factorywager.production.team"),
     Step("team trust", "", "nothing to reset"),
     Step("vault backup", f"~/second --to {PUBLIC}", "Backed up"),

@@ -75,7 +75,7 @@ def test_copies_of_a_file_of_values_are_left_out(command: CommandLine) -> None:
     written = tomllib.loads((command.directory / "factorywager.toml").read_text())
     assert written.keys() == {"project", "secrets"}
     assert written["secrets"].keys() == {"API_TOKEN"}
-    assert re.findall(r"`fw import` to move the secrets out of (.*)", done.err) == [".env."]
+    assert re.findall(r"`fw import (.*?)`", done.err) == [".env"]
 
 
 def test_add_costs_no_more_than_its_share_of_a_long_file() -> None:

@@ -11,7 +11,6 @@ import pytest
 from factorywager.errors import (
     AccessDeniedError,
     ConflictError,
-    CorruptError,
     DeadlineError,
     PlatformError,
     StoreError,
@@ -27,7 +26,7 @@ from factorywager.model import Ref, Secret
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.store import Options, Terms
+from factorywager.stores.store import LostValueError, Options, Terms
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.files import exchange
 from harness.protection import make_unlocker, protect
@@ -289,7 +288,7 @@ def test_several_batches_are_stored_and_removed_completely(on_vault: Workshop) -
 def test_an_entry_that_has_lost_its_value_is_replaced(on_mock: Workshop, mock_keyring: MockKeyring) -> None:
     on_mock.file.write_text(_FILE)
     on_mock.put("one", "remains")
-    mock_keyring.read_errors["one"] = CorruptError("the value was lost", service=on_mock.service, name="one")
+    mock_keyring.read_errors["one"] = LostValueError("the value was lost", service=on_mock.service, name="one")
     on_mock.migrate()
     assert on_mock.held() == {"ONE": "made-up-1", "TWO": "made-up-2"}
 

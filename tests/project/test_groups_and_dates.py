@@ -62,7 +62,7 @@ def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> N
     done = command("check")
     assert "`fw setup PART`" in done.err
     done = command("setup", "WHOLE", "--dry-run")
-    assert "com.example.shop/part" in done.err
+    assert "PART would be stored" in done.err
 
 
 def test_the_projects_own_names_and_types_are_not_advised_against(command: CommandLine) -> None:

@@ -288,7 +288,7 @@ MORE_IN_TEAM = {
         [set_value("API_TOKEN", NEW), MATE_SETS], "fw team push API_TOKEN", "conflicts", {"API_TOKEN": NEW}
     ),
     "not shared yet": Case(
-        [], set_value("SMTP_KEY", NEW), "Only you have", recheck="mate fw run -- true", after="missing"
+        [], set_value("SMTP_KEY", NEW), "teammates lack", recheck="mate fw run -- true", after="missing"
     ),
     "deleted here, and still declared": Case(
         ["cd apps/web"],

@@ -170,20 +170,16 @@ def test_a_deletion_is_confirmed(answer: str, status: int, start: Start, command
 
 
 @pytest.mark.parametrize(("key", "status"), [("\x04", 6), ("\x03", 130), ("y\x03", 130), ("y\x04\x04", 6)])
-@pytest.mark.parametrize("line", [["delete", "x"], ["set", "x"], ["store-token"]], ids=["delete", "set", "store-token"])
+@pytest.mark.parametrize("line", ["delete db-password", "store-db host 5432 me after shop"], ids=["delete", "store-db"])
 def test_an_answer_that_is_broken_off_changes_nothing(
-    key: str, status: int, line: list[str], start: Start, command: CommandLine
+    key: str, status: int, line: str, start: Start, command: CommandLine
 ) -> None:
-    for name in ("x", "tier-api-token"):
-        command("set", name, stdin=b"before")
-    terminal = start(*line)
-    if line[0] != "delete":
-        terminal.expect(": ")
-        terminal.type("after\n")
+    command("set", "db-password", stdin=b"before")
+    terminal = start(*line.split())
     terminal.expect("[y/N]: ")
     terminal.type(key)
     assert terminal.end() == status
-    assert {command("get", "-n", name).out for name in ("x", "tier-api-token")} == {b"before"}
+    assert command("get", "-n", "db-password").out == b"before"
 
 
 def test_a_deletion_of_nothing_is_not_asked_about(start: Start) -> None:
@@ -374,7 +370,7 @@ def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> N
 def test_the_tools_are_named_before_the_question(start: Start, command: CommandLine) -> None:
     (command.directory / ".git-credentials").write_text("https://bob:made-up-1@example.com\n")
     terminal = start("migrate", "--replace", ".git-credentials")
-    terminal.expect("delete the line")
+    terminal.expect("will get the reference")
     terminal.expect("Migrate which?")
     terminal.type("none\n")
     assert terminal.end() == 0

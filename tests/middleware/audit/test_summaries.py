@@ -236,8 +236,8 @@ def test_unchanged_files_are_not_opened(history: History, monkeypatch: pytest.Mo
     history.compare()
     opened: list[str] = []
     with monkeypatch.context() as counting:
-        raw = Segment.raw
-        counting.setattr(Segment, "raw", lambda self: opened.append(self.name) or raw(self))
+        data = Segment.data
+        counting.setattr(Segment, "data", lambda self: opened.append(self.name) or data(self))
         history.summarize(history.now, history.now - 90 * DAY)
     assert not opened
     path = history.list_files()[1]

@@ -128,7 +128,7 @@ def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: Com
     for words in (["init", "-q"], ["add", "factorywager.toml"]):
         subprocess.run(["git", *words], cwd=command.directory, check=True)
     hook = command("scan", "--hook", "pre-commit")
-    assert (hook.status, "skipped, 3 of them protected" in hook.out.decode() + hook.err) == (0, True), hook
+    assert (hook.status, "3 secrets skipped" in hook.out.decode() + hook.err) == (0, True), hook
     staged = command("scan", "--staged")
     assert (staged.status, "--protected" in staged.err, "damaged" in staged.err) == (0, True, False), staged
     report = json.loads(command("scan", "factorywager.toml", "--json").out)

@@ -112,7 +112,7 @@ def test_a_checkout_works_whatever_its_owner_and_mode(tmp_path: Path, owner: int
     assert shop("team", "init", "alice").status == 0
     write(shop, {".env": (shop.directory / ".env").read_text() + f"NEW_TOKEN={OTHER}\n"})
     _change_all(shop.directory, owner=owner, mode=mode)
-    assert "fw run -- " in import_files(shop, {}, "--store", "team")
+    assert "Moved 1 secret" in import_files(shop, {}, "--store", "team")
     assert below("set", "THIRD_TOKEN", stdin=b"example").status == 0
     assert below("check").status == 0
     assert below("get", "NEW_TOKEN").out.decode().strip() == OTHER

@@ -142,7 +142,7 @@ def test_a_1password_line_gets_a_value_that_was_changed(user, options):
 
 
 def test_an_invalid_manifest_does_not_bring_old_values_back(user):
-    _import(user, {**PYTHON, ".env": ENV}, "import --except DB_PASSWORD")
+    _import(user, {**PYTHON, ".env": ENV}, "import --only API_TOKEN")
     user.do("import")
     for name in ("API_TOKEN", "DB_PASSWORD"):
         user.do(f"set {name}", OTHER)

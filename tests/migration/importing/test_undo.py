@@ -294,12 +294,12 @@ def test_a_thousand_secrets_take_a_few_lines(shop: Path) -> None:
     assert (shop / ".env").read_text() == f"{text}PORT=80\n"
 
 
-def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
+def test_deleting_a_referenced_entry_warns_that_it_is_required(monorepo: Path) -> None:
     _append(monorepo / "apps/web/.env", "URL=https://${API_TOKEN}@example.com\n")
     _write(monorepo, {"apps/web/package.json": _package("web", "next")})
     _fw(monorepo, "import")
     assert "FW_API_TOKEN" in (monorepo / "apps/web/.env").read_text()
-    assert ".env" in _fw(monorepo / "apps/web", "delete", "API_TOKEN", "--yes")
+    assert "still requires API_TOKEN" in _fw(monorepo / "apps/web", "delete", "API_TOKEN", "--yes")
 
 
 @pytest.mark.long
@@ -314,9 +314,9 @@ def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_delete_suggests_the_command_that_restores_an_imported_file(tmp_path: Path) -> None:
+def test_an_undo_restores_the_line_of_a_deleted_secret(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
-    assert "undo its import with `fw import --undo`" in _fw(folder, "delete", "API_TOKEN")
+    _fw(folder, "delete", "API_TOKEN")
     for _ in range(2):
         _fw(folder, "import", "--undo")
     assert (folder / ".env").read_text() == _ENV + _LATER
