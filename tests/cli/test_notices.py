@@ -117,7 +117,8 @@ def test_the_library_names_no_option(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.long
 def test_no_hint_of_the_library_names_an_option() -> None:
-    assert [f"{name}: {text!r}" for name, text in _said() if " " in text and _bare_options(text)] == []
+    sentences = [(name, text) for name, text in _said() if re.search("[a-z] [a-z]", text)]
+    assert [f"{name}: {text!r}" for name, text in sentences if _bare_options(text)] == []
 
 
 @pytest.mark.long

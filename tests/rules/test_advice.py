@@ -32,7 +32,7 @@ FILES = {
     "apps/web/.env": f"WEB_SECRET={WEB}\n",
 }
 ROTATED = "a new random value"
-COMMAND = re.compile(r"`((?:cd \S+ && )?fw (?!run`)[^`]+)`|:  +((?:cd \S+ && )?fw .+)")
+COMMAND = re.compile(r"`((?:cd \S+ && )?fw (?!run`)[^`]+)`|: +((?:cd \S+ && )?fw .+)")
 
 
 class Case(NamedTuple):

@@ -506,7 +506,7 @@ def test_a_manifest_that_lists_its_dotenv_variables_gains_the_new_one(ann):
 
 @pytest.mark.long
 @pytest.mark.parametrize(("loader", "name"), [("load_dotenv", "MAIL_PASSWORD"), ("dotenv_values", "NEW_TOKEN")])
-def test_run_says_once_that_a_shared_value_needs_its_line(ann, loader, name):
+def test_each_start_says_that_a_shared_value_needs_its_line(ann, loader, name):
     import_shop(ann, loader)
     bob = share_with_bob(ann)
     bob.do("setup")
@@ -514,7 +514,7 @@ def test_run_says_once_that_a_shared_value_needs_its_line(ann, loader, name):
     assert name in bob.fw("check").err
     (warning,) = start_app(bob)[1].splitlines()
     assert name in warning
-    assert start_app(bob)[1] == ""
+    assert start_app(bob)[1] == f"{warning}\n"
     follow_advice(bob, warning)
     assert start_app(bob)[0][name] == NEW
 

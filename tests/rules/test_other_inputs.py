@@ -48,6 +48,7 @@ def test_an_export_is_imported_without_its_record(ann):
 
 @each_loader
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_pipe_adds_to_an_imported_project(ann, loader):
     import_shop(ann, loader)
     ann.shell(f"""fw import <(echo '{{"MAIL_PASSWORD": "{NEW}", "NEW_TOKEN": "{OTHER}"}}')""")

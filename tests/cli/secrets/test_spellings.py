@@ -218,7 +218,7 @@ def test_a_variable_that_only_the_team_file_has(command: CommandLine) -> None:
     assert (listed["name"], listed["store"], listed["value"]) == ("api-token", "team", "Vx8Rm2Kq9TzLw4aa")
     assert command("rotate", "API_TOKEN", "--driver", "generated").status == 0
     assert command("get", "API_TOKEN").out.decode().strip() == _run(command, "API_TOKEN") != "Vx8Rm2Kq9TzLw4aa"
-    assert "`git log -- factorywager.team`" in command("history", "API_TOKEN").err
+    assert "add `--store team`" in command("history", "API_TOKEN").err
     _follow(command, command("set", "NEW_TOKEN", stdin=b"example-new").err)
     assert command("get", "NEW_TOKEN", "--store", "team").out == b"example-new\n"
     _follow(command, command("delete", "API_TOKEN").err)

@@ -18,8 +18,11 @@ NOT_STARTED = "(the app did not start)"
 _NO_REPAIR = ("run", "import --undo", "team push", "get", "list", "project explain", "help")
 
 # A script's `fw set` may be a forgotten push, so the twin's value need not be the right one. The choice of the store is
-# announced once, by whichever command comes first.
-_NOT_ABOUT_THE_TWIN = re.compile(r"differs from factorywager\.team|no system keyring")
+# announced once, by whichever command comes first. So is what depends on whether the app loads a profile's file.
+_NOT_ABOUT_THE_TWIN = re.compile(
+    r"differs from factorywager\.team|no system keyring"
+    r"|if the command uses that file|only if it loads that file|in \.env\.production, but not declared"
+)
 
 _ADVICE = re.compile(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`")
 

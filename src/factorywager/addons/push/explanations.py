@@ -69,7 +69,7 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
             continue
         advice = f"store this profile's value with `{format_project_command(resolver, 'set', secret)}`"
         if file.mode is not None or not resolver.manifest.has_selected_profile:  # else another profile needs the line
-            advice = f"remove that line, and {advice}"
+            advice += ", then remove that line"
         return f"{secret} is set by {file.format_location(secret)}, not by the store", advice
     file = find_deciding_file(resolver, name)
     assert file is not None

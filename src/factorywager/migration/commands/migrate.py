@@ -181,7 +181,7 @@ class Options(DryRunOptions):
         return isinstance(self, ImportOptions)
 
     def get_intent(self) -> Intent:
-        return Intent(checks_itself=True, is_import=True)
+        return Intent(checks_itself=True, names_secrets=bool(self.files), is_import=True)
 
 
 class ImportOptions(Options):

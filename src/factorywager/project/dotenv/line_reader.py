@@ -58,17 +58,19 @@ class LineReader:
                         f"`--profile {file.mode} --reason TEXT` to load them"
                     )
                 return {}
+            is_needed = file.mode in (None, *resolver.manifest.profiles) or self._router.is_loaded(layout, file)
+            # Otherwise nothing shows that the command loads this file.
+            report = self._request.warn if is_needed else self._request.mention or self._request.warn
             declared = source.manifest.declarations
             for line in lines:
                 if line.name not in declared:
                     fact = f"in {format_path(file.path)}, but not declared in the manifest"
-                    self._request.warn(state_fact(line.name, fact))
+                    report(state_fact(line.name, fact))
             lines = [
                 each
                 for each in lines
                 if each.name in declared and declared[each.name].allows_delivery(self._request.level)
             ]
-            is_needed = file.mode in (None, *resolver.manifest.profiles) or self._router.is_loaded(layout, file)
             skipped = None if is_needed else list[str]()
             found = yield from self.resolve_values(
                 source, [line.name for line in lines if not line.is_shadowed], skipped
@@ -77,7 +79,7 @@ class LineReader:
                 if line.is_shadowed:
                     found |= yield from self._read_shadowed(source, file, line.name, skipped)
             if skipped:
-                self._request.warn(
+                report(
                     f"skipped {', '.join(skipped)} in {format_path(file.path)} (protected); "
                     f"add `--profile {file.mode}` if the command uses that file"
                 )

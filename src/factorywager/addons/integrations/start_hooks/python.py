@@ -67,7 +67,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     version, site_packages = _describe_environment(environment)
     if os.path.isdir(site_packages) and is_hidden(site_packages):
         raise PlatformError(
-            f"Python would ignore the hook, because the files in {format_path(environment)} are hidden, as iCloud does",
+            f"the files in {format_path(environment)} are hidden, as iCloud does, so Python would ignore the hook",
             hint="name the environment `venv`, or move the project out of iCloud",
         )
     before = None
