@@ -120,7 +120,7 @@ def test_a_manifest_that_was_deleted_is_still_reported(tmp_path):
 @pytest.mark.long
 def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
-    assert "on the branch main, then run `fw allow`" in user.fw("run --broker -- true").err
+    assert "on the branch main: this project is not trusted" in user.fw("run --broker -- true").err
 
 
 @pytest.mark.long

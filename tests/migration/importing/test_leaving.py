@@ -69,7 +69,7 @@ def test_a_value_that_a_shell_would_misread_is_named(user):
 @pytest.mark.parametrize("is_recorded", [True, False])
 @pytest.mark.parametrize("text", [ENV, "\ufeff" + ENV.replace("\n", "\r\n")], ids=["plain", "Notepad"])
 def test_the_explaining_comment_goes_with_the_last_stand_in(user, text, is_recorded):
-    _import(user, {**PYTHON, ".env": text}, "import --except DB_PASSWORD")
+    _import(user, {**PYTHON, ".env": text}, "import --only API_TOKEN")
     user.do("import")
     write(user, {".env": read(user, ".env") + "HOST=db"})
     if is_recorded:
