@@ -90,16 +90,14 @@ def test_a_rejected_import_says_how_to_use_the_stored_value(tmp_path, profile, n
     assert read_value(alice, f"--profile {profile}") == NEW[profile]
 
 
-def test_push_does_not_advise_importing_an_old_line(tmp_path):
+def test_push_first_advises_using_the_stored_value(tmp_path):
     team = Offboarding(tmp_path)
     alice = team.alice
     team.push(alice)
     alice.do("import --undo --all")
     alice.push_value(NEW["production"])
     done = alice.fw("push --check")
-    assert "`fw set API_KEY --profile production`, then remove that line" in " ".join(
-        f"{done.out.decode()} {done.err}".split()
-    )
+    assert "(remove that line to use the stored value;" in " ".join(f"{done.out.decode()} {done.err}".split())
     (alice.directory / ".env.production").write_text("")
     team.push(alice)
     assert team.deployed == NEW["production"]

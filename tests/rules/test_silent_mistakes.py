@@ -56,7 +56,7 @@ def test_a_mistyped_answer_about_the_team_is_asked_again(alice, bob):
 @pytest.mark.long
 def test_a_blank_secret_of_the_profile_has_a_row_in_the_plan(carol):
     for _ in range(2):
-        assert "SESSION_SECRET skip: SESSION_SECRET is set by .env.production:" in " ".join(carol.do(PUSH).split())
+        assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(carol.do(PUSH).split())
     said = carol.fw(f"check {PRODUCTION}").err
     assert f"the profile production has no stored value of its own; run `fw setup SESSION_SECRET {PRODUCTION}`" in said
     carol.do(f"setup SESSION_SECRET {PRODUCTION}", NEW)

@@ -207,7 +207,7 @@ def _compare_record(
             continue
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
             text = (
-                f"still has {{}}, which it no longer gets from this project; {advise_removal(resolver, record, name)}"
+                f"still has {{}}, which it no longer gets from this project; {_advise_removal(resolver, record, name)}"
             )
         elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
             continue
@@ -244,7 +244,7 @@ def needs_naming(local: LocalValue | None) -> bool:
     return local.origin != "profile" or local.outcome.declaration.file is not None
 
 
-def advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
+def _advise_removal(resolver: Resolver, record: PushRecord, name: str) -> str:
     """Return how to delete a secret that the target no longer gets, as a clause."""
     if record.target.host != "command":
         return "run `fw push --prune` to delete it there"

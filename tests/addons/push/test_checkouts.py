@@ -128,7 +128,7 @@ def test_a_scope_keeps_a_pushed_secret_away(pushed):
     manifest.write_text(f'{manifest.read_text()}\n[scopes]\npay = ["STRIPE_SECRET_KEY"]\n')
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     output = pushed.fw(f"push {VERCEL} --scope pay", 22)
-    assert "outside the scope pay (run `fw push --prune`" in output
+    assert "outside the scope pay (delete it with --prune" in output
     assert "MAIL_PASSWORD, which it no longer gets" in " ".join(pushed.fw("status").split())
     assert pushed.plan("--prune --dry-run")["MAIL_PASSWORD"] == "delete"
     _follow(pushed, output)

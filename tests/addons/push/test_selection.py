@@ -78,7 +78,7 @@ def test_a_secret_that_is_withheld_later_is_no_longer_updated(shop):
     shop.declare('KEY = { deliver = "never" }\nOTHER = {}')
     shop.store(key="k2")
     assert shop.push("--only KEY --force", 22) == {"KEY": "removed"}
-    assert "removed here (run `fw push --prune`" in shop.details["KEY"]
+    assert "removed here (delete it with --prune)" in shop.details["KEY"]
     assert shop.host == {"KEY": "k"}
 
 
@@ -239,7 +239,7 @@ def test_a_secret_without_a_value_to_send_says_why(shop):
     Path(".env.production").write_text("EDITED=made-up-4f7d2b9c\n# OTHER=fw://local.shop/production/other\n")
     shop.store(key="k")
     assert shop.push("", 22) == {"KEY": "add", "EDITED": "dotenv", "UNSET": "missing", "OTHER": "dotenv"}
-    assert "is set by .env.production:1" in shop.details["EDITED"]
+    assert "in plaintext in .env.production:1" in shop.details["EDITED"]
     assert "has no value" in shop.details["UNSET"]
     assert "does not declare it" in shop.details["OTHER"]
     assert shop.push("--scope web") == {"KEY": "unchanged"}

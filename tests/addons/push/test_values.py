@@ -215,7 +215,7 @@ def test_the_advice_for_the_profiles_own_skips_works(pushed):
     pushed.fw("push --yes --only BOTH")
     pushed.fw("delete MAIL_PASSWORD --profile production")
     pushed.fw("push --yes --prune")
-    assert "fw set MAIL_PASSWORD --profile production" in pushed.fw("push --check", 20)
+    assert "fw delete MAIL_PASSWORD --undeclare --profile production" in pushed.fw("push --check", 20)
     pushed.fw("delete MAIL_PASSWORD --undeclare --profile production")
     pushed.fw("push --check")
 

@@ -35,9 +35,10 @@ def require_recorded_destination(record: PushRecord, destination: Destination, f
     """Fail if the CLI points elsewhere now, for example through GH_REPO or a new `vercel link`."""
     if record.destination is None or destination.is_same(record.destination):
         return
+    other = "another one of that name" if destination.name == record.destination.name else destination.name
     raise ConflictError(
         f"you pushed profile {format_profile(record.target)} to {record.destination.name}, "
-        f"but the same command now leads to {destination.name}, which is not the same destination",
+        f"but the same command now leads to {other}",
         hint="restore the link, remote, configuration or variable that changed; "
         f"if the project has moved, run `{forget_command}` and push again",
     )

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from ...project.hints import HintBuilder, format_project_command
-from ...project.pushed_copies import advise_removal
-from ...project.variable_inputs import collect_inputs, find_deciding_file
+from ...project.pushed_copies import format_forget_command
+from ...project.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
 from .plan import PushStep
 
 if TYPE_CHECKING:
@@ -36,7 +36,12 @@ def explain_obstacle(resolver: Resolver, step: PushStep, local: LocalValue) -> s
 def explain_removal(resolver: Resolver, record: PushRecord, name: str, *, is_outside: bool) -> str:
     """Return the detail of a skip with the reason ``removed``, which includes a secret outside the scope."""
     cause = f"outside the scope {record.scope}" if is_outside else "removed here"
-    return f"{cause} ({advise_removal(resolver, record, name)})"
+    if record.target.host != "command" and not is_outside:
+        return f"{cause} (delete it with --prune)"
+    forget = format_forget_command(resolver, record, "--only", name)
+    if record.target.host == "command":
+        return f"{cause} (delete it on the host, then run `{forget}`)"
+    return f"{cause} (delete it with --prune, or leave it there with `{forget}`)"
 
 
 def describe_empty_settings(resolver: Resolver, name: str) -> str:
@@ -62,15 +67,24 @@ def explain_undeclared(resolver: Resolver) -> Iterator[PushStep]:
 
 def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str, str]:
     for secret in local.secrets:
+        subject = "it" if secret == name else secret
         if (file := resolver.dotenv.find_disabling_file(secret)) is not None:
             advice = f"remove one #, or {SCOPE_ADVICE}"
-            return f"{secret} is commented out in {file.format_location(secret)}", advice
+            return f"{subject} is commented out in {file.format_location(secret)}", advice
         if (file := find_deciding_file(resolver, secret)) is None:
             continue
-        advice = f"store this profile's value with `{format_project_command(resolver, 'set', secret)}`"
-        if file.mode is not None or not resolver.manifest.has_selected_profile:  # else another profile needs the line
-            advice += ", then remove that line"
-        return f"{secret} is set by {file.format_location(secret)}, not by the store", advice
+        where = file.format_location(secret)
+        if has_sample_line(resolver, secret):
+            advice = f"remove that line, and store a value with `{format_project_command(resolver, 'set', secret)}`"
+            return f"{subject} is empty or a sample in {where}", advice
+        advice = f"move it with `{_format_import(resolver, file, '--only', secret)}`"
+        services = [place.ref.service for place in local.places.get(secret, ()) if place.ref is not None]
+        if any(resolver.manifest.select_service(service) == service for service in services):
+            command = _format_import(resolver, file, "--only", secret, "--force")
+            advice = f"remove that line to use the stored value; if the line is newer, store it with `{command}`"
+        if file.mode is None and resolver.manifest.has_selected_profile:
+            advice = f"give this profile its own with `{format_project_command(resolver, 'set', secret)}`"
+        return f"{subject} is in plaintext in {where}", advice
     file = find_deciding_file(resolver, name)
     assert file is not None
     advice = (
@@ -81,11 +95,18 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
 
 def _explain_missing(resolver: Resolver, name: str, local: LocalValue) -> tuple[str, str]:
     part = next(iter(local.unset), name)
-    cause = f"{part} has no value in this profile"
+    cause = (
+        "it has no value in this profile" if part == name else f"it needs {part}, which has no value in this profile"
+    )
     if part not in resolver.manifest.declarations:
         return cause, f"set {part} in the dotenv file"
-    return cause, f"run `{format_project_command(resolver, 'set', part)}`"
+    advice = f"run `{format_project_command(resolver, 'set', part)}`"
+    if is_built_by_line(resolver, name):
+        return cause, f"{advice}, or remove the line of {name}"
+    if part != name:
+        return cause, advice
+    return cause, f"{advice}, or drop it with `{format_project_command(resolver, 'delete', name, '--undeclare')}`"
 
 
-def _format_import(resolver: Resolver, file: DotenvFile) -> str:
-    return HintBuilder(resolver.settings).format_store_command("import", format_path(file.path))
+def _format_import(resolver: Resolver, file: DotenvFile, *arguments: str) -> str:
+    return HintBuilder(resolver.settings).format_store_command("import", format_path(file.path), *arguments)
