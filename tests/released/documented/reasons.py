@@ -46,6 +46,9 @@ REASONS: Final = {
         r"^a3c7766 .*rotate --store team api-token --leaked",
         r"^a41e125 docs/reference/run\.md \(text\) .*fw export > \.env",
     ],
+    "`set` declares the same names as in a script": [
+        r"^a41e125 docs/(guides/(personal-passwords|profiles)|rules)\.md.* .  ~/shop/factorywager\.toml"
+    ],
     "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
     "1.4.0 omitted them from most exports": [r"^(5e5f8d5|3ef5fb5) docs/reference/cli\.md .* \+  \$COLOUR"],
     "updates the variable's line": [
