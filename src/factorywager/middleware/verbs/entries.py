@@ -170,10 +170,8 @@ def restore(store: Store, terms: Terms, ref: Ref, number: int, operations: BaseO
 
 def _require_versions(store: Store) -> ability.KeepsVersions:
     if not isinstance(store, ability.KeepsVersions):
-        raise ArgumentValueError(
-            f"{describe_store(store.name)} does not keep previous versions",
-            hint="use the vault (FACTORYWAGER_STORE=vault)",
-        )
+        hint = "git has those of a team file" if store.name == "team" else "use the vault (FACTORYWAGER_STORE=vault)"
+        raise ArgumentValueError(f"{describe_store(store.name)} does not keep previous versions", hint=hint)
     return store
 
 
