@@ -221,7 +221,8 @@ def test_a_variable_that_only_the_team_file_has(command: CommandLine) -> None:
     assert "add `--store team`" in command("history", "API_TOKEN").err
     _follow(command, command("set", "NEW_TOKEN", stdin=b"example-new").err)
     assert command("get", "NEW_TOKEN", "--store", "team").out == b"example-new\n"
-    _follow(command, command("delete", "API_TOKEN").err)
+    assert "add `--store team`" in command("delete", "API_TOKEN").err
+    assert command("delete", "API_TOKEN", "--store", "team").status == 0
     assert command("get", "API_TOKEN").status == 3
 
 
