@@ -108,7 +108,7 @@ CHANGING = (
     Step("team list", "", "to rotate"),
     Step("rotate", "--exposed --dry-run", "to replace"),
     Step("team repair", "", "factorywager.team"),
-    Step("team restrict", "production carol", "factorywager.production.team"),
+    Step("team restrict", "production carol", "can read production"),
     Step("team trust", "", "nothing to reset"),
     Step("vault backup", f"~/second --to {PUBLIC}", "Backed up"),
     Step("vault rekey", "", "Rekeyed"),

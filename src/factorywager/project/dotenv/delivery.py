@@ -225,8 +225,11 @@ class DotenvDelivery:
                     continue
             outcomes_to_check[name] = self._make_optional_if_unused(outcome)
         if self._request.mention is not None:
+            # Until a checkout is set up, no line lets its user go without a secret.
+            is_set_up = all(layout.is_set_up for layout in self._resolver.dotenv.layouts)
+            show = self._request.warn if is_set_up else self._request.mention
             for warning in describe_absent(self._resolver, outcomes_to_check.values()):
-                self._request.warn(warning)
+                show(warning)
         return outcomes_to_check
 
     def _make_optional_if_unused(self, outcome: ValueOutcome) -> ValueOutcome:

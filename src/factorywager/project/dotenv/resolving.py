@@ -364,7 +364,9 @@ def describe_absent(resolver: Resolver, outcomes: Iterable[ValueOutcome]) -> Ite
         from ..hints import format_project_command
 
         setup = format_project_command(resolver, "setup", *names)
-        return f"no value for {join_first(names)}; run `{setup}`, or give it an empty line to go without"
+        is_set_up = all(layout.is_set_up for layout in resolver.dotenv.layouts)
+        choice = ", or give it an empty line to go without" if is_set_up else " if your app needs it"
+        return f"no value for {join_first(names)}; run `{setup}`{choice}"
 
     for outcome in outcomes:
         is_absent = outcome.status is ValueStatus.MISSING_OPTIONAL and resolver.manifest.requires(outcome.declaration)

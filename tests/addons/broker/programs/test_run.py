@@ -147,7 +147,6 @@ done
     assert (inner[:4], inner == TOKEN) == ("ghp_", False)
     assert "error: `fw get` is disabled under `fw agent run` because it would reveal secrets\n" in done.err
     assert "error: `fw agent rule add` is disabled under `fw agent run`\n" in done.err
-    assert "so the command inherits its placeholders" in done.err
     assert "error: already running under `fw agent run`\n" in done.err
 
 

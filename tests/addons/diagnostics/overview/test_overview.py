@@ -169,7 +169,7 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     done = shop("status")
     assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
-    assert b"if you did not expect it, find out what made the agent send it" in done.out
+    assert b"if you did not expect that, find out what made the agent send it" in done.out
 
 
 def test_status_of_the_projects_own_service_names_what_is_missing(shop: CommandLine) -> None:
