@@ -293,6 +293,6 @@ def test_undo_turns_the_python_hook_off_only_if_the_import_ends(
         return Mock(failure="failure" in facts or None, status="status" in facts, notes=[])
 
     session = Mock(dry_run="dry-run" in facts, has_named_service="service" in facts)
-    session.intent = Intent(is_leaving="all" in facts and "migrate" not in facts)
+    session.intent = Intent(is_undo_all="all" in facts and "migrate" not in facts)
     remove_unneeded_hooks(session, [".env"] * ("file" in facts), undo)
     assert bool(list_python_hooks(str(root))) == stays

@@ -14,7 +14,7 @@ class Intent(NamedTuple):
         chooses_value: the user chooses a value, or brings an earlier one back.
         overrides_team: the user chooses a value in place of the one that `run` has used.
         is_import: the values come from files, or go back to them.
-        is_leaving: the current values go back into the project's files, so none of them changes.
+        is_undo_all: `import --undo` with ``--all`` or ``--only``, which writes the current values back unchanged.
         is_restore: the values come from a backup.
         is_sync: it exchanges values with a remote, and reports on that itself.
         is_cleanup: it deletes a whole service, so nothing advises deleting the other copies.
@@ -32,7 +32,7 @@ class Intent(NamedTuple):
     chooses_value: bool = False
     overrides_team: bool = False
     is_import: bool = False
-    is_leaving: bool = False
+    is_undo_all: bool = False
     is_restore: bool = False
     is_sync: bool = False
     is_cleanup: bool = False

@@ -349,7 +349,7 @@ class Session(ABC):
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether ``--yes`` was given. A command then does at a terminal what it does in a script."""
+        """Whether ``--yes`` was given; false for a command without that option."""
         return bool(getattr(self.options, "yes", False))
 
     def disable_prompts(self) -> None:

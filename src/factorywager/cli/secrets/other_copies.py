@@ -46,7 +46,7 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
 
 def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, may_push: bool) -> None:
     """Name the hosts to which `fw push` has sent the old values."""
-    is_unchanged = session.dry_run or session.intent.keeps_values or session.intent.is_leaving
+    is_unchanged = session.dry_run or session.intent.keeps_values or session.intent.is_undo_all
     if is_unchanged or not os.path.isdir(records_directory("pushes", session.store)):
         return
     if (manifest := current.manifest(session)) is not None and any(

@@ -86,7 +86,7 @@ class Options(DryRunOptions):
     undo: bool = flag("--undo", help="undo the latest import of this project")
 
     def get_intent(self) -> Intent:
-        return Intent(checks_itself=True, is_import=True, is_leaving=self.undo and (self.all or bool(self.only)))
+        return Intent(checks_itself=True, is_import=True, is_undo_all=self.undo and (self.all or bool(self.only)))
 
 
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns | UndoneImport]:

@@ -39,10 +39,10 @@ def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable
     was_set_up = _is_set_up(root)
     used_node_hook = was_set_up and is_node_hook_on() and has_node_package(project)
     # An earlier attempt or the user may have restored the last file.
-    is_leaving_root = (
-        session.intent.is_leaving and not files and project.directory == root and not session.has_named_service
+    is_undoing_root = (
+        session.intent.is_undo_all and not files and project.directory == root and not session.has_named_service
     )
-    may_end_import = was_imported or is_leaving_root
+    may_end_import = was_imported or is_undoing_root
     result = undo()
     has_lost_record = was_set_up and not _is_set_up(root)  # the hook would report that at every start
     is_complete = result.failure is None and not result.status
