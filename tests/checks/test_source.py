@@ -1,4 +1,4 @@
-"""The checks of the house, as tests: one command runs everything, here and in CI."""
+"""Run the linters, the type checkers and the source conventions as tests, so that pytest covers them."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from harness.parts import require_package
 
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "src").rglob("*.py"))
-INSTALLED = ROOT / "tests/harness/peers/compose"  # packages of others
+INSTALLED = ROOT / "tests/harness/peers/compose"  # third-party packages
 TESTS = sorted(path for path in (ROOT / "tests").rglob("*.py") if not path.is_relative_to(INSTALLED))
 
 LARGEST_FILE = 925  # operations; from 500 on, look for a second job to split off
-LONGEST_NAME = 70  # characters; beyond, a name is a sentence, and its assertion says it better
+LONGEST_NAME = 70  # characters in the name of a test
 
 
 def _run(*argv: str) -> None:
@@ -49,7 +49,7 @@ def test_mypy_finds_nothing(platform: str) -> None:
 
 
 @pytest.mark.external
-def test_dependencies_point_downwards() -> None:
+def test_import_contracts_hold() -> None:
     require_package("importlinter")
     code = "import sys; from importlinter.cli import lint_imports_command as run; run()"
     done = subprocess.run(
@@ -114,16 +114,16 @@ def test_no_file_is_too_large() -> None:
     assert {path: size for path, size in sizes.items() if size > LARGEST_FILE} == {}
 
 
-def test_every_file_says_what_it_is() -> None:
+def test_every_file_starts_with_a_docstring() -> None:
     assert [str(path) for path in SOURCES if not path.read_text().startswith(('"""', 'r"""'))] == []
 
 
-def test_capabilities_are_flows() -> None:
+def test_only_the_listed_modules_import_a_flow_driver() -> None:
     """Code that drove a flow itself would block the loop of a program that runs it in asyncio."""
     module = r"\b(?:blocking|asynchronous)\b"
     drivers = re.compile(rf"^\s*(?:from|import)\b.*{module}|{module}\.run\b", re.MULTILINE)
     above = {"__init__.py", "aio.py", "blocking.py", "api", "bench", "cli", "commands", "contrib", "testing"}
-    above |= {"flow", "stores", "system"}  # the drivers, and the session bus, which has a client for each world
+    above |= {"flow", "stores", "system"}  # the drivers, and the session bus, which has a client for each driver
     above |= {"backup"}  # for its commands alone
     above |= {"project_reader.py"}  # on worker threads, in the broker's own process
     above |= {"watch.py", "renewal.py"}  # on threads of `run`, beside its command
@@ -140,19 +140,19 @@ def test_paths_are_compared_by_identity() -> None:
     assert [str(path) for path in checked if banned.search(path.read_text())] == []
 
 
-def test_names_of_tests_are_not_sentences() -> None:
+def test_no_test_name_is_too_long() -> None:
     names = (re.findall(r"def (test_\w+)", path.read_text()) for path in TESTS)
     assert [name for every in names for name in every if len(name) > LONGEST_NAME] == []
 
 
-def test_tests_do_not_sleep_and_hope() -> None:
-    # to kill or cancel at a moment that varies is not to wait for something
+def test_no_test_sleeps_or_skips_unconditionally() -> None:
+    # A sleep that only varies the moment of a kill or a cancellation is allowed.
     sleep = re.compile(r"\bsleep\((?!0\)|random\.|delay)|\bpytest\.skip\(\)|\bmark\.skip\b(?!if)")
-    guilty = [
+    violations = [
         f"{path.relative_to(ROOT)}:{number}"
         for path in TESTS
         if path != Path(__file__)
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if sleep.search(line)
     ]
-    assert guilty == []
+    assert violations == []

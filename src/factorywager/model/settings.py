@@ -16,12 +16,12 @@ from ..errors import ArgumentValueError
 
 Origin: TypeAlias = Literal["flag", "environment", "default"]
 
-# Strongest first.
+# Highest priority first.
 ORIGINS: Final[tuple[Origin, ...]] = ("flag", "environment", "default")
 
 PREFIX: Final = "FACTORYWAGER_"
 
-DEFAULT_SERVICE: Final = "com.factorywager.cli"  # the guide's, for the user's own entries
+DEFAULT_SERVICE: Final = "com.factorywager.cli"  # used outside projects; Bun programs use it too
 FORWARDED_STORE: Final = "forwarded"  # the store that `SOCKET` selects
 
 _YES: Final = frozenset({"1", "y", "yes", "true", "on"})
@@ -128,7 +128,7 @@ SETTINGS: Final = (
     DEBUG,
 )
 
-# Those that decide which stores and team files a command can read.
+# The settings that decide which stores and team files a command can read.
 SOURCE_SETTINGS: Final = (STORE, SOCKET, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE, TEAM_IDENTITY_FILE, REASON)
 
 
@@ -205,7 +205,7 @@ class Settings:
 
     @property
     def service(self) -> str:
-        """The command line's service."""
+        """The service that commands use."""
         return self._get_text(SERVICE)
 
     @property
@@ -223,7 +223,7 @@ class Settings:
 
     @property
     def home(self) -> str | None:
-        """The vault's directory; ``None`` for the platform's own place."""
+        """The vault's directory; ``None`` for the platform's default."""
         return self.find(HOME)[0]
 
     @property
@@ -245,7 +245,7 @@ class Settings:
 
     @property
     def vault_mode(self) -> str | None:
-        """The required place of the vault's key; ``None`` if that is not set.
+        """The vault mode that the user requires; ``None`` if that is not set.
 
         Raises:
             ArgumentValueError: it is not a mode.
@@ -326,7 +326,7 @@ def may_prompt(interactive: bool | None = None) -> bool:
 
 
 def has_display() -> bool:
-    """Whether this process can show a dialog. Windows has none to show: its keyring never asks."""
+    """Whether this process can show a dialog. False on Windows, whose keyring never prompts."""
     if sys.platform == "darwin":
         return os.environ.keys().isdisjoint(("SSH_CONNECTION", "SSH_TTY"))
     return sys.platform != "win32" and bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))

@@ -1,7 +1,7 @@
-"""Each fault of the daemon as a process, and of the bus, at each step of each operation.
+"""Inject each failure of the keyring daemon and of the bus at each step of each operation.
 
-An operation ends in a right answer or in a typed error, before its deadline and a second are over; and the same client
-goes on when the fault is over.
+The operation must return the right result or raise a typed error, within a second of its deadline. The same client
+must work again afterwards.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from .operations import OPERATIONS, Operation, fill, judge, outcome
 
 pytestmark = pytest.mark.external
 
-# After these nothing comes, so the deadline ends them: a short one.
+# No reply follows these faults, so they end at the deadline, which is kept short.
 SILENT = (
     Fault.NEVER_ANSWERS,
     Fault.TRUNCATED,
@@ -41,14 +41,14 @@ LOUD = (
 )
 SHORT, AMPLE = 0.1, 5.0  # seconds
 
-# Bun's three verbs are quick; the others fail much as these do.
+# Only Bun's three operations are in the quick run; the others fail in much the same way.
 _ONCE = [pytest.param(name, marks=[pytest.mark.long] * (name not in ("get", "set", "delete"))) for name in OPERATIONS]
 
 Open = Callable[..., Caller]
 
 
 def _walk(fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str, times: int | None) -> None:
-    """The operation with the fault at its first step, then at its second, until it is through before."""
+    """Inject the fault at the first call, then at the second, until the operation ends before reaching it."""
     wanted = OPERATIONS[operation]
     limit = SHORT if fault in SILENT else AMPLE
     step = 0
@@ -84,7 +84,9 @@ def _goes_on(fake: FakeSecretService, wanted: Operation, secrets: Caller) -> Non
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 @pytest.mark.parametrize("fault", [*LOUD, *SILENT], ids=lambda fault: fault.name)
 @pytest.mark.parametrize("operation", _ONCE)
-def test_once(fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str) -> None:
+def test_client_recovers_from_one_fault_at_any_step(
+    fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str
+) -> None:
     _walk(fake, open_secrets, fault, operation, 1)
 
 
@@ -93,7 +95,9 @@ def test_once(fake: FakeSecretService, open_secrets: Open, fault: Fault, operati
 @pytest.mark.parametrize("daemon", ["kwallet", "keepassxc"], indirect=True)
 @pytest.mark.parametrize("fault", [*LOUD, *SILENT], ids=lambda fault: fault.name)
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_once_of_other_daemons(fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str) -> None:
+def test_client_recovers_from_one_fault_of_kwallet_or_keepassxc(
+    fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str
+) -> None:
     _walk(fake, open_secrets, fault, operation, 1)
 
 
@@ -102,5 +106,7 @@ def test_once_of_other_daemons(fake: FakeSecretService, open_secrets: Open, faul
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
 @pytest.mark.parametrize("fault", LOUD, ids=lambda fault: fault.name)
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_from_one_step_on(fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str) -> None:
+def test_client_recovers_after_a_persistent_fault(
+    fake: FakeSecretService, open_secrets: Open, fault: Fault, operation: str
+) -> None:
     _walk(fake, open_secrets, fault, operation, None)

@@ -1,4 +1,4 @@
-"""The server of the session bus: a socket of another user, or of another bus, is given nothing."""
+"""The client sends nothing to a session bus that belongs to another user, or whose GUID is wrong."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def serve(tmp_path: Path) -> Iterator[Callable[[], tuple[str, list[bytes]]]]:
         listener.close()
 
 
-def test_a_bus_with_another_guid_is_not_the_one(
+def test_a_bus_with_another_guid_is_rejected(
     serve: Callable[[], tuple[str, list[bytes]]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path, received = serve()
@@ -66,7 +66,7 @@ def test_a_bus_with_another_guid_is_not_the_one(
     assert all(b"BEGIN" not in data for data in received)
 
 
-def test_a_bus_with_the_guid_of_its_address_is(
+def test_a_bus_whose_guid_matches_its_address_is_accepted(
     serve: Callable[[], tuple[str, list[bytes]]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path, _ = serve()
@@ -112,8 +112,8 @@ def test_a_real_bus_is_still_accepted(bus: Bus, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.external
-def test_a_user_who_has_another_number_in_a_container_is_let_in(filled: GnomeKeyring) -> None:
-    """As in one of rootless Podman, where root is the user outside."""
+def test_a_client_with_a_remapped_uid_can_read_the_keyring(filled: GnomeKeyring) -> None:
+    """As in a rootless Podman container, whose root is mapped to the user."""
     (program,) = require("unshare")
     code = f"from factorywager.blocking import Secrets; print(Secrets('secret-service').get({SERVICE!r}, 'token'))"
     done = subprocess.run(

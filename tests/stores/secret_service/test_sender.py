@@ -1,4 +1,4 @@
-"""The sender of answers: a program that is connected to the same bus cannot answer in place of the secret service."""
+"""Another program on the same bus cannot reply in place of the Secret Service."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def _calls(bus: BlockingBus | AsyncBus) -> list[list[MethodCall]]:
     ]
 
 
-def test_a_forged_reply_is_not_taken_for_the_daemons(bus: Bus, daemon: DBusConnection) -> None:
+def test_the_blocking_client_ignores_a_forged_reply(bus: Bus, daemon: DBusConnection) -> None:
     done = _serve(bus, daemon)
     connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     for calls in _calls(connection):
@@ -88,7 +88,7 @@ def test_a_forged_reply_is_not_taken_for_the_daemons(bus: Bus, daemon: DBusConne
     assert reply.body == (["/true"], [])
 
 
-def test_nor_in_asyncio(bus: Bus, daemon: DBusConnection) -> None:
+def test_the_asyncio_client_ignores_a_forged_reply(bus: Bus, daemon: DBusConnection) -> None:
     async def main() -> object:
         connection = await AsyncBus.connect(Deadline(WAIT_TIMEOUT))
         for calls in _calls(connection):
@@ -102,7 +102,7 @@ def test_nor_in_asyncio(bus: Bus, daemon: DBusConnection) -> None:
     done()
 
 
-def test_a_refusal_without_a_sender_is_the_buss_own() -> None:
+def test_an_error_without_a_sender_is_accepted_as_from_the_bus() -> None:
     """As from Flatpak's proxy, which stands in the bus's place and lets nobody else's message pass without one."""
     router = dbus.Router()
     _, exchange = router.send([router.trust_name_owner(api.BUS_NAME), api.greeting()])
@@ -112,7 +112,7 @@ def test_a_refusal_without_a_sender_is_the_buss_own() -> None:
     assert [dbus.error_name(reply) for reply in exchange.result()] == ["org.freedesktop.DBus.Error.ServiceUnknown"] * 2
 
 
-def test_a_daemon_that_starts_while_it_is_greeted_is_heard(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_replies_of_a_daemon_that_starts_late_are_accepted(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     """The order after an activation: the bus reports the owner by a signal, because the name had none when it was
     asked."""
     bus.enter(monkeypatch)
@@ -129,7 +129,7 @@ def test_a_daemon_that_starts_while_it_is_greeted_is_heard(bus: Bus, monkeypatch
     assert reply.body == (["/true"], [])
 
 
-def test_a_forged_change_of_owner_is_no_change(bus: Bus, daemon: DBusConnection) -> None:
+def test_a_forged_change_of_owner_is_ignored(bus: Bus, daemon: DBusConnection) -> None:
     connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     heard = connection.router.subscribe(api.is_owner_change)
     hello, *_ = connection.call(

@@ -1,16 +1,21 @@
-"""Drop the findings of sample values: those that a committed example file has, such as ``.env.example``.
+"""Drop scan findings for sample values, which are in a committed example file such as ``.env.example``.
 
-=====================================  ==============================  ===========================================
-where the example has the value        plain sample                    value that may be real
-=====================================  ==============================  ===========================================
-in the last commit, for a scan         dropped                         reported
-the same, for a commit                 dropped                         dropped, with a warning
-on the remote, for a push              dropped                         dropped, with a warning
-in its first version, which is pushed  dropped                         reported
-in a change to commit or push          dropped if a default password   reported
-=====================================  ==============================  ===========================================
+The result depends on the kind of scan, on where the example file has the value, and on whether the value looks like
+a real credential (`may_be_real`):
 
-An issuer's token is dropped only in example files. A default password of another project is always dropped.
+==============  ====================================  ==========================  =======================
+scan of         the example file has the value        looks like a placeholder    looks real
+==============  ====================================  ==========================  =======================
+files, history  in HEAD                               dropped                     reported
+a commit        in HEAD                               dropped                     dropped, with a warning
+a push          on the remote                         dropped                     dropped, with a warning
+a push          in the commit that adds the file      dropped                     reported
+commit or push  only in the change that is scanned    only a default password     reported
+                                                      is dropped
+==============  ====================================  ==========================  =======================
+
+A token in a known issuer's format is dropped only where it occurs in an example file. A default password that belongs
+to another project is always dropped.
 """
 
 from __future__ import annotations
@@ -58,7 +63,7 @@ class ExampleValues(NamedTuple):
 
     Attributes:
         public: those in the last commit, or for a push, on the remote.
-        original: those that a pushed example had from its start.
+        original: those in the first version of an example file that the push adds.
         added: those in the examples that are being committed or pushed.
     """
 

@@ -1,4 +1,4 @@
-"""`StoreSource`: a store, asked once for each of the services that a project's profiles have."""
+"""`StoreSource`: read a project's variables from a store, with one lookup for each profile's service."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class StoreSource:
         return [Ref(service, self._entry(declaration)) for service in self.list_services(declaration)]
 
     def choose_new_ref(self, declaration: Declaration) -> Flow[Ref]:
-        """The entry for its first value."""
+        """Return the entry in which to store a variable that has no value yet."""
         return self._choose_ref_in_service(
             self._service or self._manifest.find_home_service(declaration.variable), declaration
         )
@@ -113,7 +113,7 @@ class StoreSource:
         return Ref(service, self._entry(declaration))
 
     def _find_other_spelling(self, declaration: Declaration) -> str | None:
-        """The other spelling of its entry's name."""
+        """Return the alternative spelling of the variable's entry name."""
         return None if declaration.name_in_source(self.name) else self._manifest.variable_names.get(declaration.entry)
 
     def _find_other_spellings(self, declarations: Sequence[Declaration]) -> dict[str, str]:
@@ -123,7 +123,7 @@ class StoreSource:
         return declaration.name_in_source(self.name) or declaration.entry
 
     def list_services(self, declaration: Declaration) -> Sequence[str]:
-        """The services of `list_refs`."""
+        """Return the services that may hold the variable, highest priority first."""
         return [self._service] if self._service else self._manifest.services_of(declaration.variable)
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline, *, unlock: bool = False) -> Flow[SourceAnswer]:
@@ -169,7 +169,7 @@ class StoreSource:
         answer: SourceAnswer,
         failures: dict[str, FactoryWagerError],
     ) -> Flow[None]:
-        """Read the values that stronger services do not have."""
+        """Read these variables from one service into ``answer``. Unreadable entries go into ``failures``."""
         reject_reserved_service(operations, service)
         names = {each.variable: self._entry(each) for each in wanted}
         is_bulk = operations.name in _BULK_READ_STORES
@@ -207,7 +207,7 @@ class StoreSource:
         answer: SourceAnswer,
         failures: dict[str, FactoryWagerError],
     ) -> Flow[None]:
-        """An entry that a reference names, or that another program or protocol keeps."""
+        """Read a variable from the entry that its reference names, or from another program's entry."""
         value: Secret | None = None
         reference = parse(foreign_entry) if is_reference(foreign_entry) else None
         service = foreign_entry if reference is None else reference.ref.service
