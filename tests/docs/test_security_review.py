@@ -23,6 +23,8 @@ def test_the_listed_cryptographic_modules_exist() -> None:
 
 
 @pytest.mark.external
+@pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.unmeasured
 def test_a_keyring_get_loads_the_listed_packages(request: pytest.FixtureRequest, tmp_path: Path) -> None:
     page = (ROOT / "docs/start/security.md").read_text()
