@@ -4,7 +4,8 @@
     from factorywager.blocking import secrets        # the same, blocking; never imports asyncio
     from factorywager import AsyncSecrets, Secrets   # configurable: Secrets(store="vault", service="com.example.tool")
 
-Names are imported lazily, so you only pay for what you use.
+Here, `Secrets` and `load` block, and the other classes and functions that reach a store are for asyncio.
+`factorywager.blocking` has a blocking version of each. Names are imported lazily, so you only pay for what you use.
 """
 
 from __future__ import annotations
@@ -14,7 +15,19 @@ if TYPE_CHECKING:
     from typing import Any
 
     from . import errors
-    from .aio import AsyncSecrets, HybridConfig, Rotation, SecretsManager, Sync, resolve, resolve_all, secrets
+    from .aio import (
+        AsyncSecrets,
+        FactoryWagerConfig,
+        FactoryWagerSecretsManager,
+        HybridConfig,
+        Rotation,
+        SecretsManager,
+        Sync,
+        migrate_from_env_file,
+        resolve,
+        resolve_all,
+        secrets,
+    )
     from .api.pydantic_source import ProjectSource
     from .api.settings import Settings
     from .blocking import Secrets, load
@@ -28,10 +41,13 @@ if TYPE_CHECKING:
 _LAZY_IMPORTS = {
     "__version__": ".model",
     "AsyncSecrets": ".aio",
+    "FactoryWagerConfig": ".aio",
+    "FactoryWagerSecretsManager": ".aio",
     "HybridConfig": ".aio",
     "Rotation": ".aio",
     "SecretsManager": ".aio",
     "Sync": ".aio",
+    "migrate_from_env_file": ".aio",
     "resolve": ".aio",
     "resolve_all": ".aio",
     "secrets": ".aio",
@@ -59,7 +75,9 @@ __all__ = [
     "Change",
     "ChangeKind",
     "Event",
+    "FactoryWagerConfig",
     "FactoryWagerError",
+    "FactoryWagerSecretsManager",
     "HybridConfig",
     "Info",
     "MemoryStore",
@@ -75,27 +93,30 @@ __all__ = [
     "Version",
     "errors",
     "load",
+    "migrate_from_env_file",
     "resolve",
     "resolve_all",
     "secrets",
 ]
 
 
-def __getattr__(name: str) -> Any:
-    from importlib import import_module
+if not TYPE_CHECKING:  # or a type checker would accept any name
 
-    if name == "errors":
-        return import_module(".errors", __name__)
-    if name not in _LAZY_IMPORTS:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    try:
-        value = getattr(import_module(_LAZY_IMPORTS[name], __name__), name)
-    except ModuleNotFoundError as error:
-        if name != "ProjectSource" or error.name != "pydantic_settings":
-            raise
-        return _without_pydantic  # `help`, `hasattr` and `import *` ask for every name, whatever is installed
-    globals()[name] = value
-    return value
+    def __getattr__(name: str) -> Any:
+        from importlib import import_module
+
+        if name == "errors":
+            return import_module(".errors", __name__)
+        if name not in _LAZY_IMPORTS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        try:
+            value = getattr(import_module(_LAZY_IMPORTS[name], __name__), name)
+        except ModuleNotFoundError as error:
+            if name != "ProjectSource" or error.name != "pydantic_settings":
+                raise
+            return _without_pydantic  # `help`, `hasattr` and `import *` ask for every name, whatever is installed
+        globals()[name] = value
+        return value
 
 
 def _without_pydantic(*_: object, **__: object) -> Any:

@@ -38,11 +38,14 @@ T = TypeVar("T")
 
 __all__ = [
     "AsyncSecrets",
+    "FactoryWagerConfig",
+    "FactoryWagerSecretsManager",
     "HybridConfig",
     "Rotation",
     "SecretsManager",
     "Sync",
     "load",
+    "migrate_from_env_file",
     "resolve",
     "resolve_all",
     "secrets",
@@ -54,16 +57,36 @@ class AsyncSecrets(Asynchronous, SecretsBase):
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.signatures`
         get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        """Return a secret's value, or ``None`` if it does not exist. There is no argument for a default value.
+
+        Call it as ``get(service, name)``, or as ``get(name)`` if this object has a service.
+        """
         set: SetSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        """Store a secret, replacing its current value. An empty value deletes the secret.
+
+        Call it as ``set(service, name, value)``, or as ``set(name, value)`` if this object has a service.
+        """
         delete: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+        """Delete a secret, and return whether it existed.
+
+        Call it as ``delete(service, name)``, or as ``delete(name)`` if this object has a service.
+        """
         safe_get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         exists: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+        """Return whether a secret exists. Call it like `get`."""
         get_or_create: GetOrCreateSignature[Coroutine[Any, Any, str], Text | Awaitable[Text]]  # type: ignore[assignment]
+        """Return a secret's value. If it does not exist, first store the result of ``make()``."""
         get_many: GetManySignature[Coroutine[Any, Any, PartialValues[str]]]  # type: ignore[assignment]
+        """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted."""
         set_many: SetManySignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        """Store a dict of names and values in one service. An empty value deletes that secret."""
         versions: EntrySignature[Coroutine[Any, Any, builtins.list[Version]]]  # type: ignore[assignment]
+        """Return a secret's versions, oldest first, without their values. Call it like `get`."""
         get_version: VersionSignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+        """Return the value of the version with this ``number``, or ``None`` if it is not available."""
         restore: VersionSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+        """Restore the version with this ``number``, by storing its value as a new version."""
 
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
@@ -219,11 +242,38 @@ async def load(
     return await run(project.load(override, os.environ, {"directory": directory, **where}))
 
 
+async def migrate_from_env_file(secrets: AsyncSecrets | None = None) -> dict[str, str]:
+    """Store the Bun.secrets guide's seven variables, such as ``TIER_API_TOKEN``, under their standard names.
+
+    Like the guide's function, it reads the environment and replaces stored values. Python does not load ``.env`` by
+    itself, so load that first. A variable that is empty, or is an ``fw://`` or ``op://`` reference, is skipped.
+
+    Args:
+        secrets: the `AsyncSecrets` object to use. Its service defaults to ``com.factorywager.cli``. Without one, the
+            default store is used, and keeps the previous version of each secret as `fw` does.
+
+    Returns:
+        The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
+
+    .. versionadded:: 1.7
+    """
+    from .api.migration import migrate_variables
+    from .flow.asynchronous import run
+
+    return await run(migrate_variables(secrets, AsyncSecrets))
+
+
+# The names that the Bun.secrets guide gives these classes.
+FactoryWagerSecretsManager = SecretsManager
+FactoryWagerConfig = HybridConfig
+
 secrets: AsyncSecrets
+"""A ready-made `AsyncSecrets` object on the default store: ``await secrets.get(service, name)``."""
 
+if not TYPE_CHECKING:  # or a type checker would accept any name
 
-def __getattr__(name: str) -> object:
-    """Make ``secrets`` at its first use: a wrong ``FACTORYWAGER_STORE`` does not affect programs without it."""
-    if name != "secrets":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return globals().setdefault(name, AsyncSecrets())
+    def __getattr__(name: str) -> object:
+        """Make ``secrets`` at its first use: a wrong ``FACTORYWAGER_STORE`` does not affect programs without it."""
+        if name != "secrets":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return globals().setdefault(name, AsyncSecrets())

@@ -38,7 +38,20 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-__all__ = ["HybridConfig", "Rotation", "Secrets", "SecretsManager", "Sync", "load", "resolve", "resolve_all", "secrets"]
+__all__ = [
+    "FactoryWagerConfig",
+    "FactoryWagerSecretsManager",
+    "HybridConfig",
+    "Rotation",
+    "Secrets",
+    "SecretsManager",
+    "Sync",
+    "load",
+    "migrate_from_env_file",
+    "resolve",
+    "resolve_all",
+    "secrets",
+]
 
 
 class Secrets(Blocking, SecretsBase):
@@ -46,16 +59,36 @@ class Secrets(Blocking, SecretsBase):
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.signatures`
         get: EntrySignature[str | None]  # type: ignore[assignment]
+        """Return a secret's value, or ``None`` if it does not exist. There is no argument for a default value.
+
+        Call it as ``get(service, name)``, or as ``get(name)`` if this object has a service.
+        """
         set: SetSignature[None]  # type: ignore[assignment]
+        """Store a secret, replacing its current value. An empty value deletes the secret.
+
+        Call it as ``set(service, name, value)``, or as ``set(name, value)`` if this object has a service.
+        """
         delete: EntrySignature[bool]  # type: ignore[assignment]
+        """Delete a secret, and return whether it existed.
+
+        Call it as ``delete(service, name)``, or as ``delete(name)`` if this object has a service.
+        """
         safe_get: EntrySignature[str | None]  # type: ignore[assignment]
+        """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         exists: EntrySignature[bool]  # type: ignore[assignment]
+        """Return whether a secret exists. Call it like `get`."""
         get_or_create: GetOrCreateSignature[str, Text]  # type: ignore[assignment]
+        """Return a secret's value. If it does not exist, first store the result of ``make()``."""
         get_many: GetManySignature[PartialValues[str]]  # type: ignore[assignment]
+        """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted."""
         set_many: SetManySignature[None]  # type: ignore[assignment]
+        """Store a dict of names and values in one service. An empty value deletes that secret."""
         versions: EntrySignature[builtins.list[Version]]  # type: ignore[assignment]
+        """Return a secret's versions, oldest first, without their values. Call it like `get`."""
         get_version: VersionSignature[str | None]  # type: ignore[assignment]
+        """Return the value of the version with this ``number``, or ``None`` if it is not available."""
         restore: VersionSignature[None]  # type: ignore[assignment]
+        """Restore the version with this ``number``, by storing its value as a new version."""
 
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING
@@ -239,11 +272,37 @@ def load(
     return run(project.load(override, os.environ, {"directory": directory, **where}))
 
 
+def migrate_from_env_file(secrets: Secrets | None = None) -> dict[str, str]:
+    """Store the Bun.secrets guide's seven variables, such as ``TIER_API_TOKEN``, under their standard names.
+
+    Like the guide's function, it reads the environment and replaces stored values. Python does not load ``.env`` by
+    itself, so load that first. A variable that is empty, or is an ``fw://`` or ``op://`` reference, is skipped.
+
+    Args:
+        secrets: the `Secrets` object to use. Its service defaults to ``com.factorywager.cli``. Without one, the
+            default store is used, and keeps the previous version of each secret as `fw` does.
+
+    Returns:
+        The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
+
+    .. versionadded:: 1.7
+    """
+    from .api.migration import migrate_variables
+
+    return run(migrate_variables(secrets, Secrets))
+
+
+# The names that the Bun.secrets guide gives these classes.
+FactoryWagerSecretsManager = SecretsManager
+FactoryWagerConfig = HybridConfig
+
 secrets: Secrets
+"""A ready-made `Secrets` object on the default store: ``secrets.get(service, name)``."""
 
+if not TYPE_CHECKING:  # or a type checker would accept any name
 
-def __getattr__(name: str) -> object:
-    """Make ``secrets`` at its first use: a wrong ``FACTORYWAGER_STORE`` does not affect programs without it."""
-    if name != "secrets":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return globals().setdefault(name, Secrets())
+    def __getattr__(name: str) -> object:
+        """Make ``secrets`` at its first use: a wrong ``FACTORYWAGER_STORE`` does not affect programs without it."""
+        if name != "secrets":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return globals().setdefault(name, Secrets())

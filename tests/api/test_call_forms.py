@@ -6,6 +6,7 @@ import asyncio
 import inspect
 import itertools
 import json
+import re
 from collections.abc import Callable
 from contextlib import closing
 from datetime import UTC, datetime
@@ -15,7 +16,7 @@ from typing import Any
 import pytest
 
 from factorywager import AsyncSecrets, ChangeKind, Event, MemoryStore, Outcome, Secret, Secrets, aio, blocking
-from factorywager.errors import ArgumentError, ArgumentTypeError, CorruptError, NotFoundError
+from factorywager.errors import ArgumentError, ArgumentTypeError, BestPracticeWarning, CorruptError, NotFoundError
 
 SERVICE = "com.example.forms"
 NOT_TEXT: tuple[Any, ...] = (5, 0, 1.5, True, b"bytes", object(), [], ["a", 5], (), {"a": 1}, {5: "x"}, len, set())
@@ -260,3 +261,42 @@ def test_a_database_url_is_made_of_what_a_migration_has_named(monkeypatch: pytes
     secrets.set_many({"database-host": "db", "database-port": "1", "database-user": "me", "database-name": "shop"})
     monkeypatch.setenv("DATABASE_PASSWORD", "made-up")
     assert blocking.HybridConfig(secrets).get_database_url() == "postgresql://me:made-up@db:1/shop"
+
+
+@pytest.mark.parametrize("cache", [None, 60])
+@pytest.mark.parametrize(
+    ("verb", "arguments"),
+    [("get", ("token", "sk-default")), ("safe_get", ("token", "sk-default")), ("get_many", ("token",))],
+)
+def test_a_name_in_the_place_of_the_service_is_not_silent(make, verb: str, arguments: tuple[str, ...], cache) -> None:
+    secrets = make(service=SERVICE, cache=cache)
+    _settle(secrets.set("token", "stored"))
+    with pytest.warns(BestPracticeWarning, match="'token' was read as a service") as caught:
+        assert not _settle(getattr(secrets, verb)(*arguments))
+    (warning,) = caught
+    assert warning.filename == __file__
+    assert "sk-default" not in str(warning.message)
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_read_from_another_service_does_not_warn(make) -> None:
+    secrets = make(service="own")
+    with pytest.warns(BestPracticeWarning, match="too generic"):
+        _settle(secrets.set("other", "token", "stored"))
+    assert _settle(secrets.get("other", "token")) == "stored"
+    for arguments in (("missing",), ("own", "missing"), (SERVICE, "missing")):
+        assert _settle(secrets.get(*arguments)) is None
+    assert _settle(make().get("my-cli-tool", "missing")) is None
+
+
+@pytest.mark.parametrize(("verb", "arguments"), [("get", ("token",)), ("delete", ("token",)), ("set", ("token", "v"))])
+def test_a_call_without_any_service_says_how_to_give_one(make, verb: str, arguments: tuple[str, ...]) -> None:
+    with pytest.raises(ArgumentTypeError) as caught:
+        getattr(make(), verb)(*arguments)
+    assert "`service=`" in caught.value.hint
+
+
+@pytest.mark.parametrize("module", [aio, blocking])
+def test_each_redeclared_method_has_a_docstring_for_editors(module) -> None:
+    (block,) = re.findall(r"\n    if TYPE_CHECKING:.*?\n\n    def ", inspect.getsource(module), re.S)
+    assert len(re.findall(r'Signature.*\n +"""\w', block)) == block.count("Signature[") > 0

@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+import factorywager
 from factorywager import AsyncSecrets, HybridConfig, Secret, Secrets, SecretsManager, blocking
 
 
 async def _made() -> str:
     return "made"
+
+
+def misspelt_names() -> None:
+    from factorywager import Secretz  # noqa: F401  # refused
+    from factorywager.aio import secrest  # noqa: F401  # refused
+    from factorywager.blocking import resolv  # noqa: F401  # refused
+    from factorywager.model import Secert  # noqa: F401  # refused
+    from factorywager.testing import isolate  # noqa: F401  # refused
+
+    factorywager.secrest.get("com.example", "token")  # refused
 
 
 def blocking_facade(own: Secrets) -> None:

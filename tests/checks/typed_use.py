@@ -7,6 +7,8 @@ from typing import assert_type
 from factorywager import (
     AsyncSecrets,
     Change,
+    FactoryWagerConfig,
+    FactoryWagerSecretsManager,
     HybridConfig,
     Info,
     Secret,
@@ -14,9 +16,18 @@ from factorywager import (
     SecretsManager,
     Version,
     blocking,
+    migrate_from_env_file,
     secrets,
 )
 from factorywager.model.partial_values import PartialValues
+
+
+async def names_of_the_bun_guide() -> None:
+    assert_type(await FactoryWagerConfig().get_api_token(), str)
+    assert_type(await FactoryWagerSecretsManager().safe_get("token"), str | None)
+    assert_type(await migrate_from_env_file(), dict[str, str])
+    assert_type(blocking.FactoryWagerConfig().get_api_token(), str)
+    assert_type(blocking.migrate_from_env_file(), dict[str, str])
 
 
 def blocking_facade(own: Secrets) -> None:

@@ -36,6 +36,7 @@ NOT_STRINGS = "Expected service and name to be strings"
 NO_VALUE = "Expected 'value' to be a string. To delete the secret, call secrets.delete instead."
 VALUE_NOT_STRING = "Expected 'value' to be a string"
 BAD_PERSIST = "The property 'options.persist' must be one of: `local`, `enterprise`"
+_SERVICE_HINT = "the first argument is the service, unless the object was created with `service=`"
 
 
 class SetArguments(NamedTuple):
@@ -146,7 +147,7 @@ def read_set_args(
     if not isinstance(service, str) or not isinstance(name, str):
         raise ArgumentTypeError(NOT_STRINGS)
     if value is MISSING or value is None:
-        raise ArgumentTypeError(NO_VALUE)
+        raise ArgumentTypeError(NO_VALUE, hint=_SERVICE_HINT)
     if not isinstance(value, (str, Secret)):
         raise ArgumentTypeError(VALUE_NOT_STRING)
     if persist is MISSING:
@@ -285,7 +286,7 @@ def _unpack(verb: str, service: object, name: object, default_service: str | Non
 
 def _validate_ref(service: object, name: object) -> Ref:
     if not isinstance(service, str) or not isinstance(name, str):
-        raise ArgumentTypeError(NOT_STRINGS)
+        raise ArgumentTypeError(NOT_STRINGS, hint=_SERVICE_HINT)
     return Ref.of(service, name)
 
 

@@ -12,7 +12,15 @@ from functools import partial
 from types import NoneType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from ..errors import ArgumentError, ArgumentTypeError, CorruptError, StoreError, UnreadableWarning, warn
+from ..errors import (
+    ArgumentError,
+    ArgumentTypeError,
+    BestPracticeWarning,
+    CorruptError,
+    StoreError,
+    UnreadableWarning,
+    warn,
+)
 from ..flow import Flow
 from ..flow.blocking import scrub_error
 from ..flow.request import DEFAULT_TIMEOUT
@@ -52,6 +60,8 @@ if TYPE_CHECKING:
 
 Text = str | Secret
 T = TypeVar("T")
+
+_NO_DEFAULT = "for a default value, write `get(name) or default`"
 
 
 class SecretsBase:
@@ -206,10 +216,12 @@ class SecretsBase:
         """Return a secret's value, or ``None`` if it does not exist.
 
         Call it as ``get(service, name)``, ``get(service=…, name=…)`` or ``get({"service": …, "name": …})``. If this
-        object has a default service, ``get(name)`` works too.
+        object has a default service, ``get(name)`` works too. There is no argument for a default value: write
+        ``get(name) or default``.
         """
         ref = read_ref("get", service, name, self._service)
-        return reveal_optional(self._operations, ref, self._operations.texts.get(ref))
+        value = reveal_optional(self._operations, ref, self._operations.texts.get(ref))
+        return value if "." in ref.service else self._warn_of_name_as_service(value, ref.service, _NO_DEFAULT)
 
     @verb
     def set(
@@ -251,7 +263,10 @@ class SecretsBase:
     def safe_get(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[str | None]:
         """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
         ref = read_ref("safe_get", service, name, self._service)
-        return warn_on_failure(ref, reveal_optional(self._operations, ref, self._operations.texts.get(ref)))
+        value = reveal_optional(self._operations, ref, self._operations.texts.get(ref))
+        if "." not in ref.service:
+            value = self._warn_of_name_as_service(value, ref.service, _NO_DEFAULT)
+        return warn_on_failure(ref, value)
 
     @verb
     def exists(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING) -> Flow[bool]:
@@ -303,7 +318,10 @@ class SecretsBase:
             service, names = None, cast("Iterable[str]", service)
         wanted = read_names(names)
         owner = self._require_service(service)
-        return reveal_many(self._operations, owner, self._operations.texts.get_readable(owner, wanted))
+        values = reveal_many(self._operations, owner, self._operations.texts.get_readable(owner, wanted))
+        if names is None and "." not in owner:
+            return self._warn_of_name_as_service(values, owner, "pass names in a list")
+        return values
 
     @verb
     def set_many(
@@ -358,6 +376,16 @@ class SecretsBase:
         return self._operations.restore(read_ref("restore", service, name, self._service), read_version_number(number))
 
     # --- internals--------------------------------------------------------------------------------
+
+    def _warn_of_name_as_service(self, read: Flow[T], service: str, advice: str) -> Flow[T]:
+        """Warn if a read finds nothing outside this object's service, as with ``get("token", "fallback")``.
+
+        The message omits the second argument, which may be a secret.
+        """
+        result = yield from read
+        if not result and self._service not in (None, service):
+            warn(f"found nothing, because {service!r} was read as a service, not a name; {advice}", BestPracticeWarning)
+        return result
 
     def _service_or_all(self, service: str | None) -> str | None:
         return self._service if service is None else read_name(service)

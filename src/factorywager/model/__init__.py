@@ -19,10 +19,12 @@ __version__ = "1.7.0"
 __all__ = ["Change", "ChangeKind", "Foreign", "Info", "Ref", "Secret", "Version", "__version__"]
 
 
-def __getattr__(name: str) -> Any:
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from . import info  # not needed to read a secret
+if not TYPE_CHECKING:  # or a type checker would accept any name
 
-    value = globals()[name] = getattr(info, name)
-    return value
+    def __getattr__(name: str) -> Any:
+        if name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from . import info  # not needed to read a secret
+
+        value = globals()[name] = getattr(info, name)
+        return value

@@ -43,13 +43,15 @@ __all__ = [
 ]
 
 
-def __getattr__(name: str) -> Any:
-    if name not in _HOME:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    if name in ("StoreConformance", "DriverConformance"):
-        import pytest
+if not TYPE_CHECKING:  # or a type checker would accept any name
 
-        pytest.register_assert_rewrite(f"{__name__}.conformance")  # so that a failure shows both sides
-    value = getattr(import_module(_HOME[name], __name__), name)
-    globals()[name] = value
-    return value
+    def __getattr__(name: str) -> Any:
+        if name not in _HOME:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        if name in ("StoreConformance", "DriverConformance"):
+            import pytest
+
+            pytest.register_assert_rewrite(f"{__name__}.conformance")  # so that a failure shows both sides
+        value = getattr(import_module(_HOME[name], __name__), name)
+        globals()[name] = value
+        return value

@@ -1,0 +1,102 @@
+"""`migrate_from_env_file` stores the Bun.secrets guide's variables, and the guide's classes read them."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+import factorywager
+from factorywager import blocking
+from factorywager.errors import ArgumentTypeError, ArgumentValueError, BestPracticeWarning
+from factorywager.testing import FakeSecretService
+
+SERVICE = "com.factorywager.cli"
+NAMES = {
+    "TIER_API_TOKEN": "tier-api-token",
+    "DATABASE_HOST": "db-host",
+    "DATABASE_PORT": "db-port",
+    "DATABASE_USER": "db-user",
+    "DATABASE_PASSWORD": "db-password",
+    "DATABASE_NAME": "db-database",
+    "JWT_SECRET": "jwt-signing-key",
+}
+
+
+@pytest.fixture(autouse=True)
+def _empty_folder_and_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    for variable in NAMES:
+        monkeypatch.delenv(variable, raising=False)
+
+
+@pytest.fixture
+def secrets() -> blocking.Secrets:
+    return blocking.Secrets(factorywager.MemoryStore())
+
+
+def test_the_classes_read_the_seven_migrated_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    with monkeypatch.context() as patch:
+        for variable in (*NAMES, "OTHER_TOKEN"):
+            patch.setenv(variable, f"value of {variable}")
+        assert asyncio.run(factorywager.migrate_from_env_file()) == NAMES
+    with blocking.Secrets() as stored:
+        assert stored.get_many(SERVICE) == {name: f"value of {variable}" for variable, name in NAMES.items()}
+        assert blocking.FactoryWagerSecretsManager(stored).retrieve_securely("db-host") == "value of DATABASE_HOST"
+    with blocking.FactoryWagerConfig() as config:
+        assert config.get_api_token() == "value of TIER_API_TOKEN"
+
+
+@pytest.mark.parametrize("text", ["", f"fw://{SERVICE}/tier-api-token", "op://vault/item/field"])
+def test_an_empty_variable_or_a_reference_leaves_the_secret(text: str, secrets, monkeypatch) -> None:
+    secrets.set(SERVICE, "tier-api-token", "stored")
+    monkeypatch.setenv("TIER_API_TOKEN", text)
+    assert blocking.migrate_from_env_file(secrets) == {}
+    assert secrets.get(SERVICE, "tier-api-token") == "stored"
+
+
+def test_the_service_of_the_given_object_is_used(monkeypatch: pytest.MonkeyPatch) -> None:
+    secrets = blocking.Secrets(factorywager.MemoryStore(), service="com.example.tool")
+    monkeypatch.setenv("JWT_SECRET", "key")
+    assert blocking.migrate_from_env_file(secrets) == {"JWT_SECRET": "jwt-signing-key"}
+    assert secrets.get_many() == {"jwt-signing-key": "key"}
+    assert secrets.list(SERVICE) == []
+
+
+@pytest.mark.external
+def test_a_replaced_value_in_the_keyring_is_kept_as_a_version(monkeypatch: pytest.MonkeyPatch) -> None:
+    with FakeSecretService() as fake:
+        monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
+        monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
+        monkeypatch.delenv("FACTORYWAGER_HISTORY", raising=False)
+        monkeypatch.setenv("TIER_API_TOKEN", "new")
+        with blocking.Secrets(service=SERVICE) as secrets:
+            secrets.set("tier-api-token", "old")
+            blocking.migrate_from_env_file()
+            assert secrets.get("tier-api-token") == "new"
+            assert secrets.get_version("tier-api-token", number=1) == "old"
+
+
+def test_a_dotenv_file_that_was_not_loaded_is_pointed_out(secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    Path(".env").write_text("TIER_API_TOKEN=made-up\n")
+    with pytest.warns(BestPracticeWarning, match="does not load .env"):
+        assert blocking.migrate_from_env_file(secrets) == {}
+    monkeypatch.setenv("TIER_API_TOKEN", "made-up")
+    assert blocking.migrate_from_env_file(secrets) == {"TIER_API_TOKEN": "tier-api-token"}
+
+
+def test_a_value_that_is_not_text_stops_the_whole_migration(secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TIER_API_TOKEN", "made-up")
+    monkeypatch.setenv("JWT_SECRET", "\udcff")
+    with pytest.raises(ArgumentValueError):
+        blocking.migrate_from_env_file(secrets)
+    assert secrets.list() == []
+
+
+@pytest.mark.parametrize("path", [".env", Path(".env")])
+def test_a_path_is_rejected(path) -> None:
+    with pytest.raises(ArgumentTypeError) as caught:
+        blocking.migrate_from_env_file(path)
+    assert "fw migrate" in caught.value.hint
