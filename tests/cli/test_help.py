@@ -49,6 +49,12 @@ def test_the_program_alone_lists_the_tree_and_ends_with_the_first_steps(command:
         assert second.startswith("  fw run -- ")
 
 
+@pytest.mark.parametrize("name", ["store-token", "get-token", "store-db", "get-db", "generate-jwt", "migrate"])
+def test_help_names_the_commands_of_the_bun_guide(name: str, command: CommandLine) -> None:
+    assert name in re.split(r"[\s,.]+", command("help").out.decode())
+    assert command("help", name).status == 0
+
+
 def test_all_lists_the_visible_commands_and_no_others(command: CommandLine) -> None:
     text = command("help", "--all").out.decode()
     assert text == command("--help", "--all").out.decode()

@@ -22,6 +22,7 @@ SECTIONS: Final = {
     "More": ("agent", "team", "integrate", "secret", "project", "store", "audit", "doctor"),
 }
 UTILITIES: Final = ("demo", "hook", "completion", "version")  # help only names these
+GUIDE_COMMANDS: Final = ("store-token", "get-token", "store-db", "get-db", "generate-jwt", "migrate")  # and these
 TOP_LEVEL: Final = (*(name for names in SECTIONS.values() for name in names), *UTILITIES)
 
 # By display name. A command that does not start with a word of TOP_LEVEL is hidden.

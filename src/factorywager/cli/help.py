@@ -10,7 +10,7 @@ from typing import Final
 from ..errors import ArgumentValueError
 from ..model import __version__
 from ..system.terminal.width import terminal_width, wrap_lines
-from .command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
+from .command_tree import DESCRIPTIONS, GUIDE_COMMANDS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
@@ -30,7 +30,10 @@ _FIRST_STEPS: Final = {
     "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
-_FOOTER: Final = f"Also: {', '.join(UTILITIES)}. Run `fw help COMMAND` for details."
+_FOOTER: Final = f"""\
+Also: {", ".join(UTILITIES)}. From the Bun.secrets guide: {", ".join(GUIDE_COMMANDS)}.
+Run `fw help COMMAND` for details.
+"""
 
 
 def handle_non_command(line: CommandLine) -> int:

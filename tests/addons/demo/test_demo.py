@@ -1,4 +1,4 @@
-"""The demonstration is what a newcomer types, on two screens, and leaves nothing behind, whatever happens."""
+"""The demonstration is what a newcomer types, on three screens, and leaves nothing behind, whatever happens."""
 
 from __future__ import annotations
 
@@ -71,29 +71,34 @@ def _services(keyring: GnomeKeyring) -> list[str]:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_it_shows_each_command_and_what_that_prints(command: CommandLine) -> None:
     shown = command("demo", env={"COLUMNS": "80"})
     assert (shown.status, shown.err) == (0, "")
     lines = shown.out.decode().splitlines()
-    assert len(lines) <= 60
+    assert len(lines) <= 72
     assert max(map(len, lines)) <= 80
-    assert [line[4:] for line in lines if line.startswith("  $ ")] == [scene.command for scene in demo._SCENES]
-    assert any(line.startswith(f"  Moved {len(ENTRIES)} secrets") for line in lines)
+    assert [line[2:] for line in lines if line.startswith("$ ")] == [scene.command for scene in demo._SCENES]
+    assert any(line.startswith("Moved 2 secrets") for line in lines)
     for line in (
-        "  API_TOKEN=made-up-token-4f1c09",  # before
-        "  API_TOKEN = made-up-to…",  # what the program got
-        "  PORT = 8000",
-        "  made-up-token-4f1c09",
-        "  Undid the import: restored .env; removed factorywager.toml.",
+        "API_TOKEN=made-up-token-4f1c09",  # before
+        "API_TOKEN = made-up-to…",  # what the program got
+        "PORT = 8000",
+        "made-up-token-4f1c09",
+        "Undid the import: restored .env; removed factorywager.toml.",
+        "postgresql://blog:made-up-pa55word@localhost:5432/blog",
     ):
         assert line in lines
-    assert any(line.startswith(f"  # API_TOKEN=fw://{DEMO_SERVICE}.") for line in lines)
+    assert any(line.startswith(f"# API_TOKEN=fw://{DEMO_SERVICE}.") for line in lines)
+    assert re.fullmatch("[0-9a-f]{64}", lines[lines.index("$ fw get jwt-signing-key") + 1])
+    for reading in ("$ fw get-token", "$ python3 read.py"):
+        assert lines[lines.index(reading) + 1] == "made-up-token-77b2e0"
 
 
 def test_every_command_and_call_that_it_shows_exists() -> None:
     lines = [scene.command for scene in demo._SCENES] + re.findall(r"^  (fw .+?)  ", demo._NEXT_STEPS, re.M)
     assert "fw run -- npm start" in lines
-    for program, *words in (line.split() for line in lines):
+    for program, *words in (line.rpartition(" | ")[2].split() for line in lines):
         if program == "fw":
             line = split_command_line(words)
             assert line.command in NAMES

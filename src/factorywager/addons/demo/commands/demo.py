@@ -1,4 +1,4 @@
-"""Take a short tour: import an example project's `.env` file, run its app, and undo the import.
+"""Take a short tour: import an example project's `.env` file, run its app, and store a few credentials.
 
 The demo runs the real commands in a temporary directory and cleans up afterwards. It does not read or change your own
 projects or secrets.
@@ -21,8 +21,6 @@ from .example_project import ENTRIES, ExampleProject
 if TYPE_CHECKING:
     from .documents import Demonstrated, SceneShown
 
-_INDENT: Final = "  "
-
 _NEXT_STEPS: Final = """
 The example project has been deleted. To get started in your own project:
   fw import              move the secrets out of .env
@@ -38,6 +36,7 @@ class Scene(NamedTuple):
     """One command.
 
     Attributes:
+        title: consecutive scenes may share one.
         command: as the user types it.
         call: the same in Python; empty if there is none.
     """
@@ -46,6 +45,10 @@ class Scene(NamedTuple):
     command: str
     call: str = ""
 
+
+_STORING: Final = "Without a project, store a token, a database login and a signing key"
+_READING: Final = "Read them back"
+_PYTHON: Final = "Python has the API of Bun.secrets, and reads the same entries"
 
 _SCENES: Final = (
     Scene("This project keeps its secrets in .env, where any process can read them", "cat .env"),
@@ -58,6 +61,14 @@ _SCENES: Final = (
         'await secrets.get(service, "api-token")',
     ),
     Scene("Changed your mind? Undo the import", "fw import --undo"),
+    Scene(_STORING, "echo made-up-token-77b2e0 | fw store-token"),
+    Scene(_STORING, "echo made-up-pa55word | fw store-db localhost 5432 blog - blog"),
+    Scene(_STORING, "fw generate-jwt"),
+    Scene(_READING, "fw get-token"),
+    Scene(_READING, "fw get-db --url"),
+    Scene(_READING, "fw get jwt-signing-key"),
+    Scene(_PYTHON, "cat read.py"),
+    Scene(_PYTHON, "python3 read.py"),
 )
 
 
@@ -71,10 +82,12 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
 
     def play() -> None:
         for scene in _SCENES:
-            output.write_live_line(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
+            if not scenes or scenes[-1]["title"] != scene.title:
+                output.write_live_line(colorize(f"\n{scene.title}:", BOLD))
+            output.write_live_line(f"$ {colorize(adapt_program_name(scene.command), CYAN)}")
             lines = [] if options.dry_run else sandbox.run(scene.command)
             for line in lines:
-                output.write_live_line("\n".join(_wrap_line(line)))
+                output.write_live_line(line if scene.command.startswith("cat ") else "\n".join(_wrap_line(line)))
             scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": lines})
 
     if options.dry_run:
@@ -98,11 +111,4 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
 
 
 def _wrap_line(line: str) -> list[str]:
-    return wrap(
-        line,
-        terminal_width(),
-        initial_indent=_INDENT,
-        subsequent_indent=2 * _INDENT,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
+    return wrap(line, terminal_width(), subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....errors import CorruptError, DeadlineError, FallbackWarning, PlatformError, StoreError
 from ....flow import Deadline
-from ....model import Ref, Secret
+from ....model import Ref, Secret, standard_names
 from ....model.paths import identify_path
 from ....model.ref import DEMO_SERVICE, VAULT_KEYS_SERVICE, make_temporary_service
 from ....model.reference import Reference
@@ -41,9 +41,14 @@ for name in ("DATABASE_URL", "API_TOKEN", "PORT"):
     value = os.environ.get(name, "not set")
     print(name, "=", value if len(value) < 10 else f"{value[:10]}…")
 """,
+    "read.py": """\
+from factorywager.blocking import secrets
+print(secrets.get("SERVICE", "tier-api-token"))
+""",
 }
 
-ENTRIES: Final = ("database-url", "api-token")  # what `import` makes of the file
+# What `import` makes of the file, and what `store-token`, `store-db` and `generate-jwt` store.
+ENTRIES: Final = ("database-url", "api-token", *standard_names.NAME_OF_VARIABLE.values())
 
 # These are a file of the user's, or end with a process: a vault in the folder serves in their place.
 _STORES_REPLACED_BY_VAULT: Final = ("vault", "team", "memory")
@@ -94,7 +99,7 @@ class ExampleProject:
             self._folder.mkdir(0o700)
             (self._project / ".git").mkdir(parents=True)  # a manifest in a folder above does not count
             for name, text in _FILES.items():
-                (self._project / name).write_text(text, "utf-8")
+                (self._project / name).write_text(text.replace("SERVICE", self.service), "utf-8")
         except OSError as error:
             raise DEFAULT_FILE_ERRORS.translate(error, str(self._folder), "write to") from None
         if self._has_vault:
@@ -103,28 +108,31 @@ class ExampleProject:
             vault.close()
 
     def run(self, line: str) -> list[str]:
-        """Run a command line in the project's folder; returns the lines that it prints.
+        """Run a command line, which may start with ``echo TEXT |``, in the project's folder; returns its output.
 
         Raises:
             PlatformError: the command fails.
         """
-        program, *words = line.split()
+        echo, _, command = line.rpartition(" | ")
+        program, *words = command.split()
         if program == "cat":
             return (self._project / words[0]).read_text("utf-8").splitlines()
         words = [sys.executable if word == "python3" else word for word in words]
-        argv = [sys.executable, "-m", "factorywager", "--timeout", str(self._session.options.timeout), *words]
-        status, lines = self._run_to_completion(Command(argv, self._build_environment(), str(self._project)))
+        if program == "fw":
+            words = ["-m", "factorywager", "--timeout", str(self._session.options.timeout), *words]
+        child = Command([sys.executable, *words], self._build_environment(), str(self._project))
+        status, lines = self._run_to_completion(child, echo.removeprefix("echo ").encode())
         if status:
             fields = {label: text for label, _, text in (each.partition(": ") for each in lines)}
             why = fields.get("error", f"exit status {status}")
             raise PlatformError(f"`{line}` failed: {why}", hint=fields.get("hint", "run `fw doctor`"))
         return lines
 
-    def _run_to_completion(self, command: Command) -> tuple[int, list[str]]:
+    def _run_to_completion(self, command: Command, stdin: bytes) -> tuple[int, list[str]]:
         """The command's exit status, and all that it prints."""
         deadline = Deadline(_MAX_OPERATIONS * self._session.options.timeout)
         printed, chunk = bytearray(), memoryview(bytearray(1 << 16))
-        with ChildProcess(command, merge_stderr=True) as child:
+        with ChildProcess(command, input_source=stdin or None, merge_stderr=True) as child:
             try:
                 while size := child.read(chunk, deadline):
                     printed += chunk[:size]
