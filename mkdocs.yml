@@ -5,7 +5,6 @@ docs_dir: docs
 exclude_docs: |
   /man/
   /site.py
-  /library_page.py
 hooks: [docs/site.py]
 extra_css: [site.css]
 use_directory_urls: false  # links also work in a folder; the search needs a server: `mkdocs serve`
@@ -45,6 +44,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Share with a teammate: start/team.md
       - Use it in CI: start/ci.md
       - Keep a token in a Python tool: start/tool.md
+      - From Bun.secrets to Python: bun.md
       - Concepts: concepts.md
       - Get help:
           - Troubleshooting: troubleshooting.md
@@ -137,7 +137,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Python:
           - API: reference/library.md
           - Details: reference/python.md
-          - Bun and other keyring clients: interop.md
+          - Other keyring libraries: interop.md
       - Stores:
           - stores/index.md
           - Secret Service: stores/secret-service.md

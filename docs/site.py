@@ -1,4 +1,4 @@
-"""mkdocs hooks: add the pages outside `docs/` and the generated library reference, and adjust links to them."""
+"""mkdocs hooks: add the pages outside `docs/`, and adjust links to them."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import re
 from pathlib import Path
 from typing import Any
 
-import library_page  # mkdocs puts this folder on the path
 from mkdocs.structure.files import File, Files
 
 ROOT = Path(__file__).parents[1]
@@ -33,10 +32,9 @@ def on_config(config: Any) -> Any:
 
 
 def on_files(files: Files, config: Any) -> Files:
-    """Add the pages of the repository's root, and the reference of the library."""
+    """Add the pages of the repository's root."""
     for name, page in ABOVE.items():
         files.append(File.generated(config, page, content=(ROOT / name).read_text()))
-    files.append(File.generated(config, "reference/library.md", content=library_page.page()))
     return files
 
 

@@ -117,7 +117,15 @@ def test_links_lead_to_headings_that_exist(page: Path) -> None:
 
 def test_the_readme_or_the_index_names_each_visible_command() -> None:
     text = (ROOT / "README.md").read_text() + (ROOT / "docs/guides/index.md").read_text()
-    assert set(chain.from_iterable(SECTIONS.values())) <= set(re.findall(r"`fw (\w+)", text))
+    assert set(chain.from_iterable(SECTIONS.values())) <= set(re.findall(r"(?m)(?:`|^)fw (\w+)", text))
+
+
+def test_the_bun_page_repeats_the_benchmarks_figures() -> None:
+    rows = re.findall(r"^\| (?:one secret|50 secrets) [^|]*\|[^|]*(.*)", (ROOT / "docs/bun.md").read_text(), re.M)
+    figures = re.findall(r"[\d.]+ [µm]s", "".join(rows))
+    measured = (ROOT / "benchmarks/README.md").read_text().partition("<!-- library -->")[2].partition("<!--")[0]
+    assert figures
+    assert [figure for figure in figures if f" {figure}" not in measured] == []
 
 
 def test_the_index_lists_each_guide() -> None:

@@ -90,10 +90,7 @@ _UNTYPED: Final = {
     "fw project forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
     "fw secret edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
     "fw secret otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
-    "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
-    "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
-    "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",
-    ".venv/bin/python -m pytest": "the same",
+    ".venv/bin/python -m pytest": "this is that run",
     ".ci/run": "the same",
     'uv tool install ".[cli]"': "installs from an index",
     'uv tool install --reinstall ".[cli]"': "installs from an index",
@@ -115,8 +112,9 @@ def _shell_blocks(page: Path) -> list[list[str]]:
     return [_lines(block) for block in re.findall(r"^```sh\n(?!#!)(.*?)^```", page.read_text(), re.M | re.S)]
 
 
-# tests/docs/start follows the pages of *Start*, which need more than one project
-_WITH_EXAMPLES = [page for page in PAGES if page.parent != ROOT / "docs" / "start" and _shell_blocks(page)]
+# tests/docs/start follows the README and the pages of *Start*, which need more than one project
+_FOLLOWED = {ROOT / "README.md", *ROOT.glob("docs/start/*.md")}
+_WITH_EXAMPLES = [page for page in PAGES if page not in _FOLLOWED and _shell_blocks(page)]
 
 
 def _untyped(line: str) -> bool:
@@ -185,7 +183,11 @@ def test_every_block_says_what_it_is() -> None:
         assert set(kinds) <= known, page
         outside = re.sub(r"^ *```.*\n(?:.*\n)*?^ *```$", "", text, flags=re.M)
         indented = re.findall(r"\n\n((?:    \S.*\n)+)", outside)
-        if page.name not in ("cli.md", "ARCHITECTURE.md"):  # a synopsis of each command; the picture of the layers
+        if page.name not in (
+            "cli.md",
+            "library.md",
+            "ARCHITECTURE.md",
+        ):  # synopses and signatures; the picture of the layers
             assert not [block for block in indented if not block.lstrip().startswith("- ")], page
 
 

@@ -13,7 +13,7 @@ import pytest
 import factorywager
 from factorywager.formats import registry as formats
 from factorywager.model.credential_request import INTEGRATION_TOOLS
-from harness.pages import helper_matrix
+from harness.pages import helper_matrix, library
 
 ROOT = Path(__file__).parents[2]
 
@@ -34,11 +34,22 @@ def test_the_site_is_built_without_a_warning(tmp_path: Path) -> None:
     page = (tmp_path / "site/reference/cli.html").read_text()
     commands = re.findall(r"^### `([a-z -]+)`", (ROOT / "docs/reference/cli.md").read_text(), re.M)
     assert [each for each in commands if f'id="{each.replace(" ", "-")}"' not in page] == []
-    library = (tmp_path / "site/reference/library.html").read_text()
-    assert [each for each in factorywager.__all__ if each != "errors" and f'id="{each.lower()}"' not in library] == []
-    assert 'id="secretsget_many"' in library
+    api = (tmp_path / "site/reference/library.html").read_text()
+    assert [each for each in factorywager.__all__ if each != "errors" and f'id="{each.lower()}"' not in api] == []
+    assert 'id="secretsget_many"' in api
     loaded = re.findall(r'<(?:script|link|img)[^>]*(?:src|href)="(https?://[^"]*)"', page)
     assert loaded == []  # nothing comes from elsewhere
+
+
+@pytest.mark.external  # it needs pydantic-settings
+def test_the_library_reference_is_current_and_marks_what_is_async(request: pytest.FixtureRequest) -> None:
+    path, page = ROOT / "docs/reference/library.md", library.page()
+    if request.config.getoption("write_pages"):
+        path.write_text(page)
+    assert path.read_text() == page, "--write-pages writes it"
+    for signature in ("async resolve(", "async get_api_token() -> str", "async aload(", "load(", "get("):
+        assert f"\n    {signature}" in page
+    assert re.findall("Coroutine|SecretsBase", page) == []
 
 
 def _rows(page: str) -> str:

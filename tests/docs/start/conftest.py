@@ -59,7 +59,7 @@ def machine(
     ``tmp_path / "remotes"``.
 
     The store is the vault on Linux, the Keychain's mock on ``darwin``, and Wine's Credential Manager on ``windows``.
-    PowerShell's profile has the README's line for the hook, unless ``has_hook`` is false.
+    PowerShell's profile has the PowerShell guide's line for the hook, unless ``has_hook`` is false.
     """
     shells: list[Shell] = []
 
@@ -73,7 +73,8 @@ def machine(
         if setting == "bash":
             return Shell(environment, directory)
         if has_hook:
-            locate_profile(environment).write_text(re.search(r"^factorywager hook .*", README.read_text(), re.M)[0])
+            guide = (README.parent / "docs/guides/powershell.md").read_text()
+            locate_profile(environment).write_text(re.search(r"^factorywager hook .*", guide, re.M)[0])
         return PowerShell(environment, directory)
 
     def make(name: str, folder: str = "", *, has_hook: bool = True, **variables: str) -> Shell:

@@ -1,4 +1,4 @@
-"""The README, follow, partsed in each setting."""
+"""Follow the README at a terminal, on each system."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from harness.pages.journey import README, follow, parts
+from harness.pages.journey import README, Command, follow, parts, read_steps
+from harness.parts import require
 from harness.platforms.newest_windows_python import PLATFORM
 from harness.shell import Question, Shell
 
@@ -24,6 +25,7 @@ from .projects import SECRET
 pytestmark = pytest.mark.long
 
 Machine = Callable[..., Shell]
+IMPORT, YES = Question("[Y/n/choose]: ", ""), Question("[y/N]: ", "y")
 
 
 def _find_block(language: str, containing: str, page: Path = README) -> str:
@@ -32,54 +34,99 @@ def _find_block(language: str, containing: str, page: Path = README) -> str:
     return block
 
 
+def _list_commands(part: str) -> list[str]:
+    return [re.sub(r" +# .*", "", step.line) for step in read_steps(parts(README)[part]) if isinstance(step, Command)]
+
+
+def _type(shell: Shell, line: str, *questions: Question) -> str:
+    shown = shell.type(line, questions)
+    assert shown.status == 0, f"$ {line}\n{shown.text}"
+    return shown.text
+
+
 @pytest.mark.smoke
 def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path) -> None:
     env_file = tmp_path / "ada" / "project" / ".env"
     projects.node(env_file.parent)
     before = env_file.read_bytes()
     shell = machine("ada", "project")
-    importing, running, undoing = _find_block("sh", "fw import").splitlines()
-    assert shell.type(importing, [Question("[Y/n/choose]: ", "")]).status == 0
+    importing, running = _list_commands("")
+    _type(shell, importing, IMPORT)
     assert SECRET not in env_file.read_text()
-    assert f"port 3000, key {SECRET}\n" in shell.type(running).text
-    assert shell.type(undoing).status == 0
+    assert f"port 3000, key {SECRET}\n" in _type(shell, running)
+    _type(shell, "fw import --undo")
     assert env_file.read_bytes() == before
+
+
+@pytest.mark.smoke
+@pytest.mark.settings("bash")
+def test_make_a_shell_and_compose_keep_working_with_the_file_shown(machine: Machine, tmp_path: Path) -> None:
+    require("make")
+    folder = tmp_path / "ada" / "shop"
+    projects.compose(folder)
+    (folder / ".env").write_text(_find_block("ini", "before"))
+    (folder / "Makefile").write_text("include .env\nstart:\n\t@echo port $(PORT), key $(STRIPE_KEY)\n")
+    (folder / "start.sh").write_text('. ./.env\necho "port $PORT, key $STRIPE_KEY"\n')
+    shell = machine("ada", "shop")
+    starts = ("make", "sh start.sh", "docker compose up")
+    before = [_type(shell, line) for line in starts]
+    assert set(before) == {"port 3000, key sk_test_Example8Hq2Zx9L\n"}
+    _type(shell, "fw import", IMPORT)
+    assert [_type(shell, f"fw run -- {line}") for line in starts] == before
+    after, shown = (
+        re.sub(r"(?m)^#.*\n|_[0-9A-F]{8}\b", "", text)
+        for text in ((folder / ".env").read_text(), _find_block("ini", "after"))
+    )
+    assert after == shown
+
+
+@pytest.mark.smoke
+@pytest.mark.settings("bash")
+def test_the_everyday_commands_do_what_their_comments_say(machine: Machine, tmp_path: Path) -> None:
+    folder = tmp_path / "ada" / "shop"
+    projects.node(folder)
+    shell = machine("ada", "shop")
+    _type(shell, "fw import", IMPORT)
+    setting, getting, renaming, deleting, listing, *others = _list_commands("Everyday commands")
+    _type(shell, setting, Question("Value for OPENAI_KEY: ", "made-up-4Tg7Yh1Uj5Ik"))
+    assert _type(shell, getting) == "made-up-4Tg7Yh1Uj5Ik\n"
+    _type(shell, renaming)
+    _type(shell, deleting, YES)
+    assert re.findall(r"(?im)^\w+.key\b", _type(shell, listing)) == ["STRIPE_KEY"]
+    for line in others:
+        _type(shell, line)
+    assert f"STRIPE_KEY={SECRET}\n" in (folder / ".env").read_text()
 
 
 @pytest.mark.settings("bash")
 def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> None:
-    page, folder = parts(README), tmp_path / "alice" / "shop"
-    sharing, deploying = page["Share it with your team"], page["Deploy it"]
-    restricting = page["Keep production from some members"]
+    folder = tmp_path / "alice" / "shop"
     alice, nina = machine("alice", "shop"), machine("nina")
     projects.repository(folder, tmp_path / "remotes" / "shop.git")
-
-    def type_line(shell: Shell, line: str, *questions: Question) -> None:
-        assert not line.startswith("fw ") or f"`{line}`" in sharing + restricting + deploying
-        shown = shell.type(line, questions)
-        assert shown.status == 0, shown.text
-
-    assert alice.type("fw import --yes").status == 0
-    follow(sharing, alice)
-    type_line(nina, "fw team key > nina.pub")
+    _type(alice, "fw import --yes")
+    _type(nina, "fw team key > nina.pub")
     shutil.move(tmp_path / "nina" / "nina.pub", folder)
-    type_line(alice, "fw team add nina nina.pub")
-    type_line(alice, "git add . && git commit -m Share && git push")
-    type_line(nina, "git clone https://git.example.com/shop.git && cd shop")
-    assert f"key {SECRET}\n" in nina.type("fw run -- npm start").text
+    creating, sharing, adding = _list_commands("Share with a team")
+    _type(alice, creating)
+    _type(alice, sharing, YES)
+    _type(alice, adding)
+    _type(alice, "git add . && git commit -m Share && git push")
+    _type(nina, "git clone https://git.example.com/shop.git && cd shop")
+    assert f"key {SECRET}\n" in _type(nina, "fw run -- npm start")
 
     host, production = tmp_path / "host.json", "sk_live_MadeUpProduction9Xc4bY"
     host.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
     fake = README.parent / "tests/addons/push/fake_cli.py"
     projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
     (folder / ".env.production").write_text(f"STRIPE_KEY={production}\n")
-    type_line(alice, "fw import .env.production", Question("[Y/n/choose]: ", "y"))
-    follow(restricting, alice)
-    type_line(alice, "fw team push --profile production", Question("[y/N]: ", "y"))
-    type_line(alice, "git add . && git commit -m Restrict && git push")
-    type_line(nina, "git pull")
+    importing, restricting, sharing, deploying = _list_commands("Keep production apart, and deploy it")
+    _type(alice, importing, IMPORT)
+    _type(alice, restricting)
+    _type(alice, sharing, YES)
+    _type(alice, "git add . && git commit -m Restrict && git push")
+    _type(nina, "git pull")
     assert nina.type("fw get STRIPE_KEY --profile production").status == 4
-    follow(deploying, alice)
+    _type(alice, deploying, YES)
     assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
 
 
@@ -91,8 +138,8 @@ def test_the_demo_runs(machine: Machine) -> None:
 
 def test_the_library_and_the_command_line_share_an_entry(machine: Machine, tmp_path: Path) -> None:
     shell = machine("ada")
-    (tmp_path / "ada" / "example.py").write_text(_find_block("python", "Secrets"))
-    assert shell.type("python example.py").status == 0
+    (tmp_path / "ada" / "example.py").write_text(_find_block("python", "await secrets.set"))
+    assert _type(shell, "python example.py") == "example-token\n"
     assert shell.type("fw get --service com.example.deploy api-token").text == "example-token\n"
 
 

@@ -1,4 +1,4 @@
-"""The reference of the library, made of its docstrings: `page` is what reference/library.md has in the site."""
+"""Generate docs/reference/library.md from the library's docstrings. `--write-pages` writes it."""
 
 from __future__ import annotations
 
@@ -14,20 +14,24 @@ import factorywager
 
 _HEAD = """# Library reference
 
-The public classes and functions of the `factorywager` package. See the [library guide](../guides/library.md) for
-examples, and [Errors](errors.md) for the exceptions.
+<!-- Generated from the docstrings: pytest tests/docs/test_site.py -k library_reference --write-pages -->
 
-`AsyncSecrets` has the same methods as `Secrets`, but they return awaitables. `secrets`, `load`, `resolve`,
-`resolve_all`, `SecretsManager`, `HybridConfig`, `Rotation` and `Sync` each have an asyncio version in
-`factorywager.aio` and a blocking version in `factorywager.blocking`.
+The public names of the `factorywager` package. See the [library guide](../guides/library.md) for examples, and
+[Errors](errors.md) for the exceptions. [Frameworks](../guides/frameworks.md) covers `factorywager.contrib`, and
+[Test your program](../guides/testing.md) covers `factorywager.testing`.
+
+**Await whatever is marked `async`**, and the methods of `secrets` and `AsyncSecrets`. Of the top-level names,
+`Secrets` and `load` block. To choose, import from `factorywager.blocking` or `factorywager.aio`: each has its own
+`secrets`, functions, `SecretsManager`, `HybridConfig`, `Rotation` and `Sync`.
 """
 
 _FIRST = ("Secrets", "AsyncSecrets")
-_ONLY_THEMSELVES = (
-    "AsyncSecrets",
-    "MemoryStore",
-    "ProjectSource",
-)  # their methods are described elsewhere, or for others
+_WITHOUT_METHODS = ("MemoryStore", "ProjectSource")  # only the library and pydantic call their methods
+_INTERNAL_METHODS = ("Ref.of", "Ref.possible", "Secret.adopt")
+_ASYNC_SECRETS = """\
+The asyncio version of [`Secrets`](#secrets), with the same arguments. Its methods are `async`, and `close` is called
+`aclose`. Use `async with` for the object and for `lease`, and `async for` with `watch`. `clear` is not `async`.
+"""
 
 _SECTION = re.compile(r"(Args|Attributes|Raises|Returns|Yields)(?: \((.*)\))?:")
 _SINCE = re.compile(r"\.\. version(added|changed):: ([\d.]+)")
@@ -49,12 +53,18 @@ def _described(name: str) -> Iterator[str]:
         yield f"## `{name}`\n\nA ready-made `{type(found).__name__}` object that uses the default store.\n"
         return
     yield f"## `{name}`\n"
+    if name == "AsyncSecrets":
+        yield _ASYNC_SECRETS
+        return
+    if found.__name__ != name:
+        yield f"The [Bun.secrets guide](../bun.md)'s name for [`{found.__name__}`](#{found.__name__.lower()}).\n"
+        return
     if inspect.isclass(found) and issubclass(found, Enum):
         yield ", ".join(f"`{each.name}`" for each in found) + "\n"
     elif inspect.isroutine(found) or not issubclass(found, (tuple, Exception)):
         yield _signature(name, found)
     yield from markdown(inspect.getdoc(found) or "")
-    if name in _ONLY_THEMSELVES or not inspect.isclass(found) or issubclass(found, Enum):
+    if name in _WITHOUT_METHODS or not inspect.isclass(found) or issubclass(found, Enum):
         return
     for verb, function in sorted(_methods(found).items()):
         yield f"### `{name}.{verb}`\n"
@@ -68,19 +78,27 @@ def _methods(found: type) -> dict[str, Any]:
     for name in (each for each in dir(found) if not each.startswith("_")):
         method = getattr(found, name)
         own = getattr(method, "__module__", None) or ""
-        if inspect.isroutine(method) and own.startswith("factorywager") and method.__doc__:
+        is_public = f"{found.__name__}.{name}" not in _INTERNAL_METHODS
+        if is_public and inspect.isroutine(method) and own.startswith("factorywager") and method.__doc__:
             methods[name] = method
     return methods
 
 
 def _signature(name: str, found: Any) -> str:
-    try:
-        said = str(inspect.signature(found))
-    except ValueError:
-        return ""
-    said = _MISSING.sub(" = …", said.replace("'", "").replace("(self, ", "(").replace("(self)", "()"))
-    lines = textwrap.wrap(f"{name}{said}", 90, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False)
-    return "\n".join(["```text", *lines, "```\n"])
+    """An indented block, with one line for each parameter if one line is too short."""
+    signature = inspect.signature(found)
+    text = re.sub(r"'([^',]+(?:, [^',]+)*)'", r"\1", str(signature))  # annotations are strings
+    text = _MISSING.sub(" = …", re.sub(r"\(self\b(?:, )?", "(", text))
+    text = text.replace("SecretsBase", "Secrets | AsyncSecrets").replace("builtins.", "").replace("project.", "")
+    if inspect.isclass(found):
+        text = text.removesuffix(" -> None")
+    if inspect.iscoroutinefunction(found) or " -> Coroutine[" in text:
+        name, text = f"async {name}", re.sub(r"-> Coroutine\[Any, Any, (.*)\]", r"-> \1", text)
+    if len(name + text) > 96:
+        parameters, _, result = text[1:].rpartition(")")
+        lines = re.split(r", (?=\*|\w+:)", parameters)
+        text = "(\n" + "".join(f"    {line},\n" for line in lines) + f"){result}"
+    return textwrap.indent(f"{name}{text}\n", "    ")
 
 
 def markdown(docstring: str) -> Iterator[str]:

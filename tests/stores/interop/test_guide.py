@@ -159,6 +159,23 @@ def test_bun_reads_the_secret_of_the_library_guide(daemon: GnomeKeyring, tmp_pat
 
 
 @pytest.mark.long
+@pytest.mark.smoke
+def test_bun_reads_what_the_examples_of_its_page_store(bun: Bun, daemon: GnomeKeyring, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text("TIER_API_TOKEN=made-up-token\n")
+    env = {**daemon.bus.env, "PATH": str(Path(sys.executable).parent), "FACTORYWAGER_READY": "0"}
+    blocks = re.findall(r"^```(python|sh)\n(.*?)^```", (GUIDES.parent / "bun.md").read_text(), re.M | re.S)
+    for code in (code for language, code in blocks if language == "sh"):
+        subprocess.run(
+            ["/bin/sh", "-ec", code], env=env, cwd=tmp_path, stdin=subprocess.DEVNULL, check=True, timeout=120
+        )
+    assert bun.get(SERVICE, "db-database") == "mydb"
+    for code in (code for language, code in blocks if language == "python"):
+        subprocess.run([sys.executable, "-W", "error", "-c", code], env=env, cwd=tmp_path, check=True, timeout=60)
+    assert bun.get(SERVICE, "tier-api-token") == "your-api-token-here"
+    assert bun.get(SERVICE, "db-password") == "secure-password"
+
+
+@pytest.mark.long
 def test_list_and_delete_of_buns_entries(bun: Bun, factorywager) -> None:
     bun.set(SERVICE, "tier-api-token", "never-shown")
     listed = factorywager("list")
@@ -169,8 +186,9 @@ def test_list_and_delete_of_buns_entries(bun: Bun, factorywager) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_demo_leaves_bun_s_entries_as_they_were(bun: Bun, factorywager) -> None:
-    bun.set(SERVICE, "tier-api-token", "mine")
+    bun.set(SERVICE, "tier-api-token", "never-shown")
     before = _everything(bun)
-    factorywager("demo")
+    assert "never-shown" not in factorywager("demo")
     assert _everything(bun) == before
