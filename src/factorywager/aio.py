@@ -55,38 +55,38 @@ __all__ = [
 class AsyncSecrets(Asynchronous, SecretsBase):
     __doc__ = SecretsBase.__doc__
 
-    if TYPE_CHECKING:  # the documented call forms and no others; see `api.signatures`
-        get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        """Return a secret's value, or ``None`` if it does not exist. There is no argument for a default value.
+    # For type checkers and editors: the documented call forms and no others. `SecretsBase` has the methods.
+    get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+    """Return a secret's value, or ``None`` if it does not exist. There is no argument for a default value.
 
-        Call it as ``get(service, name)``, or as ``get(name)`` if this object has a service.
-        """
-        set: SetSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
-        """Store a secret, replacing its current value. An empty value deletes the secret.
+    Call it as ``get(service, name)``, or as ``get(name)`` if this object has a service.
+    """
+    set: SetSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+    """Store a secret, replacing its current value. An empty value deletes the secret.
 
-        Call it as ``set(service, name, value)``, or as ``set(name, value)`` if this object has a service.
-        """
-        delete: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
-        """Delete a secret, and return whether it existed.
+    Call it as ``set(service, name, value)``, or as ``set(name, value)`` if this object has a service.
+    """
+    delete: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+    """Delete a secret, and return whether it existed.
 
-        Call it as ``delete(service, name)``, or as ``delete(name)`` if this object has a service.
-        """
-        safe_get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
-        exists: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
-        """Return whether a secret exists. Call it like `get`."""
-        get_or_create: GetOrCreateSignature[Coroutine[Any, Any, str], Text | Awaitable[Text]]  # type: ignore[assignment]
-        """Return a secret's value. If it does not exist, first store the result of ``make()``."""
-        get_many: GetManySignature[Coroutine[Any, Any, PartialValues[str]]]  # type: ignore[assignment]
-        """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted."""
-        set_many: SetManySignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
-        """Store a dict of names and values in one service. An empty value deletes that secret."""
-        versions: EntrySignature[Coroutine[Any, Any, builtins.list[Version]]]  # type: ignore[assignment]
-        """Return a secret's versions, oldest first, without their values. Call it like `get`."""
-        get_version: VersionSignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
-        """Return the value of the version with this ``number``, or ``None`` if it is not available."""
-        restore: VersionSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
-        """Restore the version with this ``number``, by storing its value as a new version."""
+    Call it as ``delete(service, name)``, or as ``delete(name)`` if this object has a service.
+    """
+    safe_get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+    """Like `get`, but if the store fails, issue an `UnreadableWarning` and return ``None``."""
+    exists: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]
+    """Return whether a secret exists. Call it like `get`."""
+    get_or_create: GetOrCreateSignature[Coroutine[Any, Any, str], Text | Awaitable[Text]]  # type: ignore[assignment]
+    """Return a secret's value. If it does not exist, first store the result of ``make()``."""
+    get_many: GetManySignature[Coroutine[Any, Any, PartialValues[str]]]  # type: ignore[assignment]
+    """Return a dict with the values of the named secrets, or of a whole service. Missing secrets are omitted."""
+    set_many: SetManySignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+    """Store a dict of names and values in one service. An empty value deletes that secret."""
+    versions: EntrySignature[Coroutine[Any, Any, builtins.list[Version]]]  # type: ignore[assignment]
+    """Return a secret's versions, oldest first, without their values. Call it like `get`."""
+    get_version: VersionSignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
+    """Return the value of the version with this ``number``, or ``None`` if it is not available."""
+    restore: VersionSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
+    """Restore the version with this ``number``, by storing its value as a new version."""
 
     def lease(
         self, service: str | Mapping[str, object] = MISSING, name: str = MISSING

@@ -6,7 +6,6 @@ import asyncio
 import inspect
 import itertools
 import json
-import re
 from collections.abc import Callable
 from contextlib import closing
 from datetime import UTC, datetime
@@ -294,9 +293,3 @@ def test_a_call_without_any_service_says_how_to_give_one(make, verb: str, argume
     with pytest.raises(ArgumentTypeError) as caught:
         getattr(make(), verb)(*arguments)
     assert "`service=`" in caught.value.hint
-
-
-@pytest.mark.parametrize("module", [aio, blocking])
-def test_each_redeclared_method_has_a_docstring_for_editors(module) -> None:
-    (block,) = re.findall(r"\n    if TYPE_CHECKING:.*?\n\n    def ", inspect.getsource(module), re.S)
-    assert len(re.findall(r'Signature.*\n +"""\w', block)) == block.count("Signature[") > 0

@@ -18,9 +18,9 @@ T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
 
 
+# The mix-ins for a facade whose verbs block, and for one whose verbs return awaitables. They have no docstrings,
+# because editors would show those in place of the facade's own.
 class Blocking:
-    """Mix-in for a facade whose verbs block and return their result."""
-
     _drive = staticmethod(blocking.run)
 
     def __init_subclass__(cls) -> None:
@@ -29,8 +29,6 @@ class Blocking:
 
 
 class Asynchronous:
-    """Mix-in for a facade whose verbs are plain functions that return awaitables."""
-
     @staticmethod
     def _drive(flow: Flow[T]) -> Coroutine[Any, Any, T]:
         from . import asynchronous
