@@ -133,6 +133,7 @@ def revert_addition(week, person):
     week.require(person, "team", "add", guest.name, guest.public_key)
     publish(week, person)
     week.git(person, "checkout", "HEAD~", "--", "factorywager.team")  # the note stays, as the guest has the key
+    week.history.reverted[week.history.find_roster_index(person.view)] = guest.name
     publish(week, person)
     week.reached["reverted addition"] += 1
     week.merge(other, "pull", "-q", "origin", "main")
@@ -180,7 +181,14 @@ def rename_variable(week, _person):
         publish(week, other)
         catch_up(week, person)
     profiles = (DEVELOPMENT, PRODUCTION)
-    before = [read_app_variables(person, profile).get(old) for profile in profiles]
+    starts = {(each, profile): read_app_variables(each, profile) for each in (person, other) for profile in profiles}
+
+    def read_values(member, name):
+        """An app that did not start before, as with a conflict in another secret, is asked for this variable alone."""
+        options = {profile: [] if starts[member, profile] else ["--only", name] for profile in profiles}
+        return [read_app_variables(member, profile, *options[profile]).get(name) for profile in profiles]
+
+    before = read_values(person, old)
     outcome = week.fw(person, "secret", "move", old, new, answer="y")
     if outcome.done.status:
         if outcome.stored or outcome.shared:
@@ -192,8 +200,10 @@ def rename_variable(week, _person):
     publish(week, person)
     catch_up(week, other)
     for each in (person, other):
-        if (after := [read_app_variables(each, profile).get(new) for profile in profiles]) != before:
-            week.report(NO_LOSS, f"{each.name}'s app got {before} for {old}, and gets {after} for {new}")
+        if (after := read_values(each, new)) != before:
+            week.report(
+                NO_LOSS, f"{person.name}'s app got {before} for {old}, and {each.name}'s gets {after} for {new}"
+            )
 
 
 def restore_on_new_laptop(week, _person):

@@ -147,6 +147,6 @@ class GitHub:
                 self._report(UP_TO_DATE, f"{repository} has {deployed} for {name}, and the app gets {value}")
 
 
-def read_app_variables(person, profile):
+def read_app_variables(person, profile, *options):
     """Empty if the app does not start."""
-    return parse_environment(person.fw(["run", *select_profile(profile), "--", "env", "-0"]).out.decode())
+    return parse_environment(person.fw(["run", *select_profile(profile), *options, "--", "env", "-0"]).out.decode())

@@ -38,11 +38,16 @@ class Change(NamedTuple):
 
 
 class History:
-    """All changes, on all branches. Members change on one branch at a time, so the rosters form a sequence."""
+    """All changes, on all branches. Members change on one branch at a time, so the rosters form a sequence.
+
+    Attributes:
+        reverted: by a roster's index, its new member, if git has undone the addition. They still have the key.
+    """
 
     def __init__(self, founder):
         self.changes = []
         self.rosters = [Roster(frozenset([founder]))]
+        self.reverted = {}
 
     def record(self, folder, values, lines, roster):
         if roster is not None:

@@ -305,8 +305,17 @@ class Promises:
         for entry in self._list_conflicts(person):
             if entry not in conflicts:
                 self._report(CONFLICT, f"{entry} is not listed")
-        if {member["name"] for member in shown["members"]} != roster.team:
-            self._report(UP_TO_DATE, f"the members are {', '.join(sorted(roster.team))}")
+        self._check_members(person, outcome, {member["name"] for member in shown["members"]})
+
+    def _check_members(self, person, outcome, listed):
+        """Somebody whose addition was reverted is named in a warning instead."""
+        index = self._history.find_roster_index(person.view)
+        team = self._history.rosters[index].team
+        guest = self._history.reverted.get(index)
+        if listed not in (team, team - {guest}):
+            self._report(UP_TO_DATE, f"{person.name} is shown the members {sorted(listed)}, not {sorted(team)}")
+        elif listed != team and person.is_current and guest not in outcome.done.err:
+            self._report(KEY_HOLDER, f"{person.name} is not told of {guest}")
 
     def _list_conflicts(self, person):
         entries = self._list_readable(person)
