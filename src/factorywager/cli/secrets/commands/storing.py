@@ -93,21 +93,35 @@ def finish_storing(
     manifest, advice = (None, []) if pending is None else pending.declare(session)
     if offer is not None:
         offer.finish(result)
-    session.finish_changes()
+    try:
+        session.finish_changes()
+    except KeyboardInterrupt:  # at the question about a dotenv line, which is too late to cancel the change
+        session.output.note(_describe_outcome(session, options, ref, offer, manifest, is_undoable=is_undoable))
+        raise
+    result.notes = (_describe_outcome(session, options, ref, offer, manifest, is_undoable=is_undoable), *advice)
+
+
+def _describe_outcome(
+    session: Session,
+    options: ConfirmedOptions,
+    ref: Ref,
+    offer: TeamOffer | None,
+    manifest: str | None,
+    *,
+    is_undoable: bool,
+) -> str:
     label, store = label_secret(session, ref), describe_store(session.store)
     if offer is not None and offer.answer is not None:
-        outcome = _describe_team_outcome(label, offer, manifest)
-    elif manifest is not None:
+        return _describe_team_outcome(label, offer, manifest)
+    if manifest is not None:
         places = join_with_and([store, manifest, *session.linked_files])
-        outcome = f"{options.past_or_would('added', 'add').capitalize()} {label} to {places}."
-    elif is_undoable:
+        return f"{options.past_or_would('added', 'add').capitalize()} {label} to {places}."
+    if is_undoable:
         from ..hints import format_entry_command
 
-        outcome = f"Changed {label}. To undo: {format_entry_command(session, 'secret restore', ref)}"
-    else:
-        linked = f", and updated {join_with_and(session.linked_files)}" if session.linked_files else ""
-        outcome = f"{options.past_or_would('stored', 'store').capitalize()} {label} in {store}{linked}."
-    result.notes = (outcome, *advice)
+        return f"Changed {label}. To undo: {format_entry_command(session, 'secret restore', ref)}"
+    linked = f", and updated {join_with_and(session.linked_files)}" if session.linked_files else ""
+    return f"{options.past_or_would('stored', 'store').capitalize()} {label} in {store}{linked}."
 
 
 def _describe_team_outcome(label: str, offer: TeamOffer, manifest: str | None) -> str:
