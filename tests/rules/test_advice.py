@@ -324,7 +324,7 @@ MORE_IN_TEAM = {
     "member removed, in an app": Case(
         ["fw team remove mate"],
         "fw status",
-        "WEB_SECRET (local.shop.apps.web) leaked a removed",
+        "WEB_SECRET (apps/web) leaked a removed",
         {"WEB_SECRET apps/web": ROTATED},
     ),
     "member removed, and an own value": Case(

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
 
+from factorywager.addons.ui.commands.ui import Options as UiOptions
+from factorywager.addons.ui.rows import build_service_rows
+from factorywager.addons.ui.source import OverviewSource
 from factorywager.cli import registry
 from factorywager.cli.terminal.pasted_values import warn_of_pasted_extras
 from factorywager.errors import SecretReleasedError
@@ -15,6 +19,7 @@ from factorywager.model import Ref, Secret
 from factorywager.project.dotenv import dry_run
 from factorywager.project.dotenv.hiding import describe_broken_uses, find_hidden_values
 from factorywager.project.folder_services import plan_service_record
+from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import COMMENT, NEXT, PRODUCTION, PYTHON
 from rules.test_changes import NEW, OLD, change
 
@@ -219,6 +224,15 @@ def test_a_check_that_fails_says_so(ada, shop, monkeypatch):
     assert "could not check" in change(ada, "set fw://shop/key")[0]
 
 
+def test_set_reports_the_stored_value_after_ctrl_c_at_the_question_about_a_line(ada, shop):
+    shop.add({".env": "KEY=typed"}, PYTHON, declare={"KEY": ""})
+    ada.sit_at_terminal()
+    with patch.object(Prompts, "choose_answer", side_effect=KeyboardInterrupt):
+        done = ada.fw("set KEY", NEW)
+    assert (done.status, done.err.splitlines()[-1]) == (130, "Stored KEY in the vault.")
+    assert (ada.do("get fw://shop/key").strip(), read(shop)) == (NEW, "KEY=typed")
+
+
 @pytest.fixture
 def monorepo(shop):
     shop.add({".env": "KEY=dev # reference"}, PYTHON, members=["web"])
@@ -232,6 +246,16 @@ def monorepo(shop):
 def test_the_root_names_an_app_that_keeps_another_value(ada, monorepo, line, words):
     monorepo.add({".env": line}, PYTHON, folder="web")
     assert_warns(change(ada, "set KEY"), *words)
+
+
+def test_status_and_the_ui_show_an_apps_folder(ada, monorepo):
+    monorepo.add({".env": OTHER}, PYTHON, folder="web")
+    ada.do("set fw://shop.web/a --expires 1h", NEW)
+    assert "A (web)" in ada.do("status")
+    shown = []
+    with closing(OverviewSource(UiOptions())) as source:
+        source.gather(shown.append, anew=True)
+    assert [row.pieces[1][0] for row in build_service_rows(shown[-1], 40)] == ["All secrets", "shop", "web"]
 
 
 @pytest.mark.parametrize("line", ["set A", "set a", "secret edit A --allow-disk"])

@@ -204,8 +204,8 @@ def _head_columns(overview: Overview, service: str, column: int, width: int) -> 
 
 
 def _get_service_label(overview: Overview, service: str) -> str:
-    """The project's name for its own service, and the profile's for each of the others."""
-    return overview.project if service == overview.service else service.removeprefix(f"{overview.service}/")
+    """The project's name for its own service, and the profile or the app's folder for each of the others."""
+    return overview.project if service == overview.service else overview.service_labels.get(service, service)
 
 
 def _name_rows(

@@ -47,6 +47,7 @@ class OverviewScope(NamedTuple):
         store: the store of ``operations``, as ``--store`` names it; ``None`` for the default one.
         in_project: whether the services are the project's, and not one that the user has named.
         hints: writes the commands in the advice; by default, for a command without options.
+        label_service: returns a service's name for a message.
     """
 
     operations: Operations
@@ -61,6 +62,7 @@ class OverviewScope(NamedTuple):
     store: str | None = None
     in_project: bool = True
     hints: HintBuilder | None = None
+    label_service: Callable[[str], str] = str
 
 
 class OverviewBuilder:
@@ -174,6 +176,8 @@ class OverviewBuilder:
         with closing((yield from take_inventory(resolver, everywhere=is_whole, listed=listed))) as inventory:
             self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
             self._manifests = inventory.distinct
+        services = {info.service for info in self.overview.entries}
+        self._add(service_labels={service: self.subject.label_service(service) for service in services})
         if self.overview.missing:
             self._add(setup_command=self._hints.format_command("setup"))
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....cli.project import current
 from ....cli.secrets.hints import create_hint_builder
+from ....cli.secrets.labels import label_service
 from .builder import OverviewBuilder, OverviewScope
 
 if TYPE_CHECKING:
@@ -48,5 +49,6 @@ def create_overview_builder(
         store=session.settings.named_store,
         in_project=not session.has_named_service,
         hints=create_hint_builder(session, may_change_folder=session.command != "ui"),  # which runs the commands itself
+        label_service=partial(label_service, session),
     )
     return OverviewBuilder(subject, datetime.now(UTC))

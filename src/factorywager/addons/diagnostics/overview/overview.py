@@ -49,6 +49,7 @@ class OverviewFields(NamedTuple):
         spared: the path of a backup with entries that have vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
         variables: the project's variable of each entry that has one.
+        service_labels: how messages name the services of the entries, in a project.
         protected: the secrets that need a passphrase or a hardware key; see `OverviewBuilder.load_protected`.
         missing: variables that the project requires and that no source has.
         setup_command: asks for their values.
@@ -85,6 +86,7 @@ class OverviewFields(NamedTuple):
     spared: str | None = None
     unsaved: int = 0
     variables: Mapping[Ref, str] = {}
+    service_labels: Mapping[str, str] = {}
     protected: Set[Ref] = frozenset()
     missing: Sequence[str] = ()
     setup_command: str = "fw setup"
@@ -149,7 +151,7 @@ class Overview(OverviewFields):
             return ref.name if ref.service in self.services[:1] else str(ref)
         if ref.service in self.services:
             return self.variables[ref]
-        return f"{self.variables[ref]} ({ref.service.removeprefix(f'{self.service}/')})"
+        return f"{self.variables[ref]} ({self.service_labels.get(ref.service, ref.service)})"
 
     def get_argument(self, ref: Ref) -> str:
         """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
