@@ -90,6 +90,8 @@ _UNTYPED: Final = {
     "fw project forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
     "fw secret edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
     "fw secret otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
+    "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
+    "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
     ".venv/bin/python -m pytest": "this is that run",
     ".ci/run": "the same",
     'uv tool install ".[cli]"': "installs from an index",
