@@ -92,6 +92,14 @@ def test_the_first_bulk_read_fills_it_whole(secrets: Caller, store: Watched) -> 
     assert store.reads == reads + 1
 
 
+def test_a_list_of_names_alone_is_served_from_the_cache(store: Watched, open_secrets) -> None:
+    bound = open_secrets(store, service=SERVICE, cache=60)
+    assert bound.get_many(["token"]) == {"token": "one"}
+    reads = store.reads
+    assert bound.get_many(["token"]) == bound.get_many(("token",)) == {"token": "one"}
+    assert store.reads == reads
+
+
 def test_concurrent_first_reads_subscribe_once(secrets: Caller, store: Watched) -> None:
     def reader(facade):
         return (yield facade.get(SERVICE, "token"))

@@ -117,14 +117,15 @@ def make_cached_get_many(
 
     @wraps(uncached)
     def get_many(service: Any = None, names: Any = None) -> Any:
-        if names and isinstance(names, (list, tuple)):
-            owner = default_service if service is None else service
+        owner, wanted = (None, service) if names is None else (service, names)  # as in get_many(["name"])
+        if wanted and isinstance(wanted, (list, tuple)):
+            owner = default_service if owner is None else owner
             try:
-                found = lookup_all(owner, names)
+                found = lookup_all(owner, wanted)
             except TypeError:  # what is not a key is not a name either, and `uncached` raises that
                 found = None
             if found is not None:
-                return found if wrap is None else wrap(str(owner), tuple(names), found)
+                return found if wrap is None else wrap(str(owner), tuple(wanted), found)
         return uncached(service, names)
 
     return get_many
