@@ -177,9 +177,9 @@ async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
     Args:
         name: the variable's name, such as ``DATABASE_URL``.
         where: ``directory`` (where to start looking for the manifest), ``profile`` (a list or comma-separated string;
-            default ``FACTORYWAGER_PROFILE``), ``secrets`` (the `Secrets` object whose store to use), ``timeout``
-            (seconds for the whole call; default 30) and ``mint`` (generate and store missing values, where the manifest
-            says how).
+            default ``FACTORYWAGER_PROFILE``, or that of `fw run`), ``secrets`` (the `Secrets` object whose store to
+            use), ``timeout`` (seconds for the whole call; default 30) and ``mint`` (generate and store missing values,
+            where the manifest says how).
 
     Raises:
         NotFoundError: no project was found, or the value is missing. The message lists every source that was tried.

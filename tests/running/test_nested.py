@@ -180,3 +180,38 @@ def test_export_all_has_the_team_files_secrets(command: CommandLine) -> None:
     assert [command(*line.split()).status for line in ("team init me", "import --store team")] == [0, 0]
     done = command("export", "--all", "--format", "bitwarden")
     assert (done.status, SHOP.encode() in done.out) == (0, True), done.err
+
+
+LIBRARY_READS = """\
+import dataclasses, os
+from factorywager import Settings, blocking
+from factorywager.contrib.redaction import Redactor
+
+@dataclasses.dataclass
+class Config(Settings):
+    database_url: str
+
+print(Redactor().within(os.environ["DATABASE_URL"]))
+print(blocking.resolve("DATABASE_URL"), Config.load().database_url)
+print(blocking.SecretsManager().retrieve_securely("database-url"))
+print(blocking.resolve("DATABASE_URL", profile="default"), blocking.resolve("DATABASE_URL", directory="../blog"))
+blocking.load(override=True)
+print(os.environ["DATABASE_URL"])
+"""
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None:
+    write(projects, {".env.production": f"DATABASE_URL={NEW}\n", "app.py": LIBRARY_READS})
+    assert projects("import", ".env.production").status == 0
+    done = projects("run", "--profile", "production", "--", sys.executable, "app.py")
+    assert done.out.decode().split() == ["[masked:DATABASE_URL]", NEW, NEW, NEW, SHOP, BLOG, NEW], done.err
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_the_library_reads_the_store_of_the_run(projects: CommandLine) -> None:
+    code = "from factorywager.blocking import resolve; print(resolve('DATABASE_URL'))"
+    done = projects("run", "--store", "vault", "--", sys.executable, "-c", code, env={"FACTORYWAGER_STORE": "memory"})
+    assert done.out.decode().split() == [SHOP], done.err

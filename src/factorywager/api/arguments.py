@@ -36,7 +36,7 @@ NOT_STRINGS = "Expected service and name to be strings"
 NO_VALUE = "Expected 'value' to be a string. To delete the secret, call secrets.delete instead."
 VALUE_NOT_STRING = "Expected 'value' to be a string"
 BAD_PERSIST = "The property 'options.persist' must be one of: `local`, `enterprise`"
-_SERVICE_HINT = "the first argument is the service, unless the object was created with `service=`"
+_SERVICE_HINT = "pass the service and then the name; only an object that was created with `service=` can omit it"
 
 
 class SetArguments(NamedTuple):

@@ -7,7 +7,6 @@ service look there after the default service. If both have the secret, `HybridCo
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache, partial
@@ -15,15 +14,16 @@ from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError, NotFoundError
 from ..flow import Flow
-from ..model import Ref, Secret, __version__
+from ..model import Ref, Secret
 from ..model.settings import Settings
 from ..operations import Operations
 from ..operations.follow import follow
 from ..project.folder_services import find_folder_service, list_declared_services
 from ..project.legacy_names import find_stored_spelling
-from .discovery import list_program_files, list_search_folders
+from .discovery import list_program_files, list_search_folders, load_program_project
 
 if TYPE_CHECKING:
+    from ..project.project import Project
     from .secrets_base import SecretsBase
 
 
@@ -92,16 +92,18 @@ def read_setting(secrets: SecretsBase, service: str | None, variables: Sequence[
 def _list_project_services() -> Sequence[str]:
     """The services of the program's project, without those that its manifest may not use."""
     from ..project.ownership.guard import ServiceGuard
-    from ..project.project import load_project
     from ..project.trust import Trust
 
-    profiles = Settings.current().profiles
     for folder in list_search_folders(list_program_files()):
         with suppress(FactoryWagerError):
-            load = cache(partial(load_project, folder, profiles, os.environ, __version__))
+            load = cache(partial(_load_project, folder))
             if found := list_declared_services(folder, load):
                 guard = ServiceGuard(load(), partial(Trust().is_allowed, load()))
                 return list(filter(guard.may_reach, found))
             if folder_service := find_folder_service(folder):
                 return (folder_service,)
     return ()
+
+
+def _load_project(folder: str) -> Project:
+    return load_program_project(folder, Settings.current())[0]

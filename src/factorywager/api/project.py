@@ -14,7 +14,7 @@ from ..model import Secret, __version__
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
-from ..model.settings import Settings, is_behind_broker, may_prompt
+from ..model.settings import STORE, Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
 from ..project.delivery import check_declared, list_deliverable, select_deliverable
 from ..project.inheritance import build_record_variables
@@ -22,7 +22,7 @@ from ..project.manifest.conversion import get_required_newline
 from ..project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ..project.resolver import Resolver
 from ..stores.registry import open_store_lazily
-from .discovery import discover_project, list_program_files
+from .discovery import discover_project, list_program_files, load_program_project
 
 if TYPE_CHECKING:
     from typing import TypedDict
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
         Keys:
             profile: a list or comma-separated string of profiles; later ones override earlier ones. Defaults to
-                ``FACTORYWAGER_PROFILE``.
+                ``FACTORYWAGER_PROFILE``, or else to the profile of the `fw run` that started the program.
             secrets: the `Secrets` or `AsyncSecrets` object whose store to use. Defaults to the default store.
             timeout: seconds for the whole call, across all sources, or ``None`` for no limit.
             mint: generate and store missing values, where the manifest says how.
@@ -63,12 +63,13 @@ class ProjectCall:
     Args:
         options: see `ProjectLookupOptions`.
         bypass_broker: read secrets from their sources even under ``fw agent run``.
+        follows_run: whether the profile and the store default to those of an outer `fw run`.
 
     Raises:
         ArgumentTypeError: ``options`` has an unknown key.
     """
 
-    def __init__(self, options: ProjectLookupOptions, *, bypass_broker: bool = False) -> None:
+    def __init__(self, options: ProjectLookupOptions, *, bypass_broker: bool = False, follows_run: bool = True) -> None:
         unknown = set(options) - {"directory", "profile", "secrets", "timeout", "mint"}
         if unknown:
             raise ArgumentTypeError(f"unexpected keyword argument {sorted(unknown)[0]!r}")
@@ -78,7 +79,7 @@ class ProjectCall:
         profile = options.get("profile")
         named = profile if isinstance(profile, str) else ",".join(profile or ())
         self._settings = Settings.current(profile=named)
-        self._profiles = self._settings.profiles
+        self._follows_run = follows_run
         self._secrets = options.get("secrets")
         self._is_brokered = is_behind_broker() and self._secrets is None and not bypass_broker
         self._timeout = options.get("timeout", DEFAULT_TIMEOUT)
@@ -102,7 +103,10 @@ class ProjectCall:
         from .secrets_base import make_offline_cache
 
         def load_from(directory: str | None) -> Project:
-            return load_project(directory, self._profiles, os.environ, __version__)
+            if not self._follows_run:
+                return load_project(directory, self._settings.profiles, os.environ, __version__)
+            project, self._settings = load_program_project(directory, self._settings)
+            return project
 
         project = discover_project(self._files, load_from) if self._directory is None else load_from(self._directory)
         for warning in project.warnings:
@@ -112,8 +116,9 @@ class ProjectCall:
         else:
             caller = Caller(reason=Settings.current().reason)
             interactive = may_prompt()
+            store, origin = self._settings.find(STORE)
             operations = Operations(
-                open_store_lazily(),
+                open_store_lazily(store if origin == "flag" else None),
                 timeout=self._timeout,
                 interactive=interactive,
                 caller=caller,
@@ -241,7 +246,7 @@ def load(override: bool, environment: MutableMapping[str, str], options: Project
     Args:
         override: whether variables that are there are replaced.
     """
-    call = ProjectCall(options)
+    call = ProjectCall(options, follows_run=override)  # otherwise, what that run has delivered is kept
     try:
         resolver = yield from call.open_resolver()
     except NotFoundError:
@@ -296,7 +301,7 @@ def load(override: bool, environment: MutableMapping[str, str], options: Project
 
 def find_resolver(path: str) -> Flow[Resolver | None]:
     """A closed resolver of a dotenv file's project, which tells what its variables are; ``None`` outside a project."""
-    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
+    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))}, follows_run=False)
     try:
         resolver = yield from call.open_resolver()
     except NotFoundError:
@@ -312,7 +317,7 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
         commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``,
             `migrate` has done that to the ones that the manifest declares.
     """
-    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
+    call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))}, follows_run=False)
     try:
         resolver = yield from call.open_resolver()
     except NotFoundError:

@@ -204,6 +204,16 @@ def build_record_variables(
     return {name.decode(): text.decode() for name, text in record.items()} | shared
 
 
+def adopt_outer_choice(project: Project, settings: Settings) -> Settings:
+    """Return the settings with the profiles and the store that an outer `fw run` has selected for this project."""
+    for name, (_, service, choice, _) in read_delivery_record(os.environ).items():
+        if choice and not choice.startswith(STEP_PREFIX) and _is_related(project, name, service):
+            selected, _, store = choice.partition("store=")
+            profiles = [profile for profile in selected.split(",") if profile in project.profiles]
+            return settings.under(profile=",".join(profiles), store=store)
+    return settings
+
+
 def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
     """Return the value that `fw run` has passed for a declaration, in its variable or in a file."""
     text = environment.get(_get_delivered_variable(declaration))

@@ -47,7 +47,8 @@ REASONS: Final = {
         r"^a41e125 docs/reference/run\.md \(text\) .*fw export > \.env",
     ],
     "`set` declares the same names as in a script": [
-        r"^a41e125 docs/(guides/(personal-passwords|profiles)|rules)\.md.* .  ~/shop/factorywager\.toml"
+        r"^a41e125 docs/(guides/(personal-passwords|profiles)|rules)\.md.* .  ~/shop/factorywager\.toml",
+        r"^(5e5f8d5|3ef5fb5|0e615b9) docs/(guides/daily|start/leaked)\.md.* -  ~/shop/factorywager\.toml",
     ],
     "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
     "1.4.0 omitted them from most exports": [r"^(5e5f8d5|3ef5fb5) docs/reference/cli\.md .* \+  \$COLOUR"],
