@@ -203,8 +203,10 @@ print(os.environ["DATABASE_URL"])
 @pytest.mark.long
 @pytest.mark.smoke
 def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None:
-    write(projects, {".env.production": f"DATABASE_URL={NEW}\n", "app.py": LIBRARY_READS})
-    assert projects("import", ".env.production").status == 0
+    for name in ("blog", "shop"):
+        move(projects, name)
+        write(projects, {".env.production": f"DATABASE_URL={NEW}\n", "app.py": LIBRARY_READS})
+        assert projects("import", ".env.production").status == 0
     done = projects("run", "--profile", "production", "--", sys.executable, "app.py")
     assert done.out.decode().split() == ["[masked:DATABASE_URL]", NEW, NEW, NEW, SHOP, BLOG, NEW], done.err
 

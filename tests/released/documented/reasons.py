@@ -12,9 +12,6 @@ _DATABASE: Final = "database-(host|port|user|name)"
 # ``COMMIT SCRIPT PLACE LINE``, where LINE is from ``differences.json``.
 REASONS: Final = {
     "`set key` in a project": [rf"{_OLD} inside a project (-  {_SHARED}|\+  local\.shop/)"],
-    "`set NEW_VARIABLE` in an allowed project": [
-        rf"{_OLD}README\.md inside a project (\+.*STRIPE_KEY|-factorywager run)",
-    ],
     "`rotate key` in a project": [
         r"^(a3c7766|5e5f8d5) docs/guides/rotate\.md.* inside a project .*(rotate (jwt|--undo|sign)|jwks|jwt-sign)"
     ],
