@@ -81,7 +81,7 @@ def test_a_replaced_value_in_the_keyring_is_kept_as_a_version(monkeypatch: pytes
 
 def test_a_dotenv_file_that_was_not_loaded_is_pointed_out(secrets, monkeypatch: pytest.MonkeyPatch) -> None:
     Path(".env").write_text("TIER_API_TOKEN=made-up\n")
-    with pytest.warns(BestPracticeWarning, match="does not load .env"):
+    with pytest.warns(BestPracticeWarning, match="load .env first"):
         assert blocking.migrate_from_env_file(secrets) == {}
     monkeypatch.setenv("TIER_API_TOKEN", "made-up")
     assert blocking.migrate_from_env_file(secrets) == {"TIER_API_TOKEN": "tier-api-token"}

@@ -179,6 +179,46 @@ def test_a_database_url_includes_the_settings_that_import_left(
     assert HybridConfig(service=service).get_database_url() == "postgresql://me:pw8Rc3bY04kLm@ci:5432/shop"
 
 
+@pytest.fixture
+def migrated_then_imported(monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path) -> None:
+    """The shared service has an old login, and the project has the current one."""
+    from factorywager.cli.main import main
+
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    Path(".env").write_text("DATABASE_HOST=old\nDATABASE_USER=me\nDATABASE_PASSWORD=old8Rc3bY04kLm\n")
+    assert main(["migrate", "--quiet"]) == 0
+    Path(".env").write_text("DATABASE_HOST=new\nDATABASE_PASSWORD=new8Rc3bY04kLm\nSTRIPE_KEY=sk_test_8Hq2Zx9LmadeUp\n")
+    assert main(["import", "--yes", "--quiet"]) == 0
+
+
+@pytest.mark.external
+def test_every_form_of_resolve_prefers_the_project(migrated_then_imported: None) -> None:
+    expected = {
+        "db-host": "new",
+        "db-password": "new8Rc3bY04kLm",
+        "db-user": "me",  # the project has none
+        "stripe-key": "sk_test_8Hq2Zx9LmadeUp",
+    }
+    with HybridConfig() as config:
+        assert {name: config.resolve(name) for name in expected} == expected
+        assert {name: config.resolve(name, default="fallback") for name in expected} == expected
+        assert config.resolve_many(list(expected)) == expected
+        assert config.resolve("no-such", default="fallback") == "fallback"
+
+
+@pytest.mark.external
+def test_store_db_says_that_run_keeps_the_imported_password(migrated_then_imported: None, capfd) -> None:
+    from factorywager.cli.main import main
+
+    login = ["store-db", "localhost", "5432", "me", "made-up", "shop"]
+    assert main(login) == 0
+    assert "run `fw set DATABASE_PASSWORD`" in capfd.readouterr().err
+    assert main([*login, "--service", "com.factorywager.cli"]) == 0
+    assert "fw run" not in capfd.readouterr().err
+
+
 def test_projects_whose_names_are_not_latin_are_apart(command: CommandLine) -> None:
     found = {}
     for name in ("日本語", "中文", "Проект 2", "Bücher"):

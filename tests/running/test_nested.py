@@ -213,7 +213,9 @@ def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_library_reads_the_store_of_the_run(projects: CommandLine) -> None:
+def test_the_library_reads_the_store_of_the_run(keyring, projects: CommandLine) -> None:
+    projects.env |= keyring.start().bus.variables
+    assert projects("set", "DATABASE_URL", "--store", "secret-service", stdin=NEW.encode()).status == 0
     code = "from factorywager.blocking import resolve; print(resolve('DATABASE_URL'))"
-    done = projects("run", "--store", "vault", "--", sys.executable, "-c", code, env={"FACTORYWAGER_STORE": "memory"})
-    assert done.out.decode().split() == [SHOP], done.err
+    done = projects("run", "--store", "secret-service", "--", sys.executable, "-c", code)
+    assert done.out.decode().split() == [NEW], done.err

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..errors import ArgumentTypeError, NotFoundError
+from ..errors import ArgumentTypeError, NotFoundError, StoreError
 from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Ref, Secret, standard_names
@@ -182,20 +183,24 @@ class HybridConfigBase(ServiceBoundBase):
         return (yield from collect_all({name: self._resolve(name, None, bulk_read) for name in names}))
 
     def _resolve(self, name: str, env: str | None, bulk_read: BulkRead | None = None) -> Flow[str]:
+        """Resolve a value in this service and the environment and, without a service, also in the current project."""
+        ref = self._ref(name)
         variable = standard_names.variable_for_name(self._service, name) if env is None else env
-        return self._find(self._ref(name), variable, read=bulk_read)
+        found = self._find(ref, variable, read=bulk_read)
+        if not self._has_project_fallback or isinstance(bulk_read, StoreError):  # do not wait for it again
+            return found
+        found = self._fall_back_to_project(name, found, lambda service: self._find(Ref(service, name), variable))
+        if name not in standard_names.DATABASE_ENTRIES:
+            return found
+        return self._prefer_project_login(name, variable, self._fall_back_to_setting(ref, found, variable))
 
     def _resolve_with_fallbacks(self, name: str, env: str | None) -> Flow[str]:
-        """Resolve a value, falling back to the current project or to where version 1.3 would have found it."""
+        """Like `_resolve`, but in a given service, also look where version 1.3 would have found the value."""
+        if self._has_project_fallback:
+            return self._resolve(name, env)
         ref = self._ref(name)
         variables = standard_names.variables_for_name(self._service, name) if env is None else (env,)
         found = self._find(ref, *variables)
-        if self._has_project_fallback:
-            found = self._fall_back_to_project(
-                ref.name, found, lambda service: self._find(Ref(service, ref.name), *variables)
-            )
-            is_database_part = name in standard_names.DATABASE_ENTRIES
-            return self._fall_back_to_setting(ref, found, variables) if is_database_part else found
         return self._fall_back_to_legacy(ref, found) if self._has_legacy_fallback else found
 
     def _find(self, ref: Ref, *variables: str, read: BulkRead | None = None) -> Flow[str]:
@@ -218,7 +223,18 @@ class HybridConfigBase(ServiceBoundBase):
             missing = error
         return (yield from in_project.find_in_services(missing, find))
 
-    def _fall_back_to_setting(self, ref: Ref, flow: Flow[str], variables: Sequence[str]) -> Flow[str]:
+    def _prefer_project_login(self, name: str, variable: str, flow: Flow[str]) -> Flow[str]:
+        """Take a part of the database login from the project if the password comes from there, as the URL does."""
+        from . import in_project
+
+        service = yield from in_project.find_shadowing_service(self._secrets.operations, self._ref("db-password"))
+        if service is not None:
+            ref = Ref(service, name)
+            with suppress(NotFoundError):
+                return (yield from self._fall_back_to_setting(ref, self._find(ref, variable), variable))
+        return (yield from flow)
+
+    def _fall_back_to_setting(self, ref: Ref, flow: Flow[str], variable: str) -> Flow[str]:
         try:
             return (yield from flow)
         except NotFoundError as error:
@@ -227,7 +243,7 @@ class HybridConfigBase(ServiceBoundBase):
             missing = error
         from . import in_project
 
-        setting = yield from in_project.read_setting(self._secrets, None, variables)
+        setting = yield from in_project.read_setting(self._secrets, None, [variable])
         if setting is None:
             raise missing
         return self._secrets.operations.texts.text(ref, setting)

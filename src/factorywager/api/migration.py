@@ -34,7 +34,7 @@ def _store_variables(secrets: SecretsBase) -> Flow[dict[str, str]]:
     present = [variable for variable in standard_names.NAME_OF_VARIABLE if os.environ.get(variable)]
     if not present and os.path.isfile(".env"):
         warn(
-            "nothing was migrated, because Python does not load .env by itself; load it first, or run `fw migrate`",
+            "nothing was migrated, because none of the variables is set; load .env first, or run `fw migrate`",
             BestPracticeWarning,
         )
     names = {variable: standard_names.NAME_OF_VARIABLE[variable] for variable in present if _has_value(variable)}

@@ -143,6 +143,7 @@ def test_on_a_store_that_does_not_answer_it_shows_nothing(command: CommandLine) 
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_keyring_is_used_and_emptied_and_a_project_around_left_alone(
     filled: GnomeKeyring, command: CommandLine, place: Path
 ) -> None:

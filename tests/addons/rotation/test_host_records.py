@@ -125,7 +125,7 @@ def test_another_secret_with_the_password_counts(shop: Shop) -> None:
         file.write(f"QUEUE_URL={URL.format(MAIL)}\n")
     shop.fw("import .env.production")
     shop.fw(f"push {VERCEL}")
-    assert "`--also QUEUE_URL`" in rotate(shop)
+    assert "QUEUE_URL (production) also contains the old value" in rotate(shop)
     shop.fw("push --yes")
     assert "QUEUE_URL contains the same password" in shop.fw(RESUME, 22)
     shop.fw(f"set QUEUE_URL {PRODUCTION} --yes", stdin=URL.format(shop.values["MAIL_PASSWORD"]))

@@ -20,6 +20,7 @@ from ...options import ConfirmedOptions, optional
 from ...results import Result
 from ...session import Session
 from ...terminal.secret_input import read_secret
+from ..naming import find_named_declaration
 from .shortcuts import DATABASE_NAMES, choose_service_to_write
 from .storing import confirm_replacing
 
@@ -66,11 +67,23 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
     return database.DatabaseCredentials(host, port, user, password, name)
 
 
+def _warn_if_run_ignores(session: Session) -> None:
+    declaration = find_named_declaration(session, "DATABASE_PASSWORD")
+    if declaration is not None and declaration.entry not in standard_names.DATABASE_ENTRIES:
+        from ..hints import format_command
+
+        command = format_command(session, "set", declaration.variable)
+        session.output.warning(
+            f"`fw run` does not pass this login to your app; to change its password, run `{command}`"
+        )
+
+
 def run(session: Session, options: Options) -> Result[StoredMany]:
     credentials = _read_credentials(session, options)
     service = choose_service_to_write(session, DATABASE_NAMES)
     confirm_replacing(session, {Ref(service, key): value for key, value in credentials.values().items()})
     session.run(database.store(session.operations, service, credentials))
+    _warn_if_run_ignores(session)
     names = list(standard_names.DATABASE_ENTRIES)
     return Result(
         lambda: {
