@@ -214,8 +214,9 @@ def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None
 @pytest.mark.long
 @pytest.mark.smoke
 def test_the_library_reads_the_store_of_the_run(keyring, projects: CommandLine) -> None:
-    projects.env |= keyring.start().bus.variables
+    projects.env |= {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address, "FACTORYWAGER_STORE": "vault"}
     assert projects("set", "DATABASE_URL", "--store", "secret-service", stdin=NEW.encode()).status == 0
     code = "from factorywager.blocking import resolve; print(resolve('DATABASE_URL'))"
-    done = projects("run", "--store", "secret-service", "--", sys.executable, "-c", code)
-    assert done.out.decode().split() == [NEW], done.err
+    for options, expected in (((), SHOP), (("--store", "secret-service"), NEW)):
+        done = projects("run", *options, "--", sys.executable, "-c", code)
+        assert done.out.decode().split() == [expected], done.err

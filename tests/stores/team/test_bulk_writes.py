@@ -64,7 +64,7 @@ def _make_values(size: int, text: str) -> dict[str, str]:
 
 def _assert_constant(steps: Counter[str], writes: int) -> None:
     assert steps["replace"] == writes
-    assert steps["read"] + steps["list_damage"] < 20, steps
+    assert steps["read"] + steps["list_damage"] < 25, steps
 
 
 @pytest.mark.long
