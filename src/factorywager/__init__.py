@@ -4,8 +4,8 @@
     from factorywager.blocking import secrets        # the same, blocking; never imports asyncio
     from factorywager import AsyncSecrets, Secrets   # configurable: Secrets(store="vault", service="com.example.tool")
 
-Here, `Secrets` and `load` block, and the other classes and functions that reach a store are for asyncio.
-`factorywager.blocking` has a blocking version of each. Names are imported lazily, so you only pay for what you use.
+Here, `Secrets`, `Settings.load` and `load` block, and everything else that reaches a store is for asyncio.
+`factorywager.blocking` has the blocking versions. Names are imported lazily, so you only pay for what you use.
 """
 
 from __future__ import annotations
