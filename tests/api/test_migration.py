@@ -99,4 +99,4 @@ def test_a_value_that_is_not_text_stops_the_whole_migration(secrets, monkeypatch
 def test_a_path_is_rejected(path) -> None:
     with pytest.raises(ArgumentTypeError) as caught:
         blocking.migrate_from_env_file(path)
-    assert "fw migrate" in caught.value.hint
+    assert "fw secret migrate" in caught.value.hint

@@ -58,6 +58,9 @@ def test_nothing_was_lost(commit: str) -> None:
     def holds(fact: str) -> bool:
         if fact in today:
             return True
+        if ": as " in fact:  # two names for one object, which may have a third name today
+            one, other = fact.split(": as ")
+            return names.get(one, one) == names.get(other, other)
         if fact.endswith(")"):
             path, parameters = _taken_apart(fact)
             return path in calls and extends(calls[path], parameters)

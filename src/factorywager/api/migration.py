@@ -21,7 +21,7 @@ def migrate_variables(secrets: object, make_secrets: type[SecretsBase]) -> Flow[
     if secrets is not None:
         raise ArgumentTypeError(
             "Expected 'secrets' to be a Secrets or AsyncSecrets object",
-            hint="this function reads the environment; to migrate a file, run `fw migrate FILE`",
+            hint="this function reads the environment; to migrate a file, run `fw secret migrate FILE`",
         )
     default = make_secrets(history=Settings.current().history is not False)
     try:
@@ -34,7 +34,7 @@ def _store_variables(secrets: SecretsBase) -> Flow[dict[str, str]]:
     present = [variable for variable in standard_names.NAME_OF_VARIABLE if os.environ.get(variable)]
     if not present and os.path.isfile(".env"):
         warn(
-            "nothing was migrated, because none of the variables is set; load .env first, or run `fw migrate`",
+            "nothing was migrated, as none of the variables is set; load .env first, or run `fw secret migrate`",
             BestPracticeWarning,
         )
     names = {variable: standard_names.NAME_OF_VARIABLE[variable] for variable in present if _has_value(variable)}

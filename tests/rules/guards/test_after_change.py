@@ -224,7 +224,7 @@ def test_a_check_that_fails_says_so(ada, shop, monkeypatch):
     assert "could not check" in change(ada, "set fw://shop/key")[0]
 
 
-def test_set_reports_the_stored_value_after_ctrl_c_at_the_question_about_a_line(ada, shop):
+def test_set_reports_the_stored_value_after_a_late_ctrl_c(ada, shop):
     shop.add({".env": "KEY=typed"}, PYTHON, declare={"KEY": ""})
     ada.sit_at_terminal()
     with patch.object(Prompts, "choose_answer", side_effect=KeyboardInterrupt):
