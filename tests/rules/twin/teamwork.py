@@ -133,7 +133,7 @@ def forget_key(project, person, environment, name):
         if key in other.stored and was_shared and key not in other.personal | other.protected:
             other.fw("team", "pull", name, "--prune")
         elif key in other.stored:
-            other.fw("delete", name, "--undeclare")
+            other.fw("delete", name, *environment.options)
         if name in files.SAMPLES or other.has_edited(*key):
             other.write(environment.file, files.remove(other.read(environment.file), name))
     for each in (person, *_list_others_in(project, person, environment)):
