@@ -33,5 +33,6 @@ def test_doctor_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
 
 def test_integrate_node_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
     for env in ({}, {"FACTORYWAGER_POWERSHELL": "1"}):
-        done = wine.factorywager("integrate", "node", "--dry-run", env=env)
+        done = wine.factorywager("integrate", "node", env=env)
+        assert wine.factorywager("integrate", "node", "--undo").status == 0
         assert (done.status, HOOK_LINE in done.err) == (0, not env), done
