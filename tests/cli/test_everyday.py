@@ -55,3 +55,10 @@ def test_the_commands_of_the_guide_return_what_they_stored(fw):
     fw("store-db localhost 5432 app - shop", NEW)
     assert fw("get-db --url") == f"postgresql://app:{NEW}@localhost:5432/shop"
     assert fw("generate-jwt --show") == fw("get jwt-signing-key")
+
+
+def test_an_app_that_parses_the_file_itself_is_recognized(fw, tmp_path):
+    (tmp_path / "package.json").write_text('{"dependencies": {"dotenv": "17"}}')
+    (tmp_path / "a.js").write_text("require('dotenv').parse(fs.readFileSync('.env')).API_TOKEN\n")
+    fw("import")
+    assert 'loaders = ["dotenv-parse"]' in (tmp_path / "factorywager.toml").read_text()

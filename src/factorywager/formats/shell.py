@@ -34,8 +34,8 @@ _IN_DOUBLE: Final = re.compile(r"[^\\\"`$]+")
 _IN_NESTED: Final = re.compile(r"[^\\'\"`$(){}#<]+")
 _QUOTED: Final = {
     "'": re.compile(r"'[^']*+'"),
-    "`": re.compile(r"`(?:[^\\`]|\\.)*+`", re.DOTALL),
-    "$'": re.compile(r"\$'(?:[^\\']|\\.)*+'", re.DOTALL),
+    "`": re.compile(r"`(?>[^\\`]|\\.)*+`", re.DOTALL),
+    "$'": re.compile(r"\$'(?>[^\\']|\\.)*+'", re.DOTALL),
 }
 _BRACES: Final = re.compile(r"\{[^\s}]{0,200}?(?:,|\.\.)")  # they may stand for several words
 _HERE: Final = re.compile(r"<<-?[ \t]*[\\'\"]?(\w+)[^\n]*\n")

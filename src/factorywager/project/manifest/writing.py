@@ -78,7 +78,7 @@ def _propose_additions(
     path = (*parent_tables, "secrets")
     header = _format_head(path)
     starts = _find_declaration_starts(text, path)
-    table = re.search(rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", text)
+    table = re.search(rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?>(?>[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", text)
     if table is not None:
         lines = {variable: write_document({variable: keys}) for variable, keys in declarations.items()}
         in_table = {variable: at for variable, at in starts.items() if table.start() < at < table.end()}
