@@ -328,13 +328,13 @@ def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) ->
     unwanted = DEAR | BUS | ENGINE | VAULT | CRYPTO | CACHE | FACADES | LIBRARY | {"datetime", "tomllib"}
     unwanted |= {"factorywager.operations", "factorywager.middleware", "factorywager.stores.registry"}
     unwanted |= {"factorywager.running.exports.export"}
-    assert _among(imported, unwanted) == []
+    assert _among(imported, unwanted - {"json"}) == []
 
 
 def test_values_are_found_without_the_grammar_of_a_projects_file() -> None:
     """A manifest that was compiled before is read as it is."""
     code = "from factorywager.project import project, resolver"
-    unwanted = {"tomllib", "json", "ctypes", "asyncio", "subprocess", "dataclasses", "inspect", "difflib", "hashlib"}
+    unwanted = {"tomllib", "ctypes", "asyncio", "subprocess", "dataclasses", "inspect", "difflib", "hashlib"}
     unwanted |= {"factorywager.system.files.writing"}
     unwanted |= {
         f"factorywager.project.{name}" for name in ("manifest.grammar", "manifest.effective", "kinds.registry")

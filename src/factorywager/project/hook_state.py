@@ -7,6 +7,7 @@ The state also holds the variables' previous values, encrypted with that key, fo
 
 from __future__ import annotations
 
+import json
 import os
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Collection, Mapping
@@ -15,7 +16,6 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import UnavailableError
 from ..model.digests import blake2b
 from ..model.home import state_directory
-from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..system.files.private import make_private_directory
 from ..system.files.store_changes import changes_path
@@ -101,7 +101,7 @@ class HookState(NamedTuple):
     def read(cls, text: str) -> HookState:
         """The state that a shell's variable holds; an empty one if the text is not a state."""
         try:
-            document: Any = read(urlsafe_b64decode(text.encode()).decode())
+            document: Any = json.loads(urlsafe_b64decode(text.encode()).decode())
             hashes = {str(k): str(v) for k, v in document["hashes"].items()}
             return cls(str(document["root"]), str(document["digest"]), hashes, document.get("sealed"))
         except (ValueError, KeyError, TypeError, AttributeError):
@@ -109,9 +109,7 @@ class HookState(NamedTuple):
 
     def serialize(self) -> str:
         """The state as a shell's variable holds it."""
-        from json import dumps
-
-        return urlsafe_b64encode(dumps(dict(zip(self._fields, self, strict=True))).encode()).decode()
+        return urlsafe_b64encode(json.dumps(dict(zip(self._fields, self, strict=True))).encode()).decode()
 
     def list_still_set(self, environment: Mapping[str, str], key: bytes) -> list[str]:
         """The variables that still hold the loaded values."""
@@ -125,7 +123,7 @@ class HookState(NamedTuple):
 
         try:
             raw = urlsafe_b64decode(self.sealed.encode())
-            values: dict[str, str] = read(
+            values: dict[str, str] = json.loads(
                 _create_cipher(key)
                 .decrypt(raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], None)
                 .decode("utf-8", "surrogatepass")
@@ -156,9 +154,7 @@ def encrypt_former_values(values: Mapping[str, str], key: bytes) -> str:
 
 
 def _serialize(values: Mapping[str, str]) -> bytes:
-    from json import dumps
-
-    return dumps(dict(values), ensure_ascii=False).encode("utf-8", "surrogatepass")
+    return json.dumps(dict(values), ensure_ascii=False).encode("utf-8", "surrogatepass")
 
 
 def list_oversized(values: Mapping[str, str]) -> list[str]:

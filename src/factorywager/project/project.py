@@ -6,6 +6,7 @@ directory, and reused until one of the files that were checked appears, disappea
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -14,7 +15,6 @@ from typing import Any, Final
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model import __version__
 from ..model.home import cache_directory, user_home
-from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
 from ..system.files.reading import read_trusted_file
 from ..system.repositories import find_worktree_root
@@ -138,7 +138,6 @@ def load_project(
 
 
 def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str], version: str) -> dict[str, Any]:
-    import json
     from hashlib import sha256
 
     from .manifest import profiles
@@ -273,7 +272,7 @@ def _read_cache(path: str, version: str) -> dict[str, Any] | None:
         raw = read_trusted_file(path, _MAX_CACHE_BYTES)
         if raw is None:
             return None
-        document = read(raw.decode())
+        document = json.loads(raw.decode())
         if document["schema"] != COMPILED_SCHEMA_VERSION or document["version"] != version:
             return None
         if all(_stat_file(path) == status for path, status in (document["files"] | document["depends_on"]).items()):
@@ -285,8 +284,6 @@ def _read_cache(path: str, version: str) -> dict[str, Any] | None:
 
 def _write_cache(path: str, document: Mapping[str, Any]) -> None:
     """Cache a compiled manifest; nothing depends on it."""
-    import json
-
     from ..system.files.private import make_private_directory
     from ..system.files.writing import write_atomically
 

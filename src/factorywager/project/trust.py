@@ -7,6 +7,7 @@ the permission, as direnv does for a changed ``.envrc``.
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Mapping
 from typing import Any, Final
@@ -14,7 +15,6 @@ from typing import Any, Final
 from ..errors import CorruptError, UnavailableError, format_trust_hint, make_untrusted_error
 from ..model.digests import sha256
 from ..model.home import state_directory
-from ..model.json_reading import read
 from ..model.settings import is_sandboxed
 from ..model.stored_format import StoredFormat
 from ..system.files.private import make_private_directory, remove
@@ -36,7 +36,8 @@ def list_damaged_records(environment: Mapping[str, str] = os.environ) -> list[st
     for folder, _, names in os.walk(os.path.join(state or "", "allowed")) if state else ():
         for path in sorted(os.path.join(folder, name) for name in names):
             try:
-                is_intact = {"root", "digests"} <= read((read_trusted_file(path, _MAX_BYTES) or b"").decode()).keys()
+                raw = read_trusted_file(path, _MAX_BYTES) or b""
+                is_intact = {"root", "digests"} <= json.loads(raw.decode()).keys()
             except (ValueError, AttributeError):
                 is_intact = False
             if not is_intact:
@@ -100,8 +101,6 @@ class Trust:
         if path is None:
             raise UnavailableError("cannot save the permission: no home directory found")
         make_private_directory(os.path.dirname(path))
-        from json import dumps
-
         record = {
             "format": FORMAT.number,
             "root": project.root,
@@ -110,7 +109,7 @@ class Trust:
         }
         if shell or self.is_shell_allowed(project):
             record["shell"] = True
-        write_atomically(path, dumps(record).encode(), 0o600)
+        write_atomically(path, json.dumps(record).encode(), 0o600)
         return is_new
 
     def read_history(self, project: Project) -> tuple[int, list[str]]:
@@ -137,11 +136,9 @@ class Trust:
 
     def deny_shell(self, project: Project) -> None:
         """Revoke only what ``allow(shell=True)`` has added."""
-        from json import dumps
-
         record = self._read(project)
         if record.pop("shell", False):
-            write_atomically(self.locate_record(project) or "", dumps(record).encode(), 0o600)
+            write_atomically(self.locate_record(project) or "", json.dumps(record).encode(), 0o600)
 
     def require(self, project: Project, consequence: str, profile: str | None = None) -> None:
         """Check that the user has allowed the project in its current state.
@@ -180,7 +177,7 @@ class Trust:
         path = self.locate_record(project)
         raw = None if path is None else read_trusted_file(path, _MAX_BYTES)
         try:
-            record: Any = read((raw or b"{}").decode())
+            record: Any = json.loads((raw or b"{}").decode())
             FORMAT.check_version(record.get("format"))
             return record if record["root"] == project.root else {}
         except (ValueError, KeyError, TypeError, AttributeError, CorruptError):

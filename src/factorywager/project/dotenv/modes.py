@@ -6,10 +6,11 @@ variable unset, and it errs towards test mode: tests must not get the developmen
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from ...model.paths import make_relative_path
 from ...system.files.reading import decode_file_text, read_regular_file
@@ -81,15 +82,22 @@ def add_lifecycle_scripts(argv: Sequence[str]) -> list[str]:
     return [*argv, *(hook + word for word in argv for hook in ("pre", "post"))]
 
 
+def _parse_package(text: str) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError:  # Bun accepts comments and trailing commas
+        from ...formats.json_text import blank_comments
+
+        return json.loads(blank_comments(text))
+
+
 def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
     """The scripts that a package manager runs for these words, and the scripts that those run."""
     if not argv or argv[0] not in _PACKAGE_MANAGERS:
         return []
-    from ...model.json_reading import read
-
     try:
         text = decode_file_text(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES))
-        scripts = dict(read(text)["scripts"])
+        scripts = dict(_parse_package(text)["scripts"])
     except (OSError, ValueError, KeyError, TypeError, RecursionError):
         return []  # the package manager reports it
     found, pending = [], list(argv[1:])

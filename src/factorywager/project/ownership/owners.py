@@ -10,13 +10,13 @@ its own ``.git`` (`guard.find_ownership`); all other cases are in `claims`.
 
 from __future__ import annotations
 
+import json
 import os
 from typing import Any, Final, Literal, TypeAlias
 
 from ...errors import CorruptError
 from ...model.digests import blake2b
 from ...model.home import state_directory
-from ...model.json_reading import read
 from ...model.named_tuple import NamedTuple
 from ...model.stored_format import StoredFormat
 from ...system.files.reading import read_regular_file, read_trusted_file
@@ -39,14 +39,14 @@ class Checkout(NamedTuple):
         path: the main worktree, or that folder.
         git_directory: empty outside of git.
         birth: the commit and time of the reflog's first line, which survive a move but not a new clone.
-        is_clone: whether its first commit came from elsewhere.
+        is_clone: whether its first commit came from elsewhere; ``None`` if ``logs/HEAD`` does not show its beginning.
         config_time: when the file with its remotes last changed, in nanoseconds.
     """
 
     path: str
     git_directory: str = ""
     birth: str = ""
-    is_clone: bool = False
+    is_clone: bool | None = False
     config_time: int = 0
 
     @property
@@ -98,8 +98,9 @@ def find_checkout(folder: str) -> Checkout:
     header, _, action = line.decode(errors="replace").partition("\t")
     fields = header.split()  # old commit, new commit, user, time, zone
     if len(fields) < 4:
-        return Checkout(path, git_directory, config_time=config_time)
-    is_clone = not fields[0].strip("0") and not action.startswith(("commit", "Branch"))
+        return Checkout(path, git_directory, is_clone=None, config_time=config_time)
+    has_expired = fields[0].strip("0")
+    is_clone = None if has_expired else not action.startswith(("commit", "Branch"))
     return Checkout(path, git_directory, f"{fields[1]} {fields[-2]}", is_clone, config_time)
 
 
@@ -120,7 +121,7 @@ def read_record_file(path: str) -> dict[str, Any] | None:
     if raw is None:
         return None
     try:
-        record: Any = read(raw.decode())
+        record: Any = json.loads(raw.decode())
         FORMAT.check_version(record["format"])
         stamps = [*record["checkouts"].values(), *record["shared"].values()]
         texts = [record["service"], *record["commits"], *record["remotes"], *(stamp[0] for stamp in stamps)]

@@ -1,0 +1,34 @@
+"""JSON that a start reads on its way does not stop it. Each command has a new interpreter, with nothing imported."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from factorywager.project.dotenv.modes import find_modes
+
+TOKEN = "made_up_7Qb2aZ93kLm4"
+
+
+def test_a_truncated_cache_of_the_manifest_is_ignored(command, tmp_path):
+    (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
+    assert command("import").status == command("run", "--", "true").status == 0
+    cached = list(Path(command.env["HOME"]).rglob("manifests/*.json"))
+    assert cached
+    for path in cached:
+        path.write_text('{"a')
+    assert command.shell("factorywager run -- printenv API_TOKEN") == (0, f"{TOKEN}\n".encode(), "")
+
+
+@pytest.mark.parametrize(
+    ("text", "modes"),
+    [
+        ('\n {"scripts": {"start": "NODE_ENV=production a"}}', {"production"}),
+        ('{"scripts": {"start": "NODE_ENV=production a",}} // Bun accepts this', {"production"}),
+        ('{"scripts": {"start": "NODE_ENV=production a', set()),
+    ],
+)
+def test_scripts_are_read_from_any_package_json_that_runs(tmp_path, text, modes):
+    (tmp_path / "package.json").write_text(text)
+    assert find_modes(["bun", "run", "start"], {}, str(tmp_path)) == modes
