@@ -69,7 +69,8 @@ def find_branch(
     """
     if may_be_planted(os.path.join(top, ".git"), start):
         return None
-    commits = run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
+    only_commits = ("--basic-regexp", "--grep-reflog=^commit")  # whatever the user's grep.patternType is
+    commits = run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", *only_commits, "--format=%gD")
     committed_refs = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
     trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in committed_refs]
     refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *committed_refs])

@@ -174,3 +174,8 @@ def test_a_repository_planted_in_a_shared_folder_is_not_used(tmp_path):
     os.chmod(user.directory / ".git", 0o777)
     user.directory /= "src"
     assert SECRET not in user.fw("run -- env").out.decode()
+
+
+def test_the_branch_is_found_whatever_kind_of_pattern_git_is_set_to(tmp_path):
+    user = import_on_main(tmp_path, COMMENTS | DOTENV, then="git config --global grep.patternType fixed")
+    assert read_secrets(user) == {"API_TOKEN": SECRET}

@@ -227,7 +227,7 @@ def test_the_variables_of_a_git_hook_do_not_choose_the_repository(owner, monkeyp
         ("git init -q; git commit -qm a --allow-empty", False),
         ("git init -q -b a; git commit -qm a --allow-empty; git branch -m b; sed -i 1,2d .git/logs/HEAD", False),
         ("git clone -q ../api .; rm -r .git/logs; git commit -qm b --allow-empty; git reset -q @~; "
-         "sed -i 1d .git/logs/HEAD", False),
+         "sed -i 1d .git/logs/HEAD", None),
         ("git clone -q ../api .", True),
         ("git init -q; git pull -q ../api", True),
     ],

@@ -141,13 +141,22 @@ class ServiceGuard:
         sources = self.project.manifest.sources.values()
         return [keys["service"] for keys in sources if "service" in keys and keys["kind"] in _USER_STORE_KINDS]
 
+    @cached_property
+    def _is_clone(self) -> bool:
+        checkout = find_checkout(self.project.root)
+        if checkout.is_clone is not None:
+            return checkout.is_clone
+        from .repository_identity import may_be_clone
+
+        return may_be_clone(checkout)
+
     def _is_project_service(self, service: str) -> bool:
         """FactoryWager's services are no project's, but `fw project init` may have chosen the shared one here."""
         if not _is_among(service, self._project_services):
             return False
         base = strip_profile(service)
         if base == DEFAULT_SERVICE:
-            return not find_checkout(self.project.root).is_clone
+            return not self._is_clone
         return not base.startswith(BUILT_IN_PREFIX) or base.startswith(DEMO_SERVICE)
 
     def _find_ownership(self, service: str) -> Ownership:

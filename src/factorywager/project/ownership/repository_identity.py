@@ -81,6 +81,21 @@ def has_any_commit(checkout: Checkout, commits: Collection[str]) -> bool:
     return b"commit" in (_run_git(checkout, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b"").split()
 
 
+def may_be_clone(checkout: Checkout) -> bool:
+    """Decide for a checkout whose reflog is in a reftable, has expired or is turned off.
+
+    If git does not know its beginning either, one that has commits and has been connected to another is a clone.
+    """
+    actions = _run_git(checkout, "log", "--walk-reflogs", "--no-show-signature", "--format=%gs", "HEAD", "--") or b""
+    first_action = actions.removesuffix(b"\n").rpartition(b"\n")[2]
+    if first_action.startswith((b"clone:", b"commit (initial):")):
+        return first_action.startswith(b"clone:")
+    has_fetched = os.path.exists(os.path.join(checkout.git_directory, "FETCH_HEAD"))
+    if not has_fetched and not read_remote_urls(checkout.git_directory):
+        return False
+    return _run_git(checkout, "rev-list", "--max-count=1", "--all") != b""  # also if git fails
+
+
 def is_shallow(checkout: Checkout) -> bool:
     """Whether its history is cut off, so that its first commits are later ones of the full repository."""
     return bool(checkout.git_directory) and os.path.exists(os.path.join(checkout.git_directory, "shallow"))
