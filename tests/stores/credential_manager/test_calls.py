@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
+import subprocess
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -190,6 +192,31 @@ def test_calls_on_one_entry_never_overlap(service: str, replace: Callable[..., A
 
     in_threads([lambda number=number: work(number) for number in range(6)])
     assert overlaps == []
+
+
+_LIST_UNTIL_KILLED = """
+from factorywager import Secrets
+secrets = Secrets("credential-manager", interactive=False)
+print("started", flush=True)
+while True:
+    secrets.list("com.example.other")
+    secrets.get("com.example.other", "token")
+"""
+
+
+def test_no_change_is_lost_while_another_process_reads(secrets: Secrets, service: str) -> None:
+    """As `fw set` beside `fw run --watch`. If this fails on Windows, the store's lock must become a named mutex."""
+    with subprocess.Popen([sys.executable, "-c", _LIST_UNTIL_KILLED], stdout=subprocess.PIPE) as reader:
+        try:
+            assert reader.stdout.readline()
+            for number in range(100):
+                secrets.set(service, "token", str(number))
+                assert secrets.get(service, "token") == str(number)
+                assert secrets.delete(service, "token")
+                assert secrets.get(service, "token") is None
+            assert reader.poll() is None
+        finally:
+            reader.kill()
 
 
 def test_an_entry_that_is_in_use_is_waited_for_until_the_deadline(service: str, replace: Callable[..., Any]) -> None:

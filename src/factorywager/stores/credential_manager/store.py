@@ -42,6 +42,10 @@ _ENTRY_ERRORS: Final = (ConflictError, CorruptError, TooLongError)  # errors tha
 
 _NO_LOGON_SESSION: Final = 1312  # ERROR_NO_SUCH_LOGON_SESSION
 
+# Held for every call. Windows can confirm a write or a deletion and not apply it, if any other call overlaps with it,
+# even a read of another credential (oven-sh/bun#42263). Reentrant, because a finalizer or signal handler may read too.
+_lock: Final = threading.RLock()
+
 
 class CredentialManagerStore:
     """Stores secrets as the current user's Windows credentials. Nothing stays open between calls."""
@@ -55,14 +59,14 @@ class CredentialManagerStore:
     # --- the store ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        return _run_on_worker(lambda: _read(ref, terms.deadline), terms)
+        return _run_on_worker(lambda: _read(ref), terms)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         persistence = _PERSISTENCE[PERSIST.of(options)]
 
         def act() -> None:
             self.check_limits(ref, value)
-            with value.bytes as view, _borrow_credential(ref, terms.deadline) as before:
+            with value.bytes as view, _borrow_credential(ref) as before:
                 comment = "" if before is not None and before.comment else None
                 advapi.write(entry.format_target(ref), ref.name, view, persistence, comment)
 
@@ -70,7 +74,7 @@ class CredentialManagerStore:
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         def act() -> bool:
-            with _borrow_credential(ref, terms.deadline) as credential:
+            with _borrow_credential(ref) as credential:
                 return credential is not None and advapi.delete(entry.format_target(ref))
 
         return _run_on_worker(act, terms)
@@ -97,7 +101,7 @@ class CredentialManagerStore:
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         def act() -> bool:
-            with _borrow_credential(ref, terms.deadline) as credential:
+            with _borrow_credential(ref) as credential:
                 return credential is not None
 
         return _run_on_worker(act, terms)
@@ -124,7 +128,7 @@ class CredentialManagerStore:
                         add(ref.name, partial(entry.take_value, credential))
             else:
                 for name in names:
-                    add(name, partial(_read, Ref(service, name), terms.deadline))
+                    add(name, partial(_read, Ref(service, name)))
             return values
 
         return _run_on_worker(act, terms)
@@ -133,7 +137,7 @@ class CredentialManagerStore:
         def act() -> None:
             for name, value in values.items():
                 self.check_limits(Ref(service, name), value)
-                with _borrow_credential(Ref(service, name), terms.deadline):
+                with _borrow_credential(Ref(service, name)):
                     pass
 
         return _run_on_worker(act, terms)
@@ -180,20 +184,12 @@ class CredentialManagerStore:
     def get_foreign(self, wanted: Foreign, terms: Terms) -> Flow[Secret | None]:
         from .foreign import read_foreign
 
-        def act() -> Secret | None:
-            with _lock_target(wanted.handle, terms.deadline):
-                return read_foreign(wanted)
-
-        return _run_on_worker(act, terms)
+        return _run_on_worker(lambda: read_foreign(wanted), terms)
 
     def delete_foreign(self, wanted: Foreign, terms: Terms) -> Flow[bool]:
         from .foreign import delete_foreign
 
-        def act() -> bool:
-            with _lock_target(wanted.handle, terms.deadline):
-                return delete_foreign(wanted)
-
-        return _run_on_worker(act, terms)
+        return _run_on_worker(lambda: delete_foreign(wanted), terms)
 
 
 def _run_on_worker(function: Callable[[], T], terms: Terms) -> Flow[T]:
@@ -202,27 +198,33 @@ def _run_on_worker(function: Callable[[], T], terms: Terms) -> Flow[T]:
     def act() -> T:
         if terms.deadline.passed:
             raise terms.deadline.error("could not reach Windows Credential Manager", unsent=True)
-        return function()
+        remaining = terms.deadline.remaining()
+        if not _lock.acquire(timeout=-1 if remaining is None else remaining):
+            raise terms.deadline.error("another thread is still using Windows Credential Manager", unsent=True)
+        try:
+            return function()
+        finally:
+            _lock.release()
 
     result: T = yield Work(act, terms.deadline)
     return result
 
 
-def _read(ref: Ref, deadline: Deadline) -> Secret | None:
-    with _borrow_credential(ref, deadline) as credential:
+def _read(ref: Ref) -> Secret | None:
+    with _borrow_credential(ref) as credential:
         return None if credential is None else entry.take_value(credential)
 
 
 @contextmanager
-def _borrow_credential(ref: Ref, deadline: Deadline) -> Iterator[advapi.Credential | None]:
-    """Lock the entry's target and yield its credential, or ``None`` if it does not exist.
+def _borrow_credential(ref: Ref) -> Iterator[advapi.Credential | None]:
+    """Yield the entry's credential, or ``None`` if it does not exist.
 
     Raises:
         ConflictError: another entry has the same target.
         TooLongError: Windows cannot hold such an entry.
     """
     target = entry.format_target(ref)
-    with _lock_target(target, deadline), advapi.read(target) as credential:
+    with advapi.read(target) as credential:
         if credential is not None:
             entry.check_owner(credential, ref)
         yield credential
@@ -234,21 +236,3 @@ def _enumerate_entries(service: str | None) -> Iterator[dict[Ref, advapi.Credent
     with advapi.enumerate_credentials(entry.format_pattern(service)) as credentials:
         found = ((entry.decode_ref(credential), credential) for credential in credentials)
         yield {ref: each for ref, each in found if ref is not None and service in (None, ref.service)}
-
-
-# Windows executes calls on one credential in no fixed order if several threads make them at once (semantics §3).  The
-# number of locks is our choice: two entries that share one wait for each other for a moment.
-_locks: Final = tuple(threading.Lock() for _ in range(64))
-
-
-@contextmanager
-def _lock_target(target: str, deadline: Deadline) -> Iterator[None]:
-    """A context in which no other thread of this process uses the credential."""
-    lock = _locks[hash(target.casefold()) % len(_locks)]
-    remaining = deadline.remaining()
-    if not lock.acquire(timeout=-1 if remaining is None else remaining):
-        raise deadline.error("another thread did not release the secret", unsent=True)
-    try:
-        yield
-    finally:
-        lock.release()
