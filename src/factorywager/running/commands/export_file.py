@@ -18,17 +18,19 @@ def write_output(session: Session, options: Options, text: str) -> None:
     Raises:
         ConflictError: it exists, and ``--force`` was not given.
     """
+    from ...system.files.leftovers import remove_leftovers
     from ...system.files.modes import warn_unless_private
     from ...system.files.writing import create_atomically, write_atomically
 
     assert options.output is not None
     raw = text.encode("utf-8", "backslashreplace")
-    if options.force:
-        write_atomically(options.output, raw, 0o600)
-    elif not create_atomically(options.output, raw):
-        raise ConflictError(
-            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
-        )
+    with remove_leftovers(options.output):
+        if options.force:
+            write_atomically(options.output, raw, 0o600)
+        elif not create_atomically(options.output, raw):
+            raise ConflictError(
+                f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
+            )
     if options.secrets or options.all:
         warn_unless_private(options.output)
         if options.format != "systemd-creds":  # which is encrypted

@@ -57,13 +57,15 @@ def run(session: Session, options: Options) -> Result[Injected]:
     values = _resolve_values(session, options, slots)
     text = render_template(parts, values)
     if options.output is not None:
+        from ...system.files.leftovers import remove_leftovers
         from ...system.files.modes import warn_unless_private
         from ...system.files.writing import check_can_write, write_atomically
 
         if options.dry_run:
             check_can_write(options.output)
         else:
-            write_atomically(options.output, text.encode(), 0o600)
+            with remove_leftovers(options.output):
+                write_atomically(options.output, text.encode(), 0o600)
             warn_unless_private(options.output)
     shown = options.output is None and not options.dry_run
 
