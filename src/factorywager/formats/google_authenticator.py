@@ -51,7 +51,8 @@ def read_transfer(url: str) -> Transfer:
         ValueError: it is damaged or has no accounts.
     """
     data = split_query(url.partition("?")[2]).get("data", "").replace(" ", "+").rstrip("=")
-    fields = list(_read_fields(b64decode(data + "=" * (-len(data) % 4), b"-_", validate=True)))
+    data = data.replace("-", "+").replace("_", "/")  # either alphabet; Python 3.15 deprecates `altchars` for that
+    fields = list(_read_fields(b64decode(data + "=" * (-len(data) % 4), validate=True)))
     accounts = [_read_account(value) for number, value in fields if number == 1 and isinstance(value, bytes)]
     if not accounts:
         raise ValueError("no accounts")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
+from ipaddress import IPv6Address
 from typing import Final
 from urllib.parse import quote, urlsplit
 
@@ -48,6 +49,8 @@ def parse_origin(url: str, port: int, what: str, hint: str) -> str:
         raise ArgumentValueError(f"{what} is invalid", hint=hint)
     try:
         parts = urlsplit(f"{scheme}://{rest}")
+        if rest.startswith("["):
+            IPv6Address(parts.hostname)  # `urlsplit` checks it only from Python 3.11.4 on
     except ValueError:  # brackets around something other than an IPv6 address
         raise ArgumentValueError(f"{what} is invalid", hint=hint) from None
     host = parts.hostname or ""

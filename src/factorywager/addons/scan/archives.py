@@ -246,12 +246,11 @@ def _check_directory(raw: IO[bytes]) -> None:
 class _TarInfo(tarfile.TarInfo):
     """Refuses a name or a pax header that no real archive has: it would be read into memory at once."""
 
-    @classmethod
-    def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _TarInfo:
-        info = super().frombuf(buf, encoding, errors)
-        if info.type in _HEADERS and info.size > _MAX_HEADER_SIZE:
+    def _proc_member(self, archive: tarfile.TarFile) -> Any:
+        """The method that tarfile's source tells subclasses to override. Not every version calls `frombuf`."""
+        if self.type in _HEADERS and self.size > _MAX_HEADER_SIZE:
             raise LimitReached(f"header is larger than {_MAX_HEADER_SIZE:,} bytes")
-        return info
+        return super()._proc_member(archive)  # type: ignore[misc]
 
 
 _HEADERS: Final = (b"x", b"g", b"X", b"L", b"K")  # those of pax, and GNU's long names
