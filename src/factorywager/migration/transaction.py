@@ -2,7 +2,7 @@
 
 1. Write the journal and the backups.  From here on the migration can be resumed or undone.
 2. Write a draft of each changed file, so that file system errors occur before the store is touched.
-3. Write the entries, in batches.
+3. Write the entries, in batches, and wait until they are on disk.
 4. Read them all back over a separate connection, and compare.
 5. Replace the files one by one, each atomically and only if it is unchanged since planning.  The journal records each
    replacement first (`FileRecord.begun`).
@@ -34,6 +34,7 @@ from ..project.migrated.file_records import FileRecord
 from ..records.journal import Journal, Stage
 from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
+from ..stores.saving import wait_until_saved
 from . import drafts
 from .attachments import PUBLIC_NAMES, build_file_records, encode_attachments, read_permissions
 from .plan import FileRewrite, MigrationPlan, MigrationStep
@@ -210,6 +211,10 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         for step in batch:
             context.job_progress.stored.add(step.name)
             context.progress(Progress(MigrationPhase.STORING, len(context.job_progress.stored), len(writes)))
+    if plan.rewrites:  # also without writes: those of an interrupted run may be as recent
+        terms = context.operations.terms()
+        store = yield from context.operations.serving(terms)
+        yield from wait_until_saved(store, terms, context.progress)
     moves = plan.moves
     stored = yield from context.read_back.stored().get_many(plan.service, list(moves))
     try:

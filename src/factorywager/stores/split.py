@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .vault.store import VaultStore
 
 # Capabilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
-_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "reach")
+_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "reach", "wait_until_saved")
 _FOREIGN_ENTRY_METHODS: Final = ("list_foreign", "get_foreign", "delete_foreign")
 _ROUTED_METHODS: Final = (
     "create",

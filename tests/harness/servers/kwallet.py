@@ -70,6 +70,17 @@ class KWallet(Daemon):
         self.process.stop(signal.SIGKILL)
         self.bus.wait_for_owner(NAME, owned=False)
 
+    def add_wallet(self, name: str) -> str:
+        """Create a second wallet, which is closed, and return its collection."""
+        self._ask("pamOpen", "sayi", (name, _KEY, 0))
+        self.restart()
+        return self.collection.replace(WALLET, name)
+
+    def open_wallet(self, name: str) -> None:
+        self._ask("pamOpen", "sayi", (name, _KEY, 0))
+        with self.raw() as raw:
+            raw.complete(raw.request_unlock(self.collection.replace(WALLET, name)))
+
     def _launch(self) -> None:
         self._settings.parent.mkdir(exist_ok=True)
         self._settings.write_text(_CONFIG.format(leave_open=str(self._leave_open).lower()))

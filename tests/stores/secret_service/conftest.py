@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -10,6 +10,7 @@ from harness.caller import Caller
 from harness.process import eventually
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.kwallet import KWallet
 from harness.servers.raw_service import RawService, bun_attributes
 
 from .verbs import SERVICE
@@ -53,6 +54,13 @@ def filled(keyring: GnomeKeyring) -> GnomeKeyring:
     with keyring.raw() as raw:
         put(raw, "token", b"one")
     return keyring
+
+
+@pytest.fixture
+def wallet(request: pytest.FixtureRequest, bus: Bus) -> Iterator[KWallet]:
+    daemon = KWallet(bus, **getattr(request, "param", {})).start()
+    yield daemon
+    daemon.stop()
 
 
 def put(raw: RawService, name: str, value: bytes) -> None:

@@ -76,6 +76,7 @@ def test_a_bus_whose_guid_matches_its_address_is_accepted(
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can be two users")
 @pytest.mark.parametrize("user", [0, 1234])
+@pytest.mark.external
 def test_a_socket_of_another_user_gets_nothing(
     serve: Callable[[], tuple[str, list[bytes]]], monkeypatch: pytest.MonkeyPatch, user: int, tmp_path: Path
 ) -> None:

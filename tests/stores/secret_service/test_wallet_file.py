@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 from jeepney import new_method_call
@@ -23,13 +23,6 @@ from .conftest import put
 from .verbs import SERVICE
 
 pytestmark = pytest.mark.external
-
-
-@pytest.fixture
-def wallet(request: pytest.FixtureRequest, bus: Bus) -> Iterator[KWallet]:
-    daemon = KWallet(bus, **getattr(request, "param", {})).start()
-    yield daemon
-    daemon.stop()
 
 
 def test_what_was_moved_from_a_file_outlives_a_kill(wallet: KWallet, command: CommandLine) -> None:

@@ -20,6 +20,7 @@ from ...operations import leaks
 from ...operations.checked import overwrite
 from ...stores.abilities import Former, TakesHistory
 from ...stores.provider import is_system_keyring
+from ...stores.saving import wait_until_saved
 from ...stores.store import VERSIONS_KEPT, Options, Store, Terms
 
 if TYPE_CHECKING:
@@ -186,6 +187,10 @@ def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: Entr
         ConflictError: it has another value by now; both entries are there.
     """
     operations, ref = location
+    if copy.operations.name != operations.name:  # one store saves the copy no later than the deletion
+        terms = copy.operations.terms()
+        store = yield from copy.operations.serving(terms)
+        yield from wait_until_saved(store, terms)
     current_value = yield from operations.require(ref)
     if current_value != source_entry.value:
         raise operations.error(

@@ -28,6 +28,7 @@ from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry
 from ...stores.keychain.translate import format_delete_command
 from ...stores.limits import check_limits
+from ...stores.saving import wait_until_saved
 from ...stores.split import SplitKeyring
 from ...stores.store import Options
 
@@ -73,6 +74,7 @@ class ProjectMove:
                 if values or not self._to_vault:  # otherwise the project was in the vault all along
                     yield from self._check_target(service, values)
                     yield from self._copy(service, values, infos)
+                    yield from wait_until_saved(self._target, self._terms())
                 if (yield from self._list(self._source, service)) != infos:
                     raise ConflictError("another program changed a secret during the move", hint="try again")
                 self._store.switch(service, to_vault=self._to_vault)

@@ -34,7 +34,6 @@ class KeyringDaemon(NamedTuple):
         product: its usual name; empty if it is unknown.
         signals_before_reply: sends the signals of a change before its reply to any later call, so a reply is proof that
             every earlier change has been heard.  Only then are item paths remembered and values cached.
-        searches_locked: searches locked collections too, by hashed attributes.
         accepts_alias_path: creates items at the path of an alias, without being asked first which collection that is.
         prompts_on_locked_search: if all collections are locked, a search shows a dialog and blocks the daemon until it
         closes.
@@ -55,7 +54,6 @@ class KeyringDaemon(NamedTuple):
     name: str = ""
     product: str = ""
     signals_before_reply: bool = False
-    searches_locked: bool = False
     accepts_alias_path: bool = False
     prompts_on_locked_search: bool = False
     hides_default: bool = False
@@ -160,7 +158,6 @@ _KEEPASSXC: Final = KeyringDaemon(
 _GNOME_KEYRING: Final = KeyringDaemon(
     product="GNOME Keyring",
     signals_before_reply=True,
-    searches_locked=True,
     accepts_alias_path=True,
     returns_empty_if_lost=True,
     has_plaintext_format=True,

@@ -37,7 +37,7 @@ class SearchResult(NamedTuple):
 
 
 def search(conversation: Conversation, attributes: Mapping[str, str]) -> Flow[SearchResult]:
-    """The matches in every collection.  An empty result means that every collection could be searched."""
+    """The matches in every collection.  Before it returns none, it calls `unlock_candidate_collections`."""
     yield from unlock_default_for_search(conversation)
     matches = SearchResult(*api.parse_search_result((yield from conversation.request(api.search(attributes)))))
     if not matches.all and (yield from unlock_candidate_collections(conversation, attributes)):
@@ -71,9 +71,9 @@ def unlock_default_for_search(conversation: Conversation) -> Flow[None]:
 def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[str, str]) -> Flow[bool]:
     """Unlock the collections that may hold what a search did not find; returns whether there were any.
 
-    A locked default collection always counts, because new entries are stored there.  The others count unless the
-    daemon searches locked collections too.  GNOME Keyring does, but since its start it knows no item's schema until the
-    collection is unlocked: so those count that have an item with the wanted names.
+    A locked default collection always counts, because new entries are stored there.  In KeePassXC, whose default is
+    the database in front, all count.  Otherwise those count in which a search finds the wanted names.  It omits the
+    schema, which GNOME Keyring knows only once a collection has been unlocked.
 
     Raises:
         AccessError: there are some, and they stay locked.
@@ -83,7 +83,7 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
     if not locked:
         return False
     default = yield from connection.default_collection(deadline)
-    if connection.daemon.searches_locked:
+    if not connection.daemon.hides_default:
         candidates = {default}
         if locked != [default]:
             for reply in (yield from conversation.request_all([api.search(names) for names in _strip_schema(wanted)])):

@@ -6,16 +6,20 @@ this interface.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, DeadlineError
-from ...flow import Deadline, Flow
+from ...errors import AccessDeniedError, DeadlineError, PlatformError, UnavailableError
+from ...flow import Deadline, Flow, Pause
+from ...flow.progress import OnProgress, Progress
+from ...flow.request import pause_deadlines
 from ...system.bus.wire import conversation as dbus
 from ...system.bus.wire.message import MethodCall
 from . import messages as api
 from .connection import KeyringConnection
-from .translate import StaleSessionError, VanishedError, check_reply
+from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 _PATHS: Final = ("/modules/kwalletd5", "/modules/kwalletd6", "/ksecretd")
 # The name of the program under which the Secret Service itself uses a wallet (``FDO_APPID``), also for our changes.
@@ -47,6 +51,36 @@ def save(connection: KeyringConnection, changed: Iterable[str], deadline: Deadli
             yield from _sync(connection, result[0], wallet, deadline)
         if not connection.usable:
             raise StaleSessionError("the keyring service was restarted")
+
+
+def needs_autosave(connection: KeyringConnection, deadline: Deadline) -> Flow[bool]:
+    """Whether this is a KWallet that `save` cannot tell to write its file."""
+    if not connection.daemon.delays_writes:
+        return False
+    answer = yield from _query_wallet(connection, "", "isOpen", "b", deadline)
+    return answer is None
+
+
+def wait_for_autosave(connection: KeyringConnection, deadline: Deadline, progress: OnProgress) -> Flow[None]:
+    """Wait until KWallet has written its file by itself. That time does not count towards any deadline.
+
+    Raises:
+        PlatformError: the daemon has ended meanwhile.
+    """
+    steps = math.ceil(_AUTOSAVE_DELAY)
+    with pause_deadlines():
+        for step in range(steps):
+            progress(Progress("waiting for KWallet to save the values (seconds)", step, steps))
+            yield Pause(_AUTOSAVE_DELAY / steps)
+    with suppress(StaleSessionError, VanishedError, UnavailableError):
+        yield from connection.collections(deadline)
+        if connection.usable:
+            return
+    raise PlatformError(
+        "KWallet stopped before it had saved the change, so the original was kept",
+        hint="run the same command again",
+        store=STORE,
+    )
 
 
 def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadline) -> Flow[None]:

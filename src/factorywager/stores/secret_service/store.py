@@ -19,6 +19,7 @@ from .translate import STORE, StaleSessionError, VanishedError
 if TYPE_CHECKING:
     from typing import TypeAlias
 
+    from ...flow.progress import OnProgress
     from ...model import Foreign, Info
     from ..abilities import Diagnosis, Stamps, Watch
 
@@ -150,6 +151,16 @@ class SecretServiceStore:
         from .bulk import delete_names
 
         return self._run(lambda conversation: delete_names(conversation, service, names), terms)
+
+    def wait_until_saved(self, terms: Terms, progress: OnProgress) -> Flow[None]:
+        """See `stores.saving`."""
+        from .kwallet import needs_autosave, wait_for_autosave
+
+        def act(conversation: Conversation) -> Flow[None]:
+            if (yield from needs_autosave(conversation.connection, terms.deadline)):
+                yield from wait_for_autosave(conversation.connection, terms.deadline, progress)
+
+        return self._run(act, terms)
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         from .writes import check_writes

@@ -170,6 +170,10 @@ class VaultKeys:
                 yield from self.os_store().set(Ref(VAULT_KEYS_SERVICE, header.key_entry_name), value, terms, Options())
             finally:
                 value.wipe()
+            if must_be_new:  # a rekey, which is about to delete the database that the old key opens
+                from ..saving import wait_until_saved
+
+                yield from wait_until_saved(self.os_store(), terms)
         elif header.mode is Mode.KEY_FILE:
             yield Work(lambda: self._write_key_file(header.key_file, key, must_be_new=must_be_new), terms.deadline)
 

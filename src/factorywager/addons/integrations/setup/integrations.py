@@ -31,6 +31,7 @@ from ....records.reader import JournalReader
 from ....records.writer import JournalWriter
 from ....stores.abilities import KeepsVersions, Lasting
 from ....stores.provider import is_system_keyring
+from ....stores.saving import wait_until_saved
 from ....system.git import is_tracked
 from ....system.processes import require_in_path
 from .. import registry
@@ -301,6 +302,10 @@ class Integrations:
                 fingerprints = writer.fingerprints
                 layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, fingerprints)
                 yield from self._store(values, earlier)
+                if values:
+                    terms = self._operations.terms()
+                    store = yield from self._operations.serving(terms)
+                    yield from wait_until_saved(store, terms)
                 notes = [IntegrationRecord(tool, path, before[path] is None) for path in paths]
                 journal = yield from writer.begin(notes, encode_run([*values], layouts), self._now)
                 for each in files:

@@ -1,0 +1,98 @@
+"""ksecretd 6.29 and later cannot be told to save, so the only other copy of a value stays until it has saved by itself.
+
+The real kwalletd5, which has the same timer, stands in for it: its own interface is looked for at a wrong path.
+"""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from factorywager.flow import Pause
+from factorywager.stores.secret_service import kwallet
+from harness.in_process import run_in_process
+
+pytestmark = pytest.mark.external
+
+TOKEN = "made-up-secret-17_aZ93kQ"
+
+
+@pytest.fixture(autouse=True)
+def project(wallet, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path(".env").write_text(f"API_TOKEN={TOKEN}\n")
+
+
+def do(line, stdin=""):
+    done = run_in_process(line.split(), stdin)
+    assert done.status == 0, done.err
+    return done.out.decode().strip()
+
+
+@pytest.fixture
+def run_with_a_kill(wallet, monkeypatch):
+    """Runs a command, and kills the daemon when the wait begins."""
+
+    def run(line):
+        with monkeypatch.context() as patch:
+            patch.setattr(kwallet, "_PATHS", ("/nowhere",))
+            patch.setattr(kwallet, "_AUTOSAVE_DELAY", 1)
+            patch.setattr(kwallet, "Pause", lambda seconds: wallet.restart() or Pause(0))
+            done = run_in_process(line.split())
+        assert (done.status != 0, "KWallet stopped" in done.err) == (True, True), done.err
+
+    return run
+
+
+def test_an_import_outlives_a_kill_right_after_it(wallet, monkeypatch):
+    monkeypatch.setattr(kwallet, "_PATHS", ("/nowhere",))
+    do("import --yes")
+    wallet.restart()
+    assert TOKEN not in Path(".env").read_text()
+    assert do("get API_TOKEN") == TOKEN
+    do("import --undo")
+    assert TOKEN in Path(".env").read_text()
+
+
+def test_a_wallet_that_can_be_told_to_save_is_not_waited_for(monkeypatch):
+    monkeypatch.setattr(kwallet, "Pause", lambda seconds: pytest.fail("it waits"))
+    do("import --yes")
+
+
+def test_an_import_keeps_the_file_and_can_be_repeated(run_with_a_kill):
+    run_with_a_kill("import --yes")
+    assert TOKEN in Path(".env").read_text()
+    do("import --yes")
+    assert do("get API_TOKEN") == TOKEN
+
+
+def test_a_move_from_another_store_keeps_the_original(run_with_a_kill):
+    do("set token --store vault", TOKEN)
+    run_with_a_kill("secret move token --store vault --to-store secret-service")
+    assert do("get token --store vault") == TOKEN
+
+
+def test_a_vault_keeps_its_old_key(run_with_a_kill):
+    do("store init --mode sealed")
+    do("set token --store vault", TOKEN)
+    run_with_a_kill("store rekey")
+    assert do("get token --store vault") == TOKEN
+
+
+def test_projects_stay_in_the_vault(run_with_a_kill):
+    do("store init --move-projects --yes")
+    do("import --yes")
+    run_with_a_kill("store init --move-projects --undo --yes")
+    assert do("get API_TOKEN") == TOKEN
+
+
+def test_a_tool_keeps_its_login(run_with_a_kill, monkeypatch):
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=":")
+    monkeypatch.delenv("CARGO_HOME", raising=False)
+    settings = Path.home() / ".cargo/credentials.toml"
+    settings.parent.mkdir()
+    settings.write_text(f'[registry]\ntoken = "{TOKEN}"\n')
+    run_with_a_kill("integrate cargo")
+    assert TOKEN in settings.read_text()

@@ -1,0 +1,30 @@
+"""KWallet with the default wallet open, and another one closed."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.errors import LockedError
+from harness.servers.raw_service import bun_attributes
+
+from .verbs import SERVICE
+
+pytestmark = pytest.mark.external
+
+
+def test_a_closed_wallet_matters_only_for_its_own_entries(wallet, secrets, command):
+    other = wallet.add_wallet("other")
+    wallet.open_wallet("other")
+    with wallet.raw() as raw:
+        raw.create(bun_attributes(SERVICE, "token"), b"one", label="token", collection=other)
+    wallet.restart()
+
+    (command.directory / ".env").write_text("API_TOKEN=made-up-secret-17_aZ93kQ\n")
+    assert command("import", "--yes").status == 0
+    assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
+    assert b"api-token" in command("list").out
+    assert secrets.get(SERVICE, "absent") is None
+    with pytest.raises(LockedError):
+        secrets.get(SERVICE, "token")
+    with pytest.raises(LockedError):
+        secrets.list(SERVICE)
