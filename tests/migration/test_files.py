@@ -81,6 +81,7 @@ def test_mode_attributes_comments_and_line_ends_stay(on_vault: Workshop, file: P
     assert (file.stat().st_mode & 0o777, os.getxattr(file, "user.note")) == (0o604, b"kept")
 
 
+@pytest.mark.external
 def test_another_owner_s_file_stays_theirs(on_vault: Workshop, file: Path) -> None:
     if os.geteuid() != 0:
         pytest.skip("only root may give files away")
@@ -130,6 +131,7 @@ def test_a_file_system_that_is_read_only(on_vault: Workshop, small_disk: Callabl
     untouched(on_vault)
 
 
+@pytest.mark.external
 def test_a_file_and_a_directory_that_are_not_ours(tmp_path: Path) -> None:
     if os.geteuid() != 0:
         pytest.skip("only root may become somebody else")

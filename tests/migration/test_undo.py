@@ -437,6 +437,7 @@ def test_a_dry_run_refuses_hard_links_and_changes_nothing_else(on_vault: Worksho
         rehearse(on_vault)
 
 
+@pytest.mark.external
 def test_a_dry_run_refuses_a_folder_that_cannot_be_written_to(on_vault: Workshop, tmp_path: Path) -> None:
     if os.geteuid() != 0:
         pytest.skip("only root may become somebody else")

@@ -11,6 +11,7 @@ from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.inheritance import OUTER_RUN
+from factorywager.system.libc import create_memory_file
 from harness.protection import protect
 
 from .repository import STORED_LINE, Repository, enter_run, reveal
@@ -116,7 +117,7 @@ def test_a_file_is_reused_while_it_exists(repo: Repository) -> None:
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 def test_a_file_in_memory_is_reused(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nas = { file = "key.pem" }')
-    with open(os.memfd_create("key.pem"), "wb", buffering=0) as file:
+    with open(create_memory_file("key.pem"), "wb", buffering=0) as file:
         file.write(b"outer")
         enter_run(repo.open(), {"KEY": f"/proc/{os.getpid()}/fd/{file.fileno()}"})
         repo.store.is_locked = True

@@ -305,7 +305,7 @@ def test_an_oversized_record_is_damaged_and_is_not_read(team, monkeypatch: pytes
     team.alice.store.close()
     read, opened = seen_files.read_regular_file, []
     monkeypatch.setattr(seen_files, "read_regular_file", lambda *given: opened.append(given[0]) or read(*given))
-    with pytest.raises(CorruptError):
+    with pytest.warns(UnreadableWarning, match="is damaged"), pytest.raises(CorruptError):
         team.alice.set(TOKEN, "made-up-2")
     assert (bool(opened), str(record) in opened) == (True, False)
 

@@ -36,6 +36,7 @@ def test_the_directory_follows_the_argument_and_the_environment(
 
 
 @needs_root
+@pytest.mark.external
 def test_a_user_without_a_home_is_told_what_to_set(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("FACTORYWAGER_HOME", "HOME", "XDG_DATA_HOME"):
         monkeypatch.delenv(name, raising=False)
@@ -50,6 +51,7 @@ def test_a_user_without_a_home_is_told_what_to_set(monkeypatch: pytest.MonkeyPat
 
 
 @needs_root
+@pytest.mark.external
 def test_a_directory_that_cannot_be_written_is_an_error(home: Path) -> None:
     home.mkdir(0o700)
 
@@ -108,6 +110,7 @@ def test_what_others_can_use_is_refused_with_the_remedy(
 
 @needs_root
 @pytest.mark.parametrize("part", PARTS)
+@pytest.mark.external
 def test_what_belongs_to_another_user_is_refused(vault: VaultStore, home: Path, part: Callable[[Path], Path]) -> None:
     put(vault, "entry", "made-up")
     vault.close()
@@ -117,6 +120,7 @@ def test_what_belongs_to_another_user_is_refused(vault: VaultStore, home: Path, 
 
 
 @needs_root
+@pytest.mark.external
 def test_files_owned_by_root_get_a_chown_hint(home: Path) -> None:
     """A copy that root has made in this user's directory, as `cp` of a backup leaves it."""
     home = home.with_name("Application Support")  # macOS has it there

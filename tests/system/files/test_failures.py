@@ -354,6 +354,7 @@ def test_a_draft_on_another_file_system_changes_nothing(disk: Path, tmp_path: Pa
 
 
 @needs_root
+@pytest.mark.external
 def test_a_directory_of_another_user(tmp_path: Path) -> None:
     place = Path("/var/tmp") / f"{tmp_path.name}-files"
     place.mkdir(0o755)
@@ -378,6 +379,7 @@ def test_a_directory_of_another_user(tmp_path: Path) -> None:
 
 @needs_root
 @pytest.mark.parametrize("mode", [0o600, 0o644, 0o640])
+@pytest.mark.external
 def test_a_group_that_its_owner_is_not_in_matters_only_if_it_has_rights(mode: int) -> None:
     place = Path(mkdtemp(dir="/var/tmp"))  # where everybody may look
     (place / "file").write_bytes(b"old")

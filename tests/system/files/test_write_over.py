@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 import tempfile
 from pathlib import Path
 
@@ -20,7 +19,8 @@ def test_a_bare_name_is_of_the_current_directory(tmp_path: Path, monkeypatch: py
     assert [path.name for path in tmp_path.iterdir()] == ["name"]
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="other systems have no files without a name")
+@pytest.mark.external
+@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="needs a Python that has os.O_TMPFILE")
 def test_a_killed_writer_leaves_no_values(monkeypatch: pytest.MonkeyPatch) -> None:
     names: list[list[str]] = []
     sync = os.fsync

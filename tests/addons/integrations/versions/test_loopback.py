@@ -9,6 +9,8 @@ import pytest
 
 from harness.loopback import alone
 
+pytestmark = pytest.mark.external  # some systems give an ordinary user no network namespace
+
 
 def test_a_test_of_this_folder_has_the_loopback_and_nothing_else() -> None:
     assert [line.partition(":")[0].strip() for line in Path("/proc/net/dev").read_text().splitlines()[2:]] == ["lo"]
