@@ -102,3 +102,8 @@ def test_the_script_of_1_5_0_ends_as_it_did(command: CommandLine) -> None:
 @pytest.mark.long
 def test_the_script_of_1_6_0_ends_as_it_did(command: CommandLine) -> None:
     assert "\n".join(_differences(_rows("a41e125"), {}, command)) == ""
+
+
+@pytest.mark.long
+def test_the_script_of_1_7_0_ends_as_it_did(command: CommandLine) -> None:
+    assert "\n".join(_differences(_rows("3d2db7e"), {}, command)) == ""

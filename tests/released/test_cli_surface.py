@@ -26,6 +26,7 @@ GONE: dict[str, set[str]] = {
     "3ef5fb5": set(),
     "0e615b9": set(),
     "a41e125": set(),
+    "3d2db7e": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -61,6 +62,7 @@ WIDER: dict[str, set[str]] = {
         'rotate: json .checklist[].step may be "deploy"',  # with --exposed, which did not exist
     },
     "a41e125": set(),
+    "3d2db7e": set(),
 }
 
 

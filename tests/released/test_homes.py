@@ -54,6 +54,7 @@ _MARKS = {
         "restore, keyring": _LONG,
         "sync, undone": _LONG,
     },
+    "3d2db7e": dict.fromkeys(_RELEASES["3d2db7e"]["checks"], _LONG),  # it introduced no format
 }
 
 

@@ -35,6 +35,7 @@ CORRECTED = {
     "3ef5fb5": set(),
     "0e615b9": set(),
     "a41e125": set(),
+    "3d2db7e": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.

@@ -21,6 +21,7 @@ from released.scripts import OTHER_PROGRAMS, RESTORED, SCRIPTS, list_scripts, pl
 FIRST: Final = read_recording("3ef5fb5")
 SECOND: Final = read_recording("0e615b9")
 THIRD: Final = read_recording("a41e125")
+FOURTH: Final = read_recording("3d2db7e")
 ENTRIES: Final = "list --all --names"  # the last line of every script
 
 # The commands for which the result of 1.5.0 is kept. README.md gives the reasons.
@@ -114,6 +115,7 @@ def test_script_has_its_released_results(name: str, command: CommandLine) -> Non
     results = _play(name, command)
     _check_results(results, _list_expected(name))
     _check_results(results, THIRD[name]["results"])  # which has the JSON keys added since 1.4.0
+    _check_results(results, FOURTH[name]["results"])
 
 
 @pytest.mark.long
@@ -124,7 +126,7 @@ def test_script_has_the_results_of_1_5_0(name: str, command: CommandLine) -> Non
 
 
 def test_every_script_is_recorded_as_it_is_written() -> None:
-    for commit in ("3ef5fb5", "0e615b9", "a41e125"):
+    for commit in ("3ef5fb5", "0e615b9", "a41e125", "3d2db7e"):
         assert {name: recorded["lines"] for name, recorded in read_recording(commit).items()} == list_scripts(commit)
     assert set(ALWAYS) <= SCRIPTS.keys()
 

@@ -17,6 +17,7 @@ EXCLUDED_BLOCKS: Final = {
     r"\| ssh shop\.example\.com ": _SERVER,
     r"docs/reference/leases\.md\n(aws iam |#!/bin/sh -e)": _SERVER,
     r"docs/performance\.md": "measures speed",
+    r"docs/reference/library\.md": "a fragment in a docstring",
     r"^jq -r '\.ways": "needs files that the user saves with the keyring's own tool",
 }
 
@@ -69,6 +70,9 @@ REPLACED: Final = {
     r"(?<=^fw import --except )NAME$": "API_TOKEN",
     r"(?<=^fw export --format github --profile )NAME$": "production",
     r"(?<=^fw set NAME --profile )NEW$": "preview",
+    r"^(fw import (--undo --only|--yes --except) )NAME$": r"\1API_TOKEN",
+    r"(?<=^fw project add )NAME(?= --public$)": "REGION",
+    r"(?<=^fw run --profile )NAME$": "production -- printenv API_TOKEN",
     r"(?<=^fw secret move )OLD NEW$": "API_TOKEN NEW",
     r"^fw team restrict production bob deploy$": (
         r'fw team add deploy "$(FACTORYWAGER_HOME=~/lib/deploy fw team key)" && \g<0>'
@@ -287,6 +291,14 @@ BEFORE_PAGE_SINCE: Final = {
             "printf example_9Ce2lG04 | fw set oauth-token",
             "touch ~/github.env && export GITHUB_ENV=~/github.env",
         ],
+    },
+    "3d2db7e": {
+        r"README\.md$": [
+            _ADD_STRIPE_KEY,
+            "echo API_TOKEN=example_8Bd1kF93rVf6 > .env.production",
+            _CREATE_KEY.format("nina"),
+        ],
+        r"start/(laptop|team)\.md \(": [_IMPORT, "fw team init alice", _ADD_MEMBER.format("nina")],
     },
 }
 
