@@ -376,7 +376,7 @@ class BestPracticeWarning(UserWarning):
 
 
 class UnreadableWarning(UserWarning):
-    """``safe_get`` returned ``None`` because the store failed, not because the secret is missing."""
+    """A value could not be read, so another result took its place, such as ``None`` from ``safe_get``."""
 
 
 class ExpiredWarning(UserWarning):

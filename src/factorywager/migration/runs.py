@@ -83,7 +83,7 @@ class MigrationSelector(NamedTuple):
         if not journals:
             raise NotFoundError(
                 message,
-                hint="migrations are kept for 30 days; "
+                hint="migrations are kept for at least 30 days; "
                 "if you migrated to another store, select it (FACTORYWAGER_STORE)",
             )
         in_folder = "" if self.folder is None else " in this folder"

@@ -58,6 +58,7 @@ def open_target_resolver(resolver: Resolver, record: PushRecord) -> Resolver:
         )
     target = resolver.open_profiles(directory, record.target.profiles)
     target.limit_environment({})
+    target.warns_of_lost_entries = False  # a host gets no inherited value; see `advise_on_lost_value`
     return target
 
 
@@ -104,6 +105,20 @@ def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -
         remaining = {*local.secrets} - {*local.unset, local.outcome.name}  # with any, only another part is missing
         return pushed_origin != "environment" and not remaining
     return (pushed_origin, local.origin) == ("profile", "inherited") and local.fingerprint not in (None, fingerprint)
+
+
+def advise_on_lost_value(resolver: Resolver, local: LocalValue | None) -> str | None:
+    """Return a clause for a removed secret to which its profile's file still refers: `fw delete` removes that line."""
+    from .dotenv.lost_entries import find_referring_file
+    from .hints import format_project_command
+
+    for name in (*local.unset, *local.inherited) if local else ():
+        file = find_referring_file(resolver, name)
+        if file is not None and file.mode == resolver.manifest.profiles[-1]:
+            return (
+                f"the host may have the only copy, so store it with `{format_project_command(resolver, 'set', name)}`"
+            )
+    return None
 
 
 def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = (), *, may_push: bool = True) -> Flow[list[str]]:
@@ -206,9 +221,8 @@ def _compare_record(
         if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
             continue
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
-            text = (
-                f"still has {{}}, which it no longer gets from this project; {_advise_removal(resolver, record, name)}"
-            )
+            advice = advise_on_lost_value(resolver, local) or _advise_removal(resolver, record, name)
+            text = f"still has {{}}, which it no longer gets from this project; {advice}"
         elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
             continue
         elif not may_push:

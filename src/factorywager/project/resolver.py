@@ -92,6 +92,8 @@ class Resolver:
 
     Attributes:
         differing_from_team: the variables resolved so far whose value in the selected store is not the team's.
+        lost_entries: the variables resolved so far that inherit a value only because the profile's own is gone.
+        warns_of_lost_entries: false if the caller reports those itself, or asks for them.
         is_nested: whether an outer `fw run` or the shell hook may have set variables in the environment.
 
     .. versionadded:: 1.4
@@ -114,6 +116,8 @@ class Resolver:
         self.operations = operations
         self.is_allowed = allowed
         self.differing_from_team: list[str] = []
+        self.lost_entries: set[str] = set()
+        self.warns_of_lost_entries = True
         self._environment = environment
         self._timeout = timeout
         self.settings = settings or Settings.current()
@@ -309,6 +313,14 @@ class Resolver:
                 chain_search, lookups, deadline, is_start=is_start
             )
             self.differing_from_team.extend(differing_names)
+
+        if self.manifest.dotenvs and self.manifest.has_selected_profile:
+            from .dotenv.lost_entries import find_lost_entries, warn_of_lost_entries
+
+            lost = find_lost_entries(self, lookups)
+            if lost and self.warns_of_lost_entries:
+                warn_of_lost_entries(self, lost)
+            self.lost_entries.update(lost)
 
         if any(lookup.value is not None and _has_reference(lookup.value) for lookup in lookups.values()):
             from .sources.references import expand_references
@@ -739,6 +751,7 @@ class Resolver:
             allowed=allowed,
             settings=self.settings,
         )
+        resolver.warns_of_lost_entries = self.warns_of_lost_entries
         resolver._sources.team_stores = self._sources.team_stores
         return resolver
 

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from functools import partial
+from contextlib import contextmanager, suppress
+from glob import escape, glob
+from itertools import chain, count
 from typing import TYPE_CHECKING, TypeVar
 
 from ..errors import AuthenticationError, CorruptError, NotFoundError, StoreError
@@ -17,7 +18,7 @@ from ..model import Ref, Secret
 from ..model.home import default_vault_directory, records_directory
 from ..model.ref import VAULT_KEYS_SERVICE
 from ..model.settings import Settings
-from ..stores.provider import is_user_store
+from ..stores.store import LostValueError
 from ..stores.vault.access import ReopenNeeded
 from ..stores.vault.home import CurrentHeader, VaultDirectory
 from ..stores.vault.store import VaultStore
@@ -53,26 +54,45 @@ def has_vault(directory: str) -> bool:
 
 
 def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
-    """Find the directory that holds one kind of records for a store.
+    """Find the directory that holds one kind of records for a store."""
+    return _choose_directory(records_directory(kind, store.name), store, terms)
 
-    Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
+
+def _choose_directory(base: str, store: Store, terms: Terms) -> Flow[str]:
+    """Of ``base``, ``base-2`` and so on, return the one whose key is in the store, or else the first free one.
+
+    Several stores can share a name: two servers, two team files, or a keyring before and after a reset. The others'
+    records stay as they are, and open again with their store. A store that is locked or unreachable raises its error.
     """
-    directory = base_directory = records_directory(kind, store.name)
-    number = 1
-    while not is_user_store(store.name):
-        home = VaultDirectory(directory)
+    if store.name == "vault":  # there is only one, and it can recover a lost key
+        return base
+    existing: list[str] = yield Work(lambda: glob(f"{escape(base)}-[0-9]*"), terms.deadline)
+    taken = set()
+    for directory in [base, *sorted(existing)]:
+        has_key = yield from _has_key(directory, store, terms)
+        if has_key:
+            return directory
+        if has_key is not None:
+            taken.add(directory)
+    numbered = (f"{base}-{number}" for number in count(2))
+    return next(directory for directory in chain([base], numbered) if directory not in taken)
+
+
+def _has_key(directory: str, store: Store, terms: Terms) -> Flow[bool | None]:
+    """Whether a store has the key of the vault in a directory; ``None`` if there is no vault."""
+    home = VaultDirectory(directory)
+    while True:
         current: CurrentHeader | None = yield Work(home.read_header, terms.deadline)
         if current is None:
-            break
-        key = yield from store.get(Ref(VAULT_KEYS_SERVICE, current.header.key_entry_name), terms)
-        if key is not None:
-            key.wipe()
-            break
-        if (yield Work(home.header_identity, terms.deadline)) != current.identity:
-            continue  # another process has just given it a new key
-        number += 1
-        directory = f"{base_directory}-{number}"
-    return directory
+            return None
+        with suppress(LostValueError):
+            key = yield from store.get(Ref(VAULT_KEYS_SERVICE, current.header.key_entry_name), terms)
+            if key is not None:
+                key.wipe()
+                return True
+        identity = yield Work(home.header_identity, terms.deadline)
+        if identity == current.identity:  # otherwise another process has just given it a new key
+            return False
 
 
 def make_record_directory(directory: str) -> None:
@@ -109,26 +129,31 @@ class RecordVault:
 
     def __init__(self, directory: str, store: Store, what: str, loss: str) -> None:
         self._directory = directory
+        self._store = store
         self._vault = open_record_vault(directory, store)
-        self._explain_errors = partial(explain_vault_errors, what, directory, loss)
+        self._is_located = False
+        self._explain_errors = lambda: explain_vault_errors(what, self._vault.home, loss)
 
     def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
+        yield from self._locate(terms)
         with self._explain_errors():
             return (yield from self._vault.access.read(action, terms, absent))
 
     def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
         """Run ``action`` as one atomic change, creating the vault if necessary."""
+        yield from self._locate(terms)
         with self._explain_errors():
             try:
                 yield from self._vault.access.write(action, terms)
             except ReopenNeeded:
-                yield Work(lambda: make_record_directory(self._directory), terms.deadline)
+                yield Work(lambda: make_record_directory(self._vault.home), terms.deadline)
                 yield from self._vault.admin.ensure(Mode.SEALED, terms)
                 yield from self._vault.access.write(action, terms)
 
     def rekey(self, terms: Terms) -> Flow[None]:
         """Give the vault a new key, if there is a vault; older copies of its file open only with the store's own."""
+        yield from self._locate(terms)
         try:
             yield from self._vault.admin.rekey(None, terms)
         except NotFoundError:
@@ -137,6 +162,15 @@ class RecordVault:
     def close(self) -> None:
         """Close the vault; it opens again when it is next used."""
         self._vault.close()
+
+    def _locate(self, terms: Terms) -> Flow[None]:
+        if self._is_located:
+            return
+        with self._explain_errors():
+            directory = yield from _choose_directory(self._directory, self._store, terms)
+        if directory != self._directory and not self._is_located:  # another task may have been faster
+            self._vault = open_record_vault(directory, self._store)
+        self._is_located = True
 
 
 @contextmanager

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
 from ...project.hints import HintBuilder, format_project_command
-from ...project.pushed_copies import format_forget_command
+from ...project.pushed_copies import advise_on_lost_value, format_forget_command
 from ...project.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
 from .plan import PushStep
 
@@ -33,15 +33,24 @@ def explain_obstacle(resolver: Resolver, step: PushStep, local: LocalValue) -> s
     return cause if step.is_excluded else f"{cause} ({advice})"
 
 
-def explain_removal(resolver: Resolver, record: PushRecord, name: str, *, is_outside: bool) -> str:
+def explain_removal(
+    resolver: Resolver, record: PushRecord, name: str, local: LocalValue | None, *, is_outside: bool
+) -> str:
     """Return the detail of a skip with the reason ``removed``, which includes a secret outside the scope."""
-    cause = f"outside the scope {record.scope}" if is_outside else "removed here"
-    if record.target.host != "command" and not is_outside:
-        return f"{cause} (delete it with --prune)"
     forget = format_forget_command(resolver, record, "--only", name)
+    deletion = "delete it with --prune"
     if record.target.host == "command":
-        return f"{cause} (delete it on the host, then run `{forget}`)"
-    return f"{cause} (delete it with --prune, or leave it there with `{forget}`)"
+        deletion = f"delete it on the host, then run `{forget}`"
+    elif is_outside:
+        deletion += f", or leave it there with `{forget}`"
+    if is_outside:
+        return f"outside the scope {record.scope} ({deletion})"
+    if advice := advise_on_lost_value(resolver, local):
+        return f"no value here ({advice})"
+    if local is None or name not in local.secrets:
+        return f"removed here ({deletion})"
+    store = format_project_command(resolver, "set", name)
+    return f"no value here (store it with `{store}`; if you removed it on purpose, {deletion})"
 
 
 def describe_empty_settings(resolver: Resolver, name: str) -> str:

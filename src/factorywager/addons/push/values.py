@@ -133,7 +133,9 @@ class TargetValues:
             return step._replace(reason=self._doubts[step.name].reason)
         if step.reason == "removed":
             is_outside = step.name in self._outside
-            return step._replace(detail=explain_removal(self.resolver, self._record, step.name, is_outside=is_outside))
+            local = self.variables.get(step.name)
+            detail = explain_removal(self.resolver, self._record, step.name, local, is_outside=is_outside)
+            return step._replace(detail=detail)
         if step.action in ("add", "update"):
             return step.add_detail(describe_empty_settings(self.resolver, step.name))
         if step.reason not in ("dotenv", "missing", "lease"):

@@ -17,8 +17,9 @@ from ...middleware.offline.copies import RECORD_KIND as OFFLINE
 from ...records.journal import JOURNAL_SERVICE, is_saved_value
 from ...records.vaults import KeyStore, list_record_directories, open_record_vault
 from ...stores.abilities import Diagnosis
-from ...stores.provider import is_user_store
+from ...stores.provider import is_system_keyring, is_user_store
 from ...stores.registry import PROVIDERS, Registry, open_provider, open_user_store
+from ...stores.store import LostValueError
 from ...stores.team import storage
 from ...stores.team.file import STORE as TEAM
 from ...stores.vault.examine import examine_contents
@@ -87,17 +88,21 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         try:
             found = yield from _with_vault(records, operations, settings, registry, examine_vault)
         except FactoryWagerError as error:
-            found = [
-                Diagnosis("problem", "", error.message, REPAIR_HINT, True)
-                if _is_lost(records, error)
-                else Diagnosis("note", "", f"cannot be checked: {error.message}", error.hint)
-            ]
+            found = [_diagnose_error(records, error)]
         # the repair names permanent losses, and no user can set them again
         damage = [each for each in found if each.hint == REPAIR_HINT or each.state == "note"]
         findings += [each._replace(what=records.name) for each in damage] or [
             Diagnosis("ok", records.name, "integrity check passed")
         ]
     return findings
+
+
+def _diagnose_error(records: RecordVaultLocation, error: FactoryWagerError) -> Diagnosis:
+    if is_system_keyring(records.store) and isinstance(error, NotFoundError | LostValueError):
+        return Diagnosis("note", "", "set aside, because the keyring no longer has the key")
+    if _is_lost(records, error):
+        return Diagnosis("problem", "", error.message, REPAIR_HINT, True)
+    return Diagnosis("note", "", f"cannot be checked: {error.message}", error.hint)
 
 
 def repair(

@@ -48,7 +48,7 @@ from ...system.files.reading import STDIN
 from ..importing.batch import ImportBatch, plan_batch, verify_batch
 from ..importing.choosing import ImportSelection
 from ..importing.gathering import ImportInput, gather_input
-from ..importing.manifests import declare_settings
+from ..importing.manifests import record_kept_variables
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
 from ..importing.plaintext import describe_other_secret_files
 from ..importing.planning import ImportContext
@@ -212,11 +212,8 @@ def _carry_out(
         if plan.settings and plan.target.dotenv_table.files and not plan.contents:
             with suppress(FactoryWagerError):  # the import does not depend on it
                 target = find_existing_target(plan.target.folder)
-                if change := declare_settings(target, plan.settings, is_attended=plan.is_attended):
+                if change := record_kept_variables(target, plan.settings):
                     change.write(dry_run=session.dry_run)
-                report.settings += plan.settings
-        elif plan.contents:
-            report.settings += plan.settings
 
 
 def _import_encrypted(
@@ -275,12 +272,11 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
     other = session.store_override
     provider = None if "://" in (other or "") else other  # a comment cannot hold a store address
     profile = None if gathered.root.manifest_file is None else _get_profile(session)
-    is_attended = session.can_prompt_at_terminal and not (options.yes or options.json)
     survey = gathered.survey
     files = survey.list_loadable_files()
     return ImportContext(
         session.operations,
-        _read_selection(options)._replace(is_attended=is_attended),
+        _read_selection(options),
         survey.top,
         files,
         provider=provider,

@@ -145,7 +145,7 @@ def _summarize(
     where = "" if set(folder.split(os.sep)) <= {os.curdir, os.pardir} else f"  (in {folder})"
     yield ""
     yield f"Start your app:      {format_run(session, [plan.target.folder])}{profile} -- COMMAND{where}"
-    yield f"Undo (for 30 days):  fw import --undo{option}"
+    yield f"Undo:                fw import --undo{option}"
 
 
 def _name_files(sources: Sequence[ValueFile]) -> str:

@@ -75,7 +75,7 @@ def keep_in_files(session: Session, options: ImportOptions) -> Result[Any]:
             entries = _find_entries(session, resolver, names)
         writes = _plan_writes(session, files, entries)
         changes = [write for write in writes if write.written]
-        manifest_changes = list(filter(None, [declare_settings(target, names, is_attended=True)]))
+        manifest_changes = list(filter(None, [declare_settings(target, names)]))
         for write in changes:
             write.check_writable()
         for change in manifest_changes:

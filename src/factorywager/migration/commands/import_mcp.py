@@ -155,7 +155,7 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
         yield f"Left {format_count(left, 'secret')} in plaintext."
     yield ""
     yield "Restart your agent to use the new configuration."
-    yield f"Undo (for 30 days):  fw import --undo{session.store_option} {join_arguments(files)}"
+    yield f"Undo: fw import --undo{session.store_option} {join_arguments(files)}"
 
 
 def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: Sequence[MigrationProgress]) -> Migrated:

@@ -21,6 +21,7 @@ from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.modes import is_loaded_in
+from ...stores.provider import is_user_store
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions
 from ..importing.choosing import COMMITTED_SKIP_REASON, ImportCandidate
@@ -81,7 +82,6 @@ class ImportReport:
     Attributes:
         job_progresses: the progress of each job.
         warnings: those about secrets that stay, and about values that the app may not get.
-        settings: the variables that the manifest now keeps in the files.
     """
 
     def __init__(
@@ -97,7 +97,6 @@ class ImportReport:
         self.batch = batch
         self.job_progresses = [MigrationProgress() for _ in batch.jobs]
         self.warnings: list[str] = []
-        self.settings: list[str] = []
         self._session = session
         self._only = options.only
         self._without = options.without
@@ -208,7 +207,9 @@ class ImportReport:
             offers.append(("To skip the prefix", integrate))
         offer.warn_of_scripts()
         runs = [("Start your app", command) for _, command in self._list_starts()]
-        steps = [*self._list_blanks(), *self._list_more_files(), *runs, *offers, ("Undo (for 30 days)", undo)]
+        steps = [*self._list_blanks(), *self._list_more_files(), *runs, *offers, ("Undo", undo)]
+        if self._moved and is_user_store(session.store):
+            steps.append(("Back up your store", f"fw store backup FILE{session.store_option}  (it has the only copy)"))
         return [*summary, "", *self._describe_other_files(), *map(_format_step, steps), *self._describe_deployment()]
 
     def _list_samples(self) -> list[ImportCandidate]:
@@ -259,6 +260,7 @@ class ImportReport:
                 if not self._only and each.name not in self._without and not self._is_unmovable(each)
             ]
             layout = DotenvLayout(plan.table, self._gathered.survey.top)
+            yield from self._describe_kept_secrets(undecided, layout, plan)
             yield from self._session.run(describe_leftovers(undecided, layout))
             secrets = [
                 move.found
@@ -266,6 +268,23 @@ class ImportReport:
                 if move.is_new and move.reason and move.file.find_example(move.found.key, move.found.value) is None
             ]
             yield from describe_copied_secrets(secrets, layout)
+
+    def _describe_kept_secrets(
+        self, candidates: Iterable[ImportCandidate], layout: DotenvLayout, plan: FolderPlan
+    ) -> Iterator[str]:
+        """The user has judged a value in an imported file, but not the one that a new file has under that name."""
+        imported = set(map(layout.resolve_path, plan.target.dotenv_table.files))
+        names_by_file: dict[str, list[str]] = {}
+        for candidate in candidates:
+            file = candidate.file
+            if candidate.is_kept_secret and file.is_selected and not candidate.must_stay and file.path not in imported:
+                names_by_file.setdefault(file.display_path, []).append(candidate.name)
+        for path, names in names_by_file.items():
+            command = f"fw import {quote_argument(path)} --only {' --only '.join(names)}{self._session.store_option}"
+            yield (
+                f"{path} keeps {join_names(names)} in plaintext, as an earlier import did in another file; "
+                f"to move {'it' if len(names) == 1 else 'them'}, run `{add_profile_option(command, self._profile)}`"
+            )
 
     def _is_unmovable(self, candidate: ImportCandidate) -> bool:
         """Whether a value stays that the user expects to move."""
@@ -286,7 +305,6 @@ class ImportReport:
             yield f"Updated the lines for {join_names(updated)} so that your dotenv loader finds their values."
         if self._waiting:
             yield "No secrets to move yet. The project is now set up."
-        yield from self._describe_settings()
         if self._moved:
             yield f"Moved {format_count(len(self._moved), 'secret')}{checked}."
 
@@ -297,13 +315,8 @@ class ImportReport:
         else:
             secrets = "secrets" if self.batch.root.manifest_file is None else "new secrets"
             yield f"No {secrets} to move in {files}. Nothing was changed."
-        yield from self._describe_settings()
         if defaults := [each.name for each in self._left if each.is_committed_default]:
             yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
-
-    def _describe_settings(self) -> Iterator[str]:
-        if self.settings and self.batch.plans[0].is_attended:
-            yield f"Marked {join_names(self.settings)} as not secret."
 
     def _describe_other_files(self) -> Iterator[str]:
         """How to import the encrypted files that were skipped."""

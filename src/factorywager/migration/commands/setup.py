@@ -118,6 +118,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         only: a member's own variables; the project above it has asked for the others.
     """
     has_files = bool(resolver.manifest.dotenvs)
+    resolver.warns_of_lost_entries = False
     has_copied = False
     if has_files:
         from .setup_files import (
@@ -142,6 +143,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     adjusted = apply_dotenv_lines(resolver, outcomes) if has_files else outcomes
     to_prompt = list(setup.select_missing(adjusted.values()))
     setup.secrets = {name: each.state in _SET_STATES for name, each in adjusted.items() if each.declaration.secret}
+    setup.secrets |= dict.fromkeys(resolver.lost_entries, False)
     advice = None
     if to_prompt:
         from .team_advice import suggest_team_file
@@ -173,7 +175,9 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names and not has_edited_files:
-        setup.report_already_set([each for each in adjusted.values() if each.state in _SET_STATES])
+        not_asked = [outcome for name, outcome in adjusted.items() if name not in resolver.lost_entries]
+        setup.report_already_set([outcome for outcome in not_asked if outcome.state in _SET_STATES])
+    resolver.warns_of_lost_entries = True
     return setup
 
 
@@ -222,11 +226,14 @@ class _Setup:
         statuses = {ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE, ValueStatus.INVALID}
         if self._options.optional or self._options.names:
             statuses.add(ValueStatus.MISSING_OPTIONAL)
+        # A script that names no single variable succeeds with an inherited value, and `find_failure` warns.
+        can_ask = self._session.can_prompt_at_terminal or len(self._options.names) == 1
+        lost = self._resolver.lost_entries if can_ask else ()
         for outcome in outcomes:
             declaration = outcome.declaration
             if outcome.status is ValueStatus.WOULD_ASK and _can_store(self._resolver, declaration):
                 yield outcome  # once it is stored, runs do not prompt
-            elif outcome.status in statuses and declaration.compose is None:
+            elif outcome.name in lost or (outcome.status in statuses and declaration.compose is None):
                 yield outcome
 
     def ask_for_groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
@@ -278,8 +285,9 @@ class _Setup:
             self._generate(outcome)
             return
         exists = outcome.status is ValueStatus.INVALID
+        replaces = exists or outcome.name in self._resolver.lost_entries
         ref = self._session.run(
-            destination.choose_replacement_ref(declaration) if exists else destination.choose_new_ref(declaration)
+            destination.choose_replacement_ref(declaration) if replaces else destination.choose_new_ref(declaration)
         )
         store, label = destination.operations.name, label_secret(self._session, ref)
         if self._options.dry_run or label != outcome.name or not is_user_store(store):

@@ -42,14 +42,12 @@ class ImportSelection(NamedTuple):
         only: just these variables; ``None`` for no such limit.
         without: these stay.
         committed: take lines that git's last commit has too.
-        is_attended: whether a user at a terminal has chosen; see `kept`.
     """
 
     include_all: bool = False
     only: Collection[str] | None = None
     without: Collection[str] = ()
     committed: bool = True
-    is_attended: bool = False
 
 
 class ImportCandidate(NamedTuple):
@@ -63,6 +61,7 @@ class ImportCandidate(NamedTuple):
         is_wanted: whether it is to move.
         is_committed: whether git's last commit has the same line.
         example: the committed example that has the same value, which makes it a setting.
+        is_kept_secret: whether it would move, if the user had not kept a variable of its name before.
     """
 
     file: ImportFile
@@ -74,6 +73,7 @@ class ImportCandidate(NamedTuple):
     is_wanted: bool = False
     is_committed: bool = False
     example: str | None = None
+    is_kept_secret: bool = False
 
     @property
     def name(self) -> str:
@@ -141,8 +141,10 @@ def list_candidates(
 def apply_settings(candidates: Sequence[ImportCandidate], settings: Collection[str]) -> list[ImportCandidate]:
     """Return the candidates with these variables as settings, whatever they look like."""
     return [
-        each._replace(secret_reason=None, skip_reason=_SETTING_SKIP_REASON) if each.name in settings else each
-        for each in candidates
+        candidate._replace(secret_reason=None, skip_reason=_SETTING_SKIP_REASON, is_kept_secret=candidate.is_own_secret)
+        if candidate.name in settings
+        else candidate
+        for candidate in candidates
     ]
 
 

@@ -1,7 +1,7 @@
 """The variables that `import` leaves in the dotenv files, and that `check` does not report, whatever they look like.
 
-A user who says so gets a declaration with ``secret = false``. A script's ``--except`` leaves only a comment in the
-manifest: the script may keep a real secret in the file, and rely on `run --mask` and `export` to go on hiding it.
+``--undo --only`` declares one with ``secret = false``. ``--except`` leaves only a comment in the manifest: the value
+may be a real secret, which `run --mask` and `export` must go on hiding.
 """
 
 from __future__ import annotations

@@ -71,16 +71,19 @@ def declare_variables(
     return _edit_manifest(target, edit)
 
 
-def declare_settings(target: ImportTarget, names: Sequence[str], *, is_attended: bool) -> ManifestChange | None:
+def record_kept_variables(target: ImportTarget, names: Sequence[str]) -> ManifestChange | None:
     """The manifest of an imported folder that keeps these variables in the files; raises as `draft_manifest`."""
-    return _edit_manifest(target, lambda text, path: _add_settings(text, path, names, is_attended=is_attended))
+    return _edit_manifest(target, lambda text, _: add_comments(text, names))
 
 
-def _add_settings(text: str, table_path: tuple[str, ...], names: Sequence[str], *, is_attended: bool) -> str:
+def declare_settings(target: ImportTarget, names: Sequence[str]) -> ManifestChange | None:
+    """The manifest of an imported folder in which these variables are not secret; raises as `draft_manifest`."""
+    return _edit_manifest(target, lambda text, path: _add_settings(text, path, names))
+
+
+def _add_settings(text: str, table_path: tuple[str, ...], names: Sequence[str]) -> str:
     import tomllib
 
-    if not is_attended:
-        return add_comments(text, names)
     tables = tomllib.loads(text)
     for name in table_path:
         tables = tables[name]
@@ -151,7 +154,7 @@ def _add_secrets(text: str, table_path: tuple[str, ...], plan: FolderPlan) -> st
     if new := {name: setting for name, setting in declarations.items() if name not in declared}:
         text = add_declarations(remove_comments(text, new), new, table_path, compact=True)
     if plan.settings and plan.contents:  # if no file changes, there is nothing to undo, and `import` adds them later
-        text = _add_settings(text, table_path, plan.settings, is_attended=plan.is_attended)
+        text = add_comments(text, plan.settings)
     return text
 
 

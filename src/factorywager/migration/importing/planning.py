@@ -108,7 +108,6 @@ class FolderPlan(NamedTuple):
         waiting: the lines that still lack their secret. For them, a folder without secrets gets its first manifest, so
             that a later `set` reaches the app.
         settings: the undeclared variables that look like secrets, and that the user keeps in the files.
-        is_attended: whether they are declared as not secret, or only get a comment; see `kept`.
         promoted: the variables that were marked as not secret, and that move as secrets now.
     """
 
@@ -123,7 +122,6 @@ class FolderPlan(NamedTuple):
     cautions: Mapping[str, Sequence[str]]
     waiting: Sequence[ImportCandidate]
     settings: Sequence[str]
-    is_attended: bool
     promoted: Collection[str]
 
     def __repr__(self) -> str:
@@ -467,7 +465,6 @@ class _FolderPlanner:
             cautions=self._cautions,
             waiting=waiting,
             settings=[name for name in self._list_kept() if name not in derived_variables],
-            is_attended=self._context.selection.is_attended,
             promoted={move.found.key for move in moves if self._is_promoted(move)},
         )
 

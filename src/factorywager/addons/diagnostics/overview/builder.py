@@ -151,7 +151,6 @@ class OverviewBuilder:
             is_everywhere=everywhere,
             entries=selected,
             elsewhere=elsewhere,
-            listed=len(every),
             saved=saved,
             spared=local_backups.find_spared(store),
             unsaved=len(unsaved) if is_user_store(store) else 0,

@@ -44,7 +44,6 @@ class OverviewFields(NamedTuple):
         entries: those that it is about; in a project, also its secrets in other profiles, apps and sources.
         origins: of the entries that are not in the store.
         elsewhere: the number of entries of other services, as far as that is cheap to know.
-        listed: the number of all entries that the store has named.
         saved: when the store was last backed up on this computer.
         spared: the path of a backup with entries that have vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
@@ -81,7 +80,6 @@ class OverviewFields(NamedTuple):
     entries: Sequence[Info] = ()
     origins: Mapping[Ref, SecretOrigin] = {}
     elsewhere: Mapping[str, int] = {}
-    listed: int = 0
     saved: datetime | None = None
     spared: str | None = None
     unsaved: int = 0

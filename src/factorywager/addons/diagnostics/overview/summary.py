@@ -13,7 +13,6 @@ from ..attention import AttentionReason
 from .overview import Overview
 
 _MAX_LISTED: Final = 3  # services or variables in a note
-_BACKUP_REMINDER_ENTRIES: Final = 10  # entries; fewer are soon made anew
 _BACKUP_REMINDER_AGE: Final = timedelta(days=30)  # since the last backup
 
 LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.REFUSED: "blocked"}  # JSON has `value`
@@ -108,7 +107,7 @@ def _describe_other_services(overview: Overview) -> list[str]:
 
 
 def _describe_backup_state(overview: Overview) -> list[str]:
-    """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
+    """A note on lost entries; else a reminder, if some changed after an old backup, or there is none."""
     if overview.spared is not None:
         return [
             f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw store restore`, "
@@ -117,7 +116,7 @@ def _describe_backup_state(overview: Overview) -> list[str]:
     saved = overview.saved
     if saved is not None and saved > overview.now - _BACKUP_REMINDER_AGE:
         return []
-    if overview.listed < _BACKUP_REMINDER_ENTRIES or not overview.unsaved:
+    if not overview.unsaved:
         return []
     why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
     return [

@@ -1,0 +1,41 @@
+"""`import --except` leaves a value in its file, and does nothing more."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from harness.terminal import at_terminal
+
+LOCAL = "postgres://app:dev-7Qx2Lm9Kp4@localhost/shop"
+LIVE = "postgres://app:live-3Rt8Zw5Nc1@db.example.com/shop"
+
+
+@pytest.fixture(autouse=True)
+def kept(command, tmp_path):
+    (tmp_path / ".env").write_text(f"DATABASE_URL={LOCAL}\nAPI_TOKEN=dev-5Hd1cV82nPq6\n")
+    terminal = at_terminal(command, "import", "--except", "DATABASE_URL")
+    terminal.expect("[Y/n/choose]")
+    terminal.type("y\n")
+    assert terminal.end() == 0
+    assert "in plaintext" not in terminal.screen
+
+
+def test_a_kept_secret_is_still_hidden_and_stays(command, tmp_path):
+    assert command("run", "--mask", "--", "printenv", "DATABASE_URL").out == b"[masked:DATABASE_URL]\n"
+    assert b"7Qx2Lm9Kp4" not in command("export").out
+    assert "warning" not in command("import").err
+    assert LOCAL in (tmp_path / ".env").read_text()
+
+
+def test_productions_value_of_that_name_is_named_and_can_be_moved(command, tmp_path):
+    (tmp_path / ".env.production").write_text(f"DATABASE_URL={LIVE}\nAPI_TOKEN=live-9Sd4cX15kLm4\n")
+    done = command("import", ".env.production")
+    assert (done.status, LIVE in (tmp_path / ".env.production").read_text()) == (0, True)
+    advice = re.search(r"keeps DATABASE_URL in plaintext.*`fw (.*)`", done.err)[1]
+    assert command(*advice.split()).status == 0
+    assert LIVE not in (tmp_path / ".env.production").read_text()
+    assert LOCAL in (tmp_path / ".env").read_text()
+    for profile, value in {"default": LOCAL, "production": LIVE}.items():
+        assert command("run", "--profile", profile, "--", "printenv", "DATABASE_URL") == (0, f"{value}\n".encode(), "")

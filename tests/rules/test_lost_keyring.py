@@ -1,0 +1,135 @@
+"""GNOME Keyring loses its files, as after a forgotten login password. The user follows only what `fw` prints."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import sys
+
+import pytest
+
+from harness.terminal import Terminal
+from rules.user import User
+
+pytestmark = pytest.mark.external
+
+DEVELOPMENT = {"API_TOKEN": "dev-7Qx2Lm9Kp4Zr", "SESSION_SECRET": "dev-5Hd1cV82nPq6"}
+PRODUCTION = {"API_TOKEN": "live-3Rt8Zw5Nc1Yb", "SESSION_SECRET": "live-9Sd4cX15kLm4"}
+PASSPHRASE = "made-up words of a long phrase"
+PRINT = "-- printenv API_TOKEN SESSION_SECRET"
+LOST = "inherited value of API_TOKEN, SESSION_SECRET"
+
+
+@pytest.fixture
+def ada(keyring, tmp_path):
+    keyring.start()
+    user = User(tmp_path / "ada", keyring.bus)
+    user.directory = user.home / "shop"
+    user.directory.mkdir()
+    for file, values in {
+        ".env": DEVELOPMENT | {"API_TOKEN": "old-1Uw4dY26nRb2"},
+        ".env.production": PRODUCTION,
+    }.items():
+        (user.directory / file).write_text("".join(f"{name}={value}\n" for name, value in values.items()))
+    user.shell("git init -q; echo '.env*' > .gitignore; echo python-dotenv > requirements.txt")
+    imported = user.fw("import .env .env.production")
+    assert "fw store backup FILE" in imported.out.decode() + imported.err
+    user.do("team init ada")
+    user.do("set API_TOKEN", DEVELOPMENT["API_TOKEN"])
+    return user
+
+
+def reset(keyring):
+    """Return the folder with the old files."""
+    keyring.kill()
+    folder = keyring.bus.home / ".local/share/keyrings"
+    old = folder.rename(folder.with_name("old-keyrings"))
+    keyring.start()
+    return old
+
+
+def converse(user, line, *steps):
+    """Run a command at a terminal. Each step is a text to wait for, and the answer."""
+    terminal = Terminal([sys.executable, "-m", "factorywager", *line.split()], env=user.env, directory=user.directory)
+    for question, answer in steps:
+        terminal.expect(question)
+        terminal.type(f"{answer}\n")
+    assert terminal.end() == 0, terminal.screen
+    return terminal.screen
+
+
+def enter_values(user, message, values):
+    line = re.search(r"`fw (setup.*?)`", message)[1]
+    return converse(user, line, *((f"Value for {name}", value) for name, value in values.items()))
+
+
+def assert_right_and_quiet(user):
+    for option, values in {"": DEVELOPMENT, "--profile production": PRODUCTION}.items():
+        done = user.fw(f"run {option} {PRINT}")
+        assert (done.out.decode().split(), done.err) == ([*values.values()], "")
+
+
+def read_records(user):
+    return {path: path.read_bytes() for path in user.home.rglob("vault-*.db")}
+
+
+def test_one_command_restores_both_profiles_and_the_team(ada, keyring):
+    ada.do("team push API_TOKEN --yes")
+    assert "fw store backup FILE" in ada.fw("status").err
+    converse(ada, "store backup ../saved.age", ("assphrase", PASSPHRASE), ("again", PASSPHRASE))
+    assert "fw store backup" not in ada.fw("status").err
+    records = read_records(ada)
+    reset(keyring)
+
+    screen = converse(ada, "store restore ../saved.age", ("assphrase", PASSPHRASE))
+    assert "warning" not in screen
+    assert_right_and_quiet(ada)
+    assert ada.do("get API_TOKEN --store team").strip() == DEVELOPMENT["API_TOKEN"]
+    assert ada.do("get API_TOKEN --version 1").strip() == "old-1Uw4dY26nRb2"
+    assert records
+    assert records.items() <= read_records(ada).items()
+    assert "set aside" in ada.do("doctor --json")
+
+
+def test_without_a_backup_every_lost_value_is_named_and_asked_for(ada, keyring):
+    ada.do("push command --profile production --yes -- tee ../{name}")
+    reset(keyring)
+    start = ada.fw(f"run {PRINT}")
+    assert (start.status, [name in start.err for name in DEVELOPMENT]) == (3, [True, True]), start.err
+    enter_values(ada, start.err, DEVELOPMENT)
+
+    for line in ("check", "setup", "export --secrets", "run"):
+        done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}")
+        assert (done.status, done.err.count(LOST), "have a value" in done.err) == (0, 1, False), done.err
+    assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
+    for report in (ada.fw("push --yes"), ada.fw("status")):
+        assert "fw set API_TOKEN --profile production" in report.out.decode() + report.err
+        assert "delete" not in report.out.decode() + report.err
+    assert (ada.home / "API_TOKEN").read_text() == PRODUCTION["API_TOKEN"]
+
+    assert LOST not in enter_values(ada, done.err, PRODUCTION)
+    assert_right_and_quiet(ada)
+
+
+def test_an_import_works_and_the_old_keyring_finds_its_records_again(ada, keyring):
+    old = reset(keyring)
+    ada.shell("mkdir ../blog; cd ../blog; echo MAIL_TOKEN=made-up-8Rc3bY04nPq5 > .env; fw import")
+    (first,) = ada.home.rglob("migrations/secret-service")
+    moved = first.rename(ada.home / "moved")  # a gap in the numbers does not hide the new records
+    assert "8Rc3bY04nPq5" in ada.shell("cd ../blog; fw import --undo; cat .env")
+    moved.rename(first)
+
+    keyring.kill()
+    shutil.copytree(old, old.with_name("keyrings"), dirs_exist_ok=True)
+    keyring.start()
+    ada.do("import --undo .env.production")
+    assert PRODUCTION["API_TOKEN"] in (ada.directory / ".env.production").read_text()
+
+
+def test_a_locked_or_unreachable_keyring_is_not_a_reset(ada, keyring):
+    records = read_records(ada)
+    keyring.lock()
+    assert ada.fw("import --undo").status == 8
+    keyring.kill()
+    assert "keyring" in ada.fw("import --undo").err
+    assert read_records(ada) == records
