@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from glob import escape, glob
 from itertools import chain, count
 from typing import TYPE_CHECKING, TypeVar
@@ -132,18 +133,18 @@ class RecordVault:
         self._store = store
         self._vault = open_record_vault(directory, store)
         self._is_located = False
-        self._explain_errors = lambda: explain_vault_errors(what, self._vault.home, loss)
+        self._explain_errors = partial(explain_vault_errors, what, loss=loss)
 
     def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
         yield from self._locate(terms)
-        with self._explain_errors():
+        with self._explain_errors(self._vault.home):
             return (yield from self._vault.access.read(action, terms, absent))
 
     def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
         """Run ``action`` as one atomic change, creating the vault if necessary."""
         yield from self._locate(terms)
-        with self._explain_errors():
+        with self._explain_errors(self._vault.home):
             try:
                 yield from self._vault.access.write(action, terms)
             except ReopenNeeded:
@@ -166,7 +167,7 @@ class RecordVault:
     def _locate(self, terms: Terms) -> Flow[None]:
         if self._is_located:
             return
-        with self._explain_errors():
+        with self._explain_errors(self._vault.home):
             directory = yield from _choose_directory(self._directory, self._store, terms)
         if directory != self._directory and not self._is_located:  # another task may have been faster
             self._vault = open_record_vault(directory, self._store)

@@ -209,7 +209,7 @@ class ImportReport:
         runs = [("Start your app", command) for _, command in self._list_starts()]
         steps = [*self._list_blanks(), *self._list_more_files(), *runs, *offers, ("Undo", undo)]
         if self._moved and is_user_store(session.store):
-            steps.append(("Back up your store", f"fw store backup FILE{session.store_option}  (it has the only copy)"))
+            steps.append(("Back up", f"fw store backup FILE{session.store_option}  (your store has the only copy)"))
         return [*summary, "", *self._describe_other_files(), *map(_format_step, steps), *self._describe_deployment()]
 
     def _list_samples(self) -> list[ImportCandidate]:

@@ -134,7 +134,7 @@ def list_reader_warnings(
             warnings.append(
                 f"{describe_mentions(mentions)} {format_path(file.path)} directly, and will not find the moved secrets "
                 f"in it; read them from the environment under `fw run` and change them with `fw set`, or keep them in "
-                "the file with `fw import --yes --except NAME`"
+                "the file with `fw import --except NAME`"
             )
         if survey.is_partial:
             warnings.append("the repository is too large to search all of it for programs that read your dotenv files")
