@@ -172,7 +172,9 @@ class HybridConfig(Asynchronous, HybridConfigBase):
 
 
 async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
-    """Return the value of a variable declared in the manifest, from the first of its sources that has one.
+    """Return the value of a variable, as a program under `fw run` would have it.
+
+    A name that the project does not know comes from the environment, as do all names without a project.
 
     Args:
         name: the variable's name, such as ``DATABASE_URL``.
@@ -182,9 +184,9 @@ async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
             where the manifest says how).
 
     Raises:
-        NotFoundError: no project was found, or the value is missing. The message lists every source that was tried.
+        NotFoundError: the value is missing, or there is no project and the variable is not set.
         CorruptError: the value does not match its declaration.
-        ArgumentValueError: the variable is not declared, or the manifest is invalid.
+        ArgumentValueError: the variable is neither in the project nor set, or the manifest is invalid.
         AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
 
@@ -197,7 +199,7 @@ async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
 
 
 async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLookupOptions]) -> dict[str, str]:
-    """Return the values of several declared variables, by name. Optional variables without a value are omitted.
+    """Return the values of several variables, by name. Optional variables without a value are omitted.
 
     Args:
         names: the variables to read. Defaults to all that `fw run` would pass to a command.

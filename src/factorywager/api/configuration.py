@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
-from functools import partial
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ..errors import ArgumentTypeError, NotFoundError, StoreError
@@ -16,6 +14,7 @@ from .secrets_base import SecretsBase, reveal_optional, reveal_value, warn_on_fa
 
 if TYPE_CHECKING:
     from .hybrid import BulkRead
+    from .in_project import ProjectEntries
 
 
 class ServiceBoundBase:
@@ -28,7 +27,7 @@ class ServiceBoundBase:
     .. versionchanged:: 1.4
         The service of ``secrets`` is now used. Because earlier versions ignored it, a secret that is missing there is
         read from ``com.factorywager.cli``, with a `FutureWarning`. If no service is given at all, a missing secret is
-        also looked up in the current project's service.
+        also looked up in the current project.
     """
 
     _make_secrets: type[SecretsBase]
@@ -37,6 +36,7 @@ class ServiceBoundBase:
         if secrets is not None and not (isinstance(secrets, SecretsBase) or hasattr(secrets, "operations")):
             raise ArgumentTypeError("Expected 'secrets' to be a Secrets or AsyncSecrets object")
         self._secrets = self._make_secrets() if secrets is None else secrets
+        self._is_given = secrets is not None
         bound = getattr(self._secrets, "_service", None)  # a mock or a wrapper has none, or not a string
         default = bound if isinstance(bound, str) and bound else standard_names.SERVICE
         self._service = read_name(service if service is not None else default)
@@ -46,6 +46,11 @@ class ServiceBoundBase:
 
     def _ref(self, name: str) -> Ref:
         return Ref(self._service, read_name(name))
+
+    def _find_project(self) -> ProjectEntries:
+        from .in_project import ProjectEntries
+
+        return ProjectEntries(self._secrets.operations.texts, is_given=self._is_given)
 
 
 class SecretsManagerBase(ServiceBoundBase):
@@ -85,14 +90,14 @@ class SecretsManagerBase(ServiceBoundBase):
 
             return (yield from legacy.get(operations, ref))
         if value is None and self._has_project_fallback:
-            from . import in_project
-
-            return (yield from in_project.get(operations, ref.name))
+            return (yield from reveal_optional(operations, ref, self._find_project().read_stored(ref.name)))
         return value
 
 
 class HybridConfigBase(ServiceBoundBase):
     """Look up values in the store, and fall back to environment variables.
+
+    Without a service, a variable that the current project declares has the value that `fw run` would pass.
 
     Args:
         secrets, service: see `SecretsManager`.
@@ -125,20 +130,31 @@ class HybridConfigBase(ServiceBoundBase):
 
         .. versionadded:: 1.4
         """
+        from .hybrid import find_first
+
+        if self._has_project_fallback:
+            project = self._find_project()
+            yield from project.read_variables(standard_names.LOGIN_VARIABLES)
+            services = yield from project.list_login_services()
+            return (yield from find_first((service, self._find_url(service, project)) for service in services))
+        try:
+            return (yield from self._find_url(self._service))
+        except NotFoundError:
+            project = self._find_project()
+            if self._service not in project.services:
+                raise
+        yield from project.read_variables(standard_names.LOGIN_VARIABLES)
+        return (yield from self._find_url(self._service, project))
+
+    def _find_url(self, service: str, project: ProjectEntries | None = None) -> Flow[str]:
         from .database import find_url
-        from .in_project import read_setting
 
         operations = self._secrets.operations.texts
-
-        def find(service: str) -> Flow[str]:
-            url = find_url(operations, service, self._services, partial(read_setting, self._secrets, service))
-            return reveal_value(operations, Ref(service, "db-host"), url)
-
-        return (
-            self._fall_back_to_project("db-password", find(self._service), find)
-            if self._has_project_fallback
-            else find(self._service)
-        )
+        parts = None
+        if project is not None and (service != standard_names.SERVICE or service in project.services):
+            parts = yield from project.read_login(service)
+        url = yield from find_url(operations, service, self._services, parts)
+        return operations.text(Ref(service, "db-host"), url)
 
     @verb
     def resolve(self, name: str, env: str | None = None, *, default: str = MISSING) -> Flow[str]:
@@ -180,19 +196,39 @@ class HybridConfigBase(ServiceBoundBase):
         from .hybrid import collect_all, read_bulk
 
         bulk_read = yield from read_bulk(self._secrets.operations.texts, self._service, names)
-        return (yield from collect_all({name: self._resolve(name, None, bulk_read) for name in names}))
+        variables = {name: standard_names.variable_for_name(self._service, name) for name in names}
+        if self._has_project_fallback and not isinstance(bulk_read, StoreError):  # do not wait for it again
+            return (yield from self._resolve_with_project(variables, bulk_read))
+        searches = {name: self._find(self._ref(name), variables[name], read=bulk_read) for name in names}
+        return (yield from collect_all(searches))
 
-    def _resolve(self, name: str, env: str | None, bulk_read: BulkRead | None = None) -> Flow[str]:
+    def _resolve(self, name: str, env: str | None) -> Flow[str]:
         """Resolve a value in this service and the environment and, without a service, also in the current project."""
         ref = self._ref(name)
-        variable = standard_names.variable_for_name(self._service, name) if env is None else env
-        found = self._find(ref, variable, read=bulk_read)
-        if not self._has_project_fallback or isinstance(bulk_read, StoreError):  # do not wait for it again
-            return found
-        found = self._fall_back_to_project(name, found, lambda service: self._find(Ref(service, name), variable))
-        if name not in standard_names.DATABASE_ENTRIES:
-            return found
-        return self._prefer_project_login(name, variable, self._fall_back_to_setting(ref, found, variable))
+        variable = standard_names.variable_for_name(self._service, name) if env is None else read_name(env)
+        if self._has_project_fallback:
+            return _select_value(name, self._resolve_with_project({name: variable}, None))
+        return self._find(ref, variable)
+
+    def _resolve_with_project(self, variables: Mapping[str, str], shared: BulkRead | None) -> Flow[dict[str, str]]:
+        from .hybrid import collect_all, find_first, read_bulk
+
+        project = self._find_project()
+        yield from project.read_variables(variables)
+        reads = {self._service: shared}
+
+        def search(name: str, service: str, values: BulkRead | None) -> Flow[str]:
+            if values is None and shared is not None and service not in reads:
+                names = [other for other in variables if project.list_services(other)]
+                reads[service] = yield from read_bulk(self._secrets.operations.texts, service, names)
+            read = reads.get(service) if values is None else values
+            return (yield from self._find(Ref(service, name), variables[name], read=read))
+
+        searches = {}
+        for name in variables:
+            places = yield from project.list_places(name)
+            searches[name] = find_first([(service, search(name, service, values)) for service, values in places])
+        return (yield from collect_all(searches))
 
     def _resolve_with_fallbacks(self, name: str, env: str | None) -> Flow[str]:
         """Like `_resolve`, but in a given service, also look where version 1.3 would have found the value."""
@@ -209,45 +245,6 @@ class HybridConfigBase(ServiceBoundBase):
         operations, named = self._secrets.operations.texts, [read_name(each) for each in variables]
         return reveal_value(operations, ref, find_in_store_or_env(operations, ref, named, self._services, read))
 
-    def _fall_back_to_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
-        from . import in_project
-
-        project_service = yield from in_project.find_shadowing_service(self._secrets.operations, self._ref(name))
-        if project_service is not None:
-            return (yield from find(project_service))
-        try:
-            return (yield from flow)
-        except NotFoundError as error:
-            if error.service != self._service:  # a reference leads nowhere
-                raise
-            missing = error
-        return (yield from in_project.find_in_services(missing, find))
-
-    def _prefer_project_login(self, name: str, variable: str, flow: Flow[str]) -> Flow[str]:
-        """Take a part of the database login from the project if the password comes from there, as the URL does."""
-        from . import in_project
-
-        service = yield from in_project.find_shadowing_service(self._secrets.operations, self._ref("db-password"))
-        if service is not None:
-            ref = Ref(service, name)
-            with suppress(NotFoundError):
-                return (yield from self._fall_back_to_setting(ref, self._find(ref, variable), variable))
-        return (yield from flow)
-
-    def _fall_back_to_setting(self, ref: Ref, flow: Flow[str], variable: str) -> Flow[str]:
-        try:
-            return (yield from flow)
-        except NotFoundError as error:
-            if (error.service, error.name) != ref:  # a reference leads nowhere
-                raise
-            missing = error
-        from . import in_project
-
-        setting = yield from in_project.read_setting(self._secrets, None, [variable])
-        if setting is None:
-            raise missing
-        return self._secrets.operations.texts.text(ref, setting)
-
     def _fall_back_to_legacy(self, ref: Ref, flow: Flow[str]) -> Flow[str]:
         try:
             return (yield from flow)
@@ -261,6 +258,11 @@ class HybridConfigBase(ServiceBoundBase):
         if found is None:
             raise missing
         return found
+
+
+def _select_value(name: str, flow: Flow[dict[str, str]]) -> Flow[str]:
+    values = yield from flow
+    return values[name]
 
 
 def _default_if_missing(default: Callable[[], str], flow: Flow[str]) -> Flow[str]:

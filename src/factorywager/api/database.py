@@ -187,16 +187,13 @@ def _find_names_in_use(operations: Operations, service: str, found: Container[st
 
 
 def find_url(
-    operations: Operations,
-    service: str,
-    services: Collection[str] = (),
-    read_setting: Callable[[Sequence[str]], Flow[Secret | None]] | None = None,
+    operations: Operations, service: str, services: Collection[str] = (), bulk_read: BulkRead | None = None
 ) -> Flow[Secret]:
     """The URL made of the five values, each from the store, else from its environment variable; see
     `find_in_store_or_env`.
 
     Args:
-        read_setting: returns the value of a part that neither has, by its variables.
+        bulk_read: the entries, if they have been read already.
 
     Raises:
         NotFoundError: neither place has some of them; the message names each.
@@ -208,7 +205,8 @@ def find_url(
     """
     from .hybrid import collect_all, read_bulk
 
-    bulk_read = yield from read_bulk(operations, service, _list_candidate_names(service))
+    if bulk_read is None:
+        bulk_read = yield from read_bulk(operations, service, _list_candidate_names(service))
     in_use: dict[str, str] = {}
     if not isinstance(bulk_read, StoreError):
         with suppress(StoreError):  # the variables may have them
@@ -219,9 +217,6 @@ def find_url(
     ):
         order = names[::-1] if in_use.get(names[0]) == names[1] else names
         flows[field] = _find_field(operations, service, order, services, bulk_read)
-        if read_setting is not None:
-            variables = [standard_names.variable_for_name(service, name) for name in order]
-            flows[field] = _fall_back_to_setting(flows[field], service, order, read_setting(variables))
     values = yield from collect_all(flows)
     password = values.pop("password")
     named = dict(zip(FIELDS, standard_names.DATABASE_ENTRIES, strict=True))
@@ -244,7 +239,12 @@ def _find_field(
 
     first, second = (
         find_in_store_or_env(
-            operations, Ref(service, name), (standard_names.variable_for_name(service, name),), services, read
+            operations,
+            Ref(service, name),
+            (standard_names.variable_for_name(service, name),),
+            services,
+            read,
+            tries_legacy_name=False,
         )
         for name in names
     )
@@ -258,21 +258,6 @@ def _find_field(
         return (yield from second)
     except NotFoundError:
         raise missing from None
-
-
-def _fall_back_to_setting(
-    search: Flow[Secret], service: str, names: Sequence[str], setting: Flow[Secret | None]
-) -> Flow[Secret]:
-    try:
-        return (yield from search)
-    except NotFoundError as error:
-        if error.service != service or error.name not in names:  # a reference leads nowhere
-            raise
-        missing = error
-    value = yield from setting
-    if value is None:
-        raise missing
-    return value
 
 
 def _format_host(host: str) -> str:

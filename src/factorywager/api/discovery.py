@@ -12,32 +12,15 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..errors import NotFoundError
-from ..model import __version__
 from ..model.paths import identify_path
-from ..model.settings import DELIVERED_VARIABLE, Settings
 from ..project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
-    from ..project.project import Project
+    from ..project.outer_choice import ProgramProject
 
 _PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep
 _SITE_PACKAGES_DIRS: Final = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
-
-
-def load_program_project(directory: str | None, settings: Settings) -> tuple[Project, Settings]:
-    """Load a project. Without a selected profile, use what the `fw run` that started this program has selected."""
-    from ..project.project import load_project
-
-    project = load_project(directory, settings.profiles, os.environ, __version__)
-    if settings.profiles or DELIVERED_VARIABLE not in os.environ:
-        return project, settings
-    from ..project.inheritance import adopt_outer_choice
-
-    settings = adopt_outer_choice(project, settings)
-    if settings.profiles:
-        project = load_project(directory, settings.profiles, os.environ, __version__)
-    return project, settings
 
 
 def list_program_files() -> Sequence[str]:
@@ -74,7 +57,7 @@ def list_search_folders(files: Sequence[str]) -> Iterator[str]:
                     yield folder
 
 
-def discover_project(files: Sequence[str], load: Callable[[str | None], Project]) -> Project:
+def discover_project(files: Sequence[str], load: Callable[[str | None], ProgramProject]) -> ProgramProject:
     """The project of the first of these `list_search_folders` that has one.
 
     Args:

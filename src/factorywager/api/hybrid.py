@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TypeAlias, TypeVar
 
 from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError, UnreadableWarning, again, warn
@@ -40,6 +40,8 @@ def find_in_store_or_env(
     variables: Sequence[str],
     services: Collection[str] = (),
     bulk_read: BulkRead | None = None,
+    *,
+    tries_legacy_name: bool = True,
 ) -> Flow[Secret]:
     """The entry's value from the store, else from the first of the environment variables that is set.
 
@@ -79,7 +81,7 @@ def find_in_store_or_env(
             break
 
     is_in_first_variable = value is not None and variable == variables[0]
-    if failure is None and not is_in_first_variable:
+    if tries_legacy_name and failure is None and not is_in_first_variable:
         from ..project.legacy_names import find_stored_spelling
 
         other = yield from find_stored_spelling(operations, ref)
@@ -122,6 +124,23 @@ def _read_variable(variable: str) -> Secret | None:
     except ArgumentValueError:
         text = f"the environment variable {variable} is not valid UTF-8"
         raise CorruptError(text, hint="set it to UTF-8 text, or unset it") from None
+
+
+def find_first(searches: Iterable[tuple[str, Flow[T]]]) -> Flow[T]:
+    """The result of the first search that finds a value in its service.
+
+    Raises:
+        NotFoundError: none does, and this is the first one's error; or a reference leads nowhere.
+    """
+    missing = []
+    for service, search in searches:
+        try:
+            return (yield from search)
+        except NotFoundError as error:
+            if error.service != service:
+                raise
+            missing.append(error)
+    raise missing[0]
 
 
 def collect_all(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:

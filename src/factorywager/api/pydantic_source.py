@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -9,7 +10,7 @@ from pydantic_settings import BaseSettings, EnvSettingsSource, PydanticBaseSetti
 
 from ..flow import Flow, blocking
 from ..model.secret import REDACTED
-from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ..project.outcome import ValueOutcome, wipe_outcomes
 from . import project
 from .settings import get_declared_kind, to_pydantic_argument, to_python_value
 
@@ -18,21 +19,14 @@ if TYPE_CHECKING:
 
     from pydantic.fields import FieldInfo
 
-_MISSING = (
-    ValueStatus.MISSING_REQUIRED,
-    ValueStatus.MISSING_OPTIONAL,
-    ValueStatus.WOULD_GENERATE,
-    ValueStatus.WOULD_ASK,
-    ValueStatus.WOULD_LEASE,
-)
-
 
 class ProjectSource(PydanticBaseSettingsSource):
     """A pydantic-settings source that reads a project's variables.
 
     Fields map to declared variables exactly as they map to environment variables, so prefixes, aliases, nested models
     and the rest of ``model_config`` apply. With ``case_sensitive``, a variable that differs only in case is used if
-    there is no exact match. A field that is not declared, or has no value, falls through to the next source.
+    there is no exact match. A field that is not declared, or has no value, falls through to the next source. Without a
+    project, it reads the environment.
 
     Args:
         settings_cls: the settings class.
@@ -41,7 +35,6 @@ class ProjectSource(PydanticBaseSettingsSource):
     Raises (when the settings class is instantiated):
         CorruptError: a value does not match its declaration.
         ArgumentValueError: the manifest is invalid.
-        NotFoundError: no project was found.
         StoreError: a source failed.
 
     .. versionadded:: 1.4
@@ -59,22 +52,18 @@ class ProjectSource(PydanticBaseSettingsSource):
         return blocking.run(self._values())
 
     def _values(self) -> Flow[dict[str, Any]]:
-        call = project.ProjectCall(self._options)
-        resolver = yield from call.open_resolver()
+        source = _ProjectEnvSource(self.settings_cls)
+        variables: dict[str, str] = {}
+
+        def choose_variables(known: Iterable[str]) -> dict[str, bool]:
+            variables.update(source.match_declarations(known or os.environ))
+            return dict.fromkeys(variables, False)
+
+        outcomes = yield from project.read_variables(self._options, choose_variables)
         try:
-            environment = _ProjectEnvSource(self.settings_cls)
-            variables = environment.match_declarations([*resolver.manifest.declarations, *resolver.list_settings()])
-            outcomes = yield from call.resolve_outcomes(resolver, project.select_allowed_names(resolver, [*variables]))
-            try:
-                resolver.require({name: each for name, each in outcomes.items() if each.status not in _MISSING})
-                found = {
-                    variables[name]: _ResolvedText.of(each) for name, each in outcomes.items() if each.value is not None
-                }
-                return environment.build_field_values(found)
-            finally:
-                wipe_outcomes(outcomes)
+            return source.build_field_values({variables[name]: _ResolvedText.of(outcomes[name]) for name in outcomes})
         finally:
-            call.close(resolver)
+            wipe_outcomes(outcomes)
 
 
 class _ProjectEnvSource(EnvSettingsSource):

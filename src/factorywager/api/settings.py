@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args, get_type_hints
@@ -9,14 +10,15 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args, get_type_hint
 from ..errors import ArgumentTypeError, CorruptError, NotFoundError
 from ..flow import Flow, blocking
 from ..model import Secret
+from ..model.fields import InvalidValueError
 from ..model.named_tuple import NamedTuple
+from ..project.manifest.conversion import convert_to_python
 from ..project.outcome import ValueOutcome, wipe_outcomes
 from . import project
 
 if TYPE_CHECKING:
     from typing import Self, Unpack
 
-    from ..project.resolver import Resolver
 
 T = TypeVar("T")
 
@@ -29,14 +31,14 @@ class Settings:
         @dataclass
         class Config(Settings):
             database_url: str
-            stripe_key: Secret
+            stripe_key: str
             port: int = 8000
 
         config = Config.load()
 
     Each field reads the variable with the same name in upper case. To use another variable, set
     ``metadata={"variable": …}`` on a dataclass field, or ``alias`` on a pydantic field. A field keeps its default if
-    the project has no value for it.
+    neither the project nor the environment has a value for it.
 
     .. versionadded:: 1.4
     """
@@ -49,10 +51,10 @@ class Settings:
             where: the same keyword arguments as for `resolve`.
 
         Raises:
-            NotFoundError: no project was found, or values are missing. The message lists each one and its sources.
+            NotFoundError: values are missing, or there is no project and a required field's variable is not set.
             CorruptError: a value does not match its declaration or its field's type.
             ArgumentTypeError: the class is not a dataclass or pydantic model, or a field has an unsupported type.
-            ArgumentValueError: a field is not declared in the manifest, or the manifest is invalid.
+            ArgumentValueError: a required field is neither in the project nor set, or the manifest is invalid.
             StoreError: a source failed.
         """
         return blocking.run(_load_model(cls, where))
@@ -82,24 +84,22 @@ class SettingsField(NamedTuple):
 
 
 def _load_model(model: type[T], where: project.ProjectLookupOptions) -> Flow[T]:
-    list_fields(model, ())  # first: whether it has any does not depend on the project
-    call = project.ProjectCall(where)
-    resolver: Resolver = yield from call.open_resolver()
+    fields = list_fields(model, ())  # first: whether it has any does not depend on the project
+
+    def choose_variables(known: Collection[str]) -> dict[str, bool]:
+        fields[:] = list_fields(model, {*known, *os.environ})
+        needed = {*known, *(field.variable for field in fields if field.required)}
+        return {field.variable: field.variable in needed for field in fields}
+
+    outcomes = yield from project.read_variables(where, choose_variables)
     try:
-        fields = list_fields(model, {*resolver.manifest.declarations, *resolver.list_settings()})
-        names = project.select_allowed_names(resolver, [field.variable for field in fields])
-        outcomes = yield from call.resolve_outcomes(resolver, names)
-        try:
-            resolver.require(outcomes)
-            return _instantiate(model, fields, outcomes)
-        finally:
-            wipe_outcomes(outcomes)
+        return _instantiate(model, fields, outcomes)
     finally:
-        call.close(resolver)
+        wipe_outcomes(outcomes)
 
 
 def _instantiate(model: type[T], fields: list[SettingsField], outcomes: Mapping[str, ValueOutcome]) -> T:
-    missing = [each.variable for each in fields if each.required and outcomes[each.variable].value is None]
+    missing = [field.variable for field in fields if field.required and field.variable not in outcomes]
     if missing:
         raise NotFoundError(
             f"no value for {', '.join(missing)}: required by {model.__name__}, but optional in the manifest",
@@ -111,7 +111,7 @@ def _instantiate(model: type[T], fields: list[SettingsField], outcomes: Mapping[
         if is_pydantic
         else _convert_for_dataclass(field, outcome)
         for field in fields
-        if (outcome := outcomes[field.variable]).value is not None
+        if (outcome := outcomes.get(field.variable)) is not None
     }
     try:
         return model(**values)
@@ -129,7 +129,7 @@ def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsFie
     """The fields of a dataclass or a pydantic model.
 
     Args:
-        declared: the project's declarations, which decide between several aliases of a field.
+        declared: the variables that exist, which decide between several aliases of a field.
 
     Raises:
         ArgumentTypeError: it is neither.
@@ -240,7 +240,6 @@ _UNIT_KINDS = frozenset({"duration", "bytes"})
 
 
 def _convert_scalar(outcome: ValueOutcome, kind: str, text: str) -> Any:
-    from ..model.fields import InvalidValueError
     from ..project.kinds.registry import KINDS
 
     try:
@@ -253,10 +252,11 @@ _SCALAR_KINDS: Mapping[str, str] = {"int": "int", "float": "float", "bool": "boo
 
 
 def to_python_value(outcome: ValueOutcome, text: str) -> Any:
-    """The value as its declaration's type has it in Python; it is valid already."""
-    from ..project.manifest.conversion import convert_to_python as converted
-
-    return converted(outcome.declaration, text)
+    """The value as its declaration's type has it in Python. The caller's own variable has not been validated yet."""
+    try:
+        return convert_to_python(outcome.declaration, text)
+    except InvalidValueError as error:
+        raise CorruptError(f"the value of {outcome.name} {error}") from None
 
 
 def get_declared_kind(outcome: ValueOutcome) -> str:

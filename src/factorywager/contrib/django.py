@@ -34,7 +34,7 @@ def secret(name: str, *, service: str | None = None) -> str:
     If the value is not available yet, for example while an image is being built, it is looked up again on first use.
 
     Args:
-        name: a variable declared in the manifest or, with ``service``, the name of a secret.
+        name: a variable of the project or the environment or, with ``service``, the name of a secret.
         service: the secret's service, for settings that are not declared in a manifest.
 
     Raises (on first use):

@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
-from ..errors import BestPracticeWarning, FactoryWagerError, warn
+from ..errors import BestPracticeWarning, FactoryWagerError, NotFoundError, warn
 from ..model.paths import identify_path
 from ..model.reference import is_reference
-from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE, is_behind_broker, may_prompt
+from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE, PROFILE, is_behind_broker, may_prompt
 from ..project.dotenv.layout import MAX_DOTENV_BYTES
 from ..system.files.reading import read_regular_file
 
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     import builtins
     from collections.abc import Callable, Iterator
 
+    from ..flow import Flow
     from ..project.resolver import Resolver
 
 F = TypeVar("F", bound="Callable[..., Any]")
@@ -57,7 +58,9 @@ class _DotEnv(main.DotEnv):
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
         from ..project.inheritance import build_record_variables
 
-        before, project, replaceable = dict(os.environ), self._resolver, self._replaceable
+        before = dict(os.environ)
+        project, _ = self._project
+        replaceable = self._list_replaceable(project)
         settings = () if project is None else project.list_settings()
         declared = () if project is None else project.manifest.declarations
         for name, text in self.parse() if replaceable and self._raw else ():  # a stream can be read only once
@@ -71,40 +74,74 @@ class _DotEnv(main.DotEnv):
             if os.environ.get(name) == "":  # what that reader made of the reference
                 del os.environ[name]
         try:
-            found = self._read
+            resolved = self._read
         except BaseException:
             os.environ.update(before)
             raise
         values = {
             name: value
-            for name, value in found.items()
+            for name, value in resolved.items()
             if value is not None and (self.override or os.environ.get(name, written[name]) == written[name])
             if name in self._imported or name in settings or value != written[name]
         }
         os.environ.update({**values, **(build_record_variables(values, project, settings) if values else {})})
         return super().set_as_environment_variables()
 
+    @property
+    def _imported(self) -> builtins.dict[str, str]:
+        return self._project[1]
+
     @cached_property
-    def _resolver(self) -> Resolver | None:
-        """The project's resolver, unless neither the file nor the environment refers to `fw`."""
-        if not (self._has_references or (self._raw and (DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ))):
-            return None
-        from ..api.project import find_resolver
+    def _project(self) -> tuple[Resolver | None, builtins.dict[str, str]]:
+        """The closed resolver of the file's project, and the values that replace the file's."""
+        is_selected = any(name in os.environ for name in (DELIVERED_VARIABLE, HOOK_STATE, PROFILE.variable))
+        if not (self._has_references or (self._raw and is_selected)):
+            return None, {}
         from ..flow import blocking
 
-        with suppress(FactoryWagerError):  # `_imported` reports it, if the file needs the project
-            return blocking.run(find_resolver(os.fspath(self.dotenv_path or "")))
-        return None
+        return blocking.run(self._read_project(os.path.abspath(self.dotenv_path or "")))
 
-    @cached_property
-    def _replaceable(self) -> set[str]:
-        """The variables that `fw` has set, and not the caller."""
+    def _read_project(self, path: str) -> Flow[tuple[Resolver | None, builtins.dict[str, str]]]:
+        from ..project.location import may_have_project
+
+        folder = os.path.dirname(path)
+        if not (self._has_references or may_have_project(identify_path(folder))):
+            return None, {}
+        from ..api.project import open_project
+
+        try:
+            opened = yield from open_project({"directory": folder}, override=self.override, follows_modes=False)
+        except FactoryWagerError as error:
+            if self._has_references and not isinstance(error, NotFoundError):
+                raise
+            return None, {}
+        from ..formats.dotenv import find_commented_references
+        from ..project.dotenv.loading import read_imported
+
+        with opened as resolver:
+            if not (self._has_references or resolver.manifest.dotenvs):
+                return resolver, {}
+            taken = {name for name, _ in super().parse()}
+            if not self.override:
+                taken |= os.environ.keys() - self._list_replaceable(resolver)
+            commented = [line.key for line in find_commented_references(self._raw) if line.key not in taken]
+            values = yield from read_imported(resolver, path, commented, override=self.override)
+        return resolver, values
+
+    def _list_replaceable(self, resolver: Resolver | None) -> set[str]:
+        """Return the variables that `fw` has set, and that this file replaces."""
         from ..project.inheritance import InheritedEnvironment
 
-        if self._resolver is not None:
-            return self._resolver.inheritance.replaceable
-        found = InheritedEnvironment(os.environ)
-        return found.replaceable - found.reusable.keys()
+        if resolver is None:
+            inherited = InheritedEnvironment(os.environ)
+            return inherited.replaceable - inherited.reusable.keys()
+        from ..project.dotenv.loading import find_base_layout
+
+        inherited = resolver.inheritance
+        has_profile = resolver.manifest.dotenvs and resolver.manifest.has_selected_profile
+        if has_profile and find_base_layout(resolver, os.fspath(self.dotenv_path or "")) is None:
+            return inherited.replaceable - inherited.reusable.keys()  # such a file does not follow the profile
+        return inherited.replaceable
 
     @cached_property
     def _has_references(self) -> bool:
@@ -115,18 +152,6 @@ class _DotEnv(main.DotEnv):
         with suppress(OSError):  # python-dotenv reports it, or reads a stream
             return read_regular_file(identify_path(self.dotenv_path or ""), MAX_DOTENV_BYTES)
         return b""
-
-    @cached_property
-    def _imported(self) -> builtins.dict[str, str]:
-        if not self._has_references:
-            return {}
-        from ..api.project import read_imported
-        from ..flow import blocking
-        from ..formats.dotenv import find_commented_references
-
-        taken = {name for name, _ in super().parse()} | (set() if self.override else {*os.environ} - self._replaceable)
-        commented = [each.key for each in find_commented_references(self._raw) if each.key not in taken]
-        return blocking.run(read_imported(os.fspath(self.dotenv_path or ""), commented))
 
     @cached_property
     def _read(self) -> builtins.dict[str, str | None]:

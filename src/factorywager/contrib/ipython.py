@@ -79,9 +79,12 @@ def _load_values(names: list[str], service: str | None) -> tuple[dict[str, str],
     if service is None:
         from ..api import project
         from ..flow import blocking
+        from ..project.outcome import reveal_and_wipe
 
-        found = blocking.run(project.resolve_values(names or None, {}))
-        return found.values, {name: value for name, value in found.values.items() if name in found.secret_names}
+        choose = (lambda _: dict.fromkeys(names, True)) if names else None
+        outcomes = blocking.run(project.read_variables({}, choose))
+        texts = reveal_and_wipe(outcomes)
+        return texts, {name: text for name, text in texts.items() if outcomes[name].declaration.secret}
     from ..blocking import Secrets
     from ..model import Ref
 

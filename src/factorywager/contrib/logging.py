@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..model import Secret
-from .redaction import Redactor, project_values
+from .redaction import Redactor
 from .redaction.records import redact_record, resolve_exc_info
 
 
@@ -29,7 +29,7 @@ def guard(values: Mapping[str, str | Secret] | None = None) -> None:
     """
     from .redaction import hooks
 
-    hooks.redactor.add(project_values() if values is None else values)
+    hooks.redactor._add_or_read(values)
     hooks.install()
 
 

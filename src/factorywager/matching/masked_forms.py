@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from itertools import product
 from typing import Final, NamedTuple
 
@@ -113,13 +113,18 @@ def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     A value of fewer than `MIN_MASKED_LENGTH` bytes has none.  The secrets within a value are hidden by themselves, too:
     programs print them among their settings.
     """
-    found: dict[tuple[bytes, MatchMode, bytes], MaskedForm] = {}
-    parts = [(name, part) for name, value in values.items() for part in _parts(name, value)]
-    for name, value in (*values.items(), *parts):
+    return list_forms_of_pairs(values.items())
+
+
+def list_forms_of_pairs(pairs: Collection[tuple[str, bytes]]) -> list[MaskedForm]:
+    """Like `list_masked_forms`, where a name may have several values."""
+    forms: dict[tuple[bytes, MatchMode, bytes], MaskedForm] = {}
+    parts = [(name, part) for name, value in pairs for part in _parts(name, value)]
+    for name, value in (*pairs, *parts):
         if len(value.strip()) >= MIN_MASKED_LENGTH:
-            for each in _forms(name, value):
-                found.setdefault((each.text, each.mode, each.separator), each)
-    return list(found.values())
+            for form in _forms(name, value):
+                forms.setdefault((form.text, form.mode, form.separator), form)
+    return list(forms.values())
 
 
 def _parts(name: str, value: bytes) -> Iterator[bytes]:

@@ -31,6 +31,11 @@ MIGRATED_DATABASE_ENTRIES: Final = tuple(
 )
 """The names that `name_for_variable` gives to `DATABASE_ENTRIES` in every other service, in the same order."""
 
+LOGIN_VARIABLES: Final = {
+    name: name.upper().replace("-", "_") for name in (*DATABASE_ENTRIES, *MIGRATED_DATABASE_ENTRIES)
+}
+"""Both names of each part of a database login in a project's service, with their variables."""
+
 _VARIABLE_OF_NAME = {name: variable for variable, name in NAME_OF_VARIABLE.items()}
 
 

@@ -87,7 +87,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
         AccessDeniedError: it refers to an entry that belongs to this program itself, or of a service not ``within``.
     """
     seen: list[Reference] = []
-    while (text := _get_reference_text(value)) is not None:
+    while (text := get_reference_text(value)) is not None:
         value.wipe()
         reference = parse(text)
         if reference in seen:
@@ -148,7 +148,7 @@ def reject_reserved_service(operations: Operations, service: str) -> None:
         )
 
 
-def _get_reference_text(value: Secret) -> str | None:
+def get_reference_text(value: Secret) -> str | None:
     """The text of a value that is a reference.  Of any other value nothing leaves locked memory."""
     with value.bytes as view:
         if len(view) > MAX_REFERENCE_LENGTH or view[: len(_SCHEME)] != _SCHEME:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from ..errors import ArgumentValueError
+from ..errors import AccessDeniedError, ArgumentValueError
 from .manifest.compiled import Manifest
 from .outcome import ValueOutcome
 
@@ -120,3 +120,24 @@ def _suggest_choices(name: str, known: Iterable[str]) -> str:
 
     suggestion = suggest_similar(name, choices)
     return suggestion or (f"choose from: {', '.join(choices)}" if choices else "the manifest does not declare any")
+
+
+def check_readable(manifest: Manifest, names: Collection[str]) -> None:
+    """Check that a program may read these variables through the library.
+
+    Raises:
+        ArgumentValueError: a name is not declared.
+        AccessDeniedError: a variable is never delivered, or only in requests.
+    """
+    check_declared(manifest, names)
+    for name in names:
+        if manifest.declarations[name].delivery == "broker":
+            raise AccessDeniedError(
+                f"{name} is only available through the broker, so your code cannot read its value",
+                hint="start your app with `fw agent run`",
+            )
+        if not manifest.declarations[name].allows_delivery("get"):
+            raise AccessDeniedError(
+                f"{name} is only used to build other values, so your code cannot read it",
+                hint="to make it readable, change its `deliver` key in factorywager.toml",
+            )

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
-from ..model.settings import DELIVERED_VARIABLE, SOURCE_SETTINGS, STORE, is_behind_broker
+from ..model.settings import DELIVERED_VARIABLE, PROFILE, SOURCE_SETTINGS, STORE, is_behind_broker
 from ..system.files.private import make_private_directory, read_private
 
 if TYPE_CHECKING:
@@ -77,11 +77,57 @@ def find_key(*, create: bool = False) -> bytes | None:
     return None
 
 
+class Choice:
+    """What a run has used instead of the defaults, parsed from `describe_choice`. A step of a CI job has nothing.
+
+    Attributes:
+        profiles: those that the user has selected.
+        names: those, and the dotenv modes that the run has inferred from its command.
+        store: the argument of ``--store``, or empty.
+    """
+
+    def __init__(self, text: str) -> None:
+        if text.startswith(STEP_PREFIX):
+            text = ""
+        selected, _, self.store = text.partition("store=")
+        self.profiles = [name for name in selected.partition(",,")[0].split(",") if name]
+        self.names = [name for name in selected.split(",") if name]
+
+    def has_same_values(self, other: Choice) -> bool:
+        """Return whether both read the same entries."""
+        return (self.names, self.store) == (other.names, other.store)
+
+
 def describe_choice(manifest: Manifest, settings: Settings, modes: Collection[str] = ()) -> str:
-    """Return the profiles and the store that were selected instead of the default ones; empty if there are none."""
+    """Return ``PROFILES,,MODES,store=STORE``, without the parts that are the default ones."""
     store, origin = settings.find(STORE)
-    profiles = [each for each in (*manifest.profiles, *sorted(modes)) if each != "default"]
-    return ",".join([*profiles, f"store={store}"] if origin == "flag" else profiles)
+    selected = ",".join(name for name in manifest.profiles if name != "default")
+    if modes:
+        selected = ",".join([selected, "", *sorted(modes)])
+    if origin != "flag":
+        return selected
+    return f"{selected},store={store}" if selected else f"store={store}"
+
+
+def find_overridden_settings(
+    manifest: Manifest, settings: Settings, environment: Mapping[bytes, bytes]
+) -> dict[bytes, VariableOrigin]:
+    """Return origins for the variables that ``--profile`` or ``--store`` overrides, and that a program still inherits.
+
+    The library ignores such a variable until the program changes it.
+    """
+    origins = {}
+    for setting in (PROFILE, STORE):
+        inherited = os.environ.get(setting.variable)
+        if not inherited or environment.get(setting.variable.encode()) != os.fsencode(inherited):
+            continue
+        text, layer = settings.find(setting)
+        if layer == "flag" and text != inherited:
+            choice = describe_choice(manifest, settings)
+            origins[setting.variable.encode()] = (KIND_EXPECTED, manifest.service, choice, 1)
+        elif setting is STORE and (outer := read_delivery_record(os.environ).get(STORE.variable)):
+            origins[STORE.variable.encode()] = outer  # the outer run's store still applies
+    return origins
 
 
 def describe_step(manifest: Manifest, settings: Settings) -> str:

@@ -45,22 +45,11 @@ def list_current_services(load: Callable[[], Project]) -> Sequence[str]:
     Raises:
         ArgumentValueError: the manifest is not valid.
     """
-    if declared := list_declared_services(get_current_directory(), load):
-        return declared
-    service = find_folder_service(get_current_directory())
-    return () if service is None else (service,)
-
-
-def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]:
-    """The services that a folder's manifest names, the strongest first; none without a manifest.
-
-    Args:
-        load: as for `list_current_services`.
-    """
-    if may_have_project(folder):
+    if may_have_project(get_current_directory()):
         with suppress(NotFoundError):
             return load().manifest.services
-    return ()
+    service = find_folder_service(get_current_directory())
+    return () if service is None else (service,)
 
 
 def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED, own: bool = False) -> str | None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 from ..flow import Deadline
 from ..model import Secret
 from ..model.msys import build_msys_exclusions
-from ..model.settings import HOOK_STATE, Settings
+from ..model.settings import HOOK_STATE, PROFILE, STORE, Settings
 from ..model.wsl import build_wslenv
 from ..system.files.reading import FileKind, read_user_file
 from .delivery_record import (
@@ -27,6 +27,7 @@ from .delivery_record import (
     KIND_EXPLICIT,
     KIND_SETTING,
     STEP_PREFIX,
+    Choice,
     VariableOrigin,
     describe_choice,
     describe_step,
@@ -68,6 +69,7 @@ class InheritedEnvironment:
         origins: the origin of each variable that `fw` has set.
         replaceable: the variables set by `fw` that do not count as the caller's own.
         reusable: the replaceable variables that this project may reuse if it cannot read the value again.
+        overridden: see `find_overridden_settings`.
     """
 
     def __init__(
@@ -81,25 +83,37 @@ class InheritedEnvironment:
         settings = settings or Settings.current()
         current = "" if project is None else describe_choice(project.manifest, settings)
         record = read_delivery_record(self.caller_variables)
+        self.overridden = {name: record.pop(name) for name in (PROFILE.variable, STORE.variable) if name in record}
         step = ""
         if project is not None and any(choice.startswith(STEP_PREFIX) for _, _, choice, _ in record.values()):
             step = describe_step(project.manifest, settings)
         for name, origin in record.items():
             kind, service, choice, _ = self.origins.setdefault(name, origin)
-            is_related = project is not None and _is_related(project, name, service)
+            is_own = project is not None and is_related(project, name, service)
             if choice.startswith(STEP_PREFIX):
                 has_same_profiles = choice.rpartition("/")[0] == step.rpartition("/")[0]
                 still_applies = choice != step and (has_same_profiles or not settings.profiles)
             else:
                 still_applies = bool(choice) and not (current or settings.profiles)
             is_loaders = kind == KIND_EXPECTED and current in ("", choice)  # only another selection replaces it
-            if is_loaders or (is_related and (kind == KIND_EXPLICIT or still_applies)):
+            if is_loaders or (is_own and (kind == KIND_EXPLICIT or still_applies)):
                 continue
             del self.caller_variables[name]
             self.replaceable.add(name)
-            is_same_choice = choice == (step if choice.startswith(STEP_PREFIX) else current)
-            if (is_related and is_same_choice) or (kind == KIND_EXPLICIT and not service):
+            if choice.startswith(STEP_PREFIX):
+                is_same_choice = choice == step
+            else:
+                is_same_choice = choice == current or Choice(choice).has_same_values(Choice(current))
+            if (is_own and is_same_choice) or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
+
+    def keep_chosen(self, project: Project) -> None:
+        """Count what an outer run has delivered from a selected profile or store as the caller's own."""
+        for name in list(self.replaceable):
+            _, service, choice, _ = self.origins[name]
+            if choice and not choice.startswith(STEP_PREFIX) and is_related(project, name, service):
+                self.caller_variables[name] = self._environment[name]
+                self.replaceable.remove(name)
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
@@ -187,7 +201,7 @@ def build_record_variables(
     """
     before = InheritedEnvironment(os.environ) if resolver is None else resolver.inheritance
     service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
-    origins = {name: each for name, each in before.origins.items() if name in os.environ}
+    origins = {name: origin for name, origin in (before.overridden | before.origins).items() if name in os.environ}
     for name, value in values.items():
         if before.caller_variables.get(name) != value and name not in EXTENDED_VARIABLES:
             origins[name] = (
@@ -202,16 +216,6 @@ def build_record_variables(
     record = encode_delivery_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
     shared = build_wslenv({**os.environ, **values}, values) | build_msys_exclusions(os.environ, values)
     return {name.decode(): text.decode() for name, text in record.items()} | shared
-
-
-def adopt_outer_choice(project: Project, settings: Settings) -> Settings:
-    """Return the settings with the profiles and the store that an outer `fw run` has selected for this project."""
-    for name, (_, service, choice, _) in read_delivery_record(os.environ).items():
-        if choice and not choice.startswith(STEP_PREFIX) and _is_related(project, name, service):
-            selected, _, store = choice.partition("store=")
-            profiles = [profile for profile in selected.split(",") if profile in project.profiles]
-            return settings.under(profile=",".join(profiles), store=store)
-    return settings
 
 
 def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
@@ -229,7 +233,7 @@ def _get_delivered_variable(declaration: Declaration) -> str:
     return name.upper() if os.name == "nt" else name
 
 
-def _is_related(project: Project, name: str, service: str) -> bool:
+def is_related(project: Project, name: str, service: str) -> bool:
     """Whether a variable was delivered for this project, or for the folder above that declares it."""
     manifest = project.manifest
     return service == manifest.service or (name in manifest.declarations and service in manifest.services_of(name))

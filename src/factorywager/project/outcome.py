@@ -58,6 +58,11 @@ class ValueOutcome(NamedTuple):
         return self.declaration.variable
 
     @property
+    def is_error(self) -> bool:
+        """Whether a source failed or the value is invalid, as opposed to missing."""
+        return self.status in (ValueStatus.FAILED, ValueStatus.INVALID)
+
+    @property
     def is_protected(self) -> bool:
         """Whether it failed because it needs a protected secret that was not unlocked."""
         return self.error is not None and self.error.is_protected

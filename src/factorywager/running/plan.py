@@ -15,6 +15,7 @@ from ..cli.project import current
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
 from ..model.settings import BROKER, PROFILE
+from ..project.delivery_record import find_overridden_settings
 from .child_environment import ChildEnvironment, EnvironmentRequest, prepare_environment
 from .environment import encode_name, read_own_environment
 from .recording import OriginTracker
@@ -43,6 +44,7 @@ class CommandInput(NamedTuple):
         files: the values that are delivered as files, each with its file's description.
         npmrc: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
         origins: where each delivered variable came from, so that a nested `fw` can tell it from the user's own.
+        overridden: see `find_overridden_settings`.
     """
 
     argv: Sequence[str]
@@ -50,6 +52,7 @@ class CommandInput(NamedTuple):
     files: Sequence[tuple[DeliveryFile, bytes]]
     npmrc: bytes | None = None
     origins: Mapping[bytes, VariableOrigin] = {}
+    overridden: Mapping[bytes, VariableOrigin] = {}
 
     def __repr__(self) -> str:
         return f"CommandInput({self.child_env!r}, {len(self.files)} files)"
@@ -148,6 +151,12 @@ def build_plan(resources: RunResources) -> RunPlan:
     if broker is None:
         origins = tracker.find_origins(child_env, has_unlocked=bool(unlocker.keys))
 
+    overridden = {}
+    if broker is None and command.project is not None:
+        overridden = find_overridden_settings(
+            command.project.manifest, resources.session.settings, child_env.environment
+        )
+
     dotenv_overrides = {}
     if broker is None and declared is not None:
         for name, value in declared.dotenv_overrides.items():
@@ -163,7 +172,9 @@ def build_plan(resources: RunResources) -> RunPlan:
     has_chosen_variables = request.env_file or request.only or request.excluded_names or command.scope
     needs_no_explanation = gets_values or has_chosen_variables or warnings or broker is not None
     return RunPlan(
-        command_input=CommandInput(command.argv, child_env, files=files, npmrc=npmrc, origins=origins),
+        command_input=CommandInput(
+            command.argv, child_env, files=files, npmrc=npmrc, origins=origins, overridden=overridden
+        ),
         masks_output=request.masks_output or command.masks_output,
         project=command.project,
         is_empty=not needs_no_explanation,

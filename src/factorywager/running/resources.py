@@ -198,7 +198,7 @@ class RunResources:
             from ..project.start_hooks.switches import turn_off_hooks
 
             environment = turn_off_hooks(environment)
-        environment |= encode_delivery_record(environment, command_input.origins)
+        environment |= encode_delivery_record(environment, {**command_input.origins, **command_input.overridden})
         if is_wsl() and not self.request.is_sandboxed:
             environment |= _share_with_windows(command_input, environment, paths)
         if command_input.npmrc is not None:

@@ -6,6 +6,7 @@ In a test that uses `factorywager.testing.isolated`, one store replaces every st
 
 from __future__ import annotations
 
+import os
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Callable
 from typing import Final, Protocol
@@ -126,6 +127,9 @@ class _Closable(Protocol):
     def close(self) -> None: ...
 
 
+# No transport of the D-Bus Specification: a child process is told that there is no bus, and looks for none elsewhere.
+ISOLATED_BUS: Final = "disabled:reason=isolated"
+
 _isolated: Store | None = None
 _caches: Final[WeakSet[_Closable]] = WeakSet()
 
@@ -133,6 +137,11 @@ _caches: Final[WeakSet[_Closable]] = WeakSet()
 def get_isolated_store() -> Store | None:
     """Return the store that replaces all others, or ``None`` outside an isolated test."""
     return _isolated
+
+
+def is_isolated() -> bool:
+    """Return whether this process runs an isolated test, or was started by one."""
+    return _isolated is not None or os.environ.get("DBUS_SESSION_BUS_ADDRESS") == ISOLATED_BUS
 
 
 def set_isolated_store(store: Store | None) -> Store | None:

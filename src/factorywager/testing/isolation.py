@@ -13,13 +13,10 @@ from unittest.mock import patch
 from ..blocking import Secrets
 from ..errors import UnavailableError
 from ..flow import forks
-from ..stores.choice import end_isolation_in_child, set_isolated_store
+from ..stores.choice import ISOLATED_BUS, end_isolation_in_child, set_isolated_store
 from ..stores.memory import ProcessMemory
 
 _PREFIX = "FACTORYWAGER_"
-
-# No transport of the D-Bus Specification: a child process is told that there is no bus, and looks for none elsewhere.
-_NO_BUS = "disabled:"
 
 
 class IsolatedSecrets:
@@ -102,7 +99,7 @@ def _environment(home: Path) -> dict[str, str]:
         "FACTORYWAGER_STORE": "vault",
         "FACTORYWAGER_HOME": str(home),
         "FACTORYWAGER_INTERACTIVE": "0",
-        "DBUS_SESSION_BUS_ADDRESS": _NO_BUS,
+        "DBUS_SESSION_BUS_ADDRESS": ISOLATED_BUS,
     }
 
 

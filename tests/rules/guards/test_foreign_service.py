@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from factorywager.api import in_project
+from factorywager.blocking import SecretsManager
 from factorywager.cli.command_session import CommandSession
 from factorywager.cli.output import Output
 from factorywager.cli.project import current
@@ -74,13 +74,10 @@ def test_only_a_service_that_the_user_has_typed_is_exempt(owner):
 
 
 def test_the_library_does_not_read_the_owners_secret(owner):
-    def read():
-        return run(in_project.get(operations, "api-key"))
-
-    with closing(Operations(open_store())) as operations:
-        assert read() == MINE
+    with SecretsManager() as manager:
+        assert manager.retrieve_securely("api-key") == MINE
         clone_stranger(owner)
-        assert read() is None
+        assert manager.retrieve_securely("api-key") is None
 
 
 @pytest.mark.parametrize(

@@ -21,10 +21,17 @@ def project_values() -> Mapping[str, str]:
         NotFoundError: there is no project.
         StoreError: the store failed.
     """
-    from ...api import project
-    from ...flow import blocking
+    values: dict[str, str] = {}
+    for name, value in _read_project_secrets():
+        values.setdefault(name, value)
+    return values
 
-    return blocking.run(project.read_declared_secrets({}))
+
+def _read_project_secrets() -> Sequence[tuple[str, str]]:
+    from ...flow import blocking
+    from .declared import read_secret_values
+
+    return blocking.run(read_secret_values())
 
 
 class Redactor:
@@ -47,27 +54,32 @@ class Redactor:
 
     def __init__(self, values: Mapping[str, str | Secret] | None = None) -> None:
         self._adding = Lock()
-        self._values: dict[str, bytes] = {}
-        self.add(project_values() if values is None else values)
+        self._values: dict[tuple[str, bytes], None] = {}  # an ordered set: a name keeps its earlier values
+        self._add_or_read(values)
 
     def add(self, values: Mapping[str, str | Secret]) -> None:
-        """Mask these values too."""
-        from ...matching.masked_forms import list_masked_forms
+        """Mask these values too. The earlier values of the same names stay masked."""
+        self._add_or_read(values)
+
+    def _add_or_read(self, values: Mapping[str, str | Secret] | None) -> None:
+        """Mask these values, or else the project's secrets."""
+        from ...matching.masked_forms import list_forms_of_pairs
         from ...matching.masker import Masker, PurePythonFinder
 
-        for name, value in values.items():
+        pairs = _read_project_secrets() if values is None else values.items()
+        for name, value in pairs:
             if not isinstance(value, str | Secret):
                 raise ArgumentTypeError(
                     f"Expected the value of {name!r} to be a string or a Secret, not {type(value).__name__}"
                 )
         with self._adding:
-            for name, value in values.items():
+            for name, value in pairs:
                 text = value.reveal() if isinstance(value, Secret) else value
-                self._values[name] = text.encode("utf-8", "surrogatepass")
+                self._values[name, text.encode("utf-8", "surrogatepass")] = None
             # A masker hides one text at a time, and a signal's handler may log while another text is being searched.
             # So each takes one that is free, or a copy, and none waits.
             # The engine of `scan` is not used, because it serves one thread at a time.
-            masker = Masker(list_masked_forms(self._values), PurePythonFinder)
+            masker = Masker(list_forms_of_pairs(self._values), PurePythonFinder)
             masker.mask_text(b"")  # makes the finder ready, which all share
             self._maskers: tuple[Masker, list[Masker]] = masker, []
             self.sources: dict[str, str] = {}  # names of files in tracebacks, as `errors` shows them

@@ -676,6 +676,12 @@ class DotenvDelivery:
                     return values
         return {}
 
+    def read_variables(self, names: Sequence[str]) -> Flow[dict[str, str]]:
+        """Return the values of those of these declared variables that the program may get."""
+        declared = self._resolver.manifest.declarations
+        deliverable = [name for name in names if declared[name].allows_delivery(self._request.level)]
+        return self._reader.resolve_values(self._resolver, list(filter(self._request.may_deliver, deliverable)))
+
     def list_secrets_to_mask(self, taken: Collection[str]) -> dict[str, str]:
         """Return the secrets that the delivery has read or escaped, each under a unique label, for masking.
 

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import BestPracticeWarning, warn
 from ...formats.dotenv import read_values
-from ...model.paths import format_path
+from ...model.paths import format_path, identify_path
 from ...system.files.reading import read_regular_file
 from ..location import is_within
+from ..outcome import reveal_and_wipe
 from .delivery import DeliveryRequest, DotenvDelivery
-from .layout import MAX_DOTENV_BYTES
+from .layout import MAX_DOTENV_BYTES, DotenvLayout
 from .settings import expand_settings
 from .values import collect_dependencies, has_1password_reference
 
@@ -67,6 +68,45 @@ def load_variables(
                     ):
                         variables.setdefault(name, values.get(name, text) if is_secret else text)
     return variables
+
+
+def read_imported(resolver: Resolver, path: str, commented: Sequence[str], *, override: bool) -> Flow[dict[str, str]]:
+    """Return the values that were moved out of one dotenv file, and those that a selected profile puts over it.
+
+    Args:
+        commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``,
+            `migrate` has done that to the ones that the manifest declares.
+        override: whether the file wins over the caller's variables.
+    """
+    declared = resolver.manifest.declarations
+    if not resolver.dotenv.layouts:
+        names = [name for name in commented if name in declared and declared[name].allows_delivery("get")]
+        outcomes = yield from resolver.resolve_for_program(names)
+        resolver.require(outcomes)
+        return reveal_and_wipe(outcomes)
+
+    delivery = begin_delivery(resolver, resolver.environment, override=True)
+    values = yield from delivery.read_file(path)
+    layout = find_base_layout(resolver, path)
+    if layout is None or not resolver.manifest.has_selected_profile:
+        return values
+
+    # The profile may have a secret for which this file has a plain value, or no line.
+    others = yield from delivery.read_variables([name for name in layout.table.variables if name not in values])
+    values |= {name: value for name, value in others.items() if layout.is_set_by_profile(name)}
+    environment = resolver.environment
+    if override:
+        environment = {name: value for name, value in environment.items() if layout.find_line(name) is None}
+    return values | _read_profile_settings(resolver, environment, others | values)
+
+
+def find_base_layout(resolver: Resolver, path: str) -> DotenvLayout | None:
+    """Return the layout of an imported file that every mode loads, or ``None`` for any other file."""
+    real_path = identify_path(path)
+    for layout in resolver.dotenv.layouts:
+        if any(file.mode is None and file.real_path == real_path for file in layout.imported):
+            return layout
+    return None
 
 
 def _read_profile_settings(

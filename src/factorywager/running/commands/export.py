@@ -33,7 +33,7 @@ from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...model.msys import build_msys_exclusions
 from ...model.plurals import format_count
-from ...project.delivery_record import EXTENDED_VARIABLES, STEP_PREFIX, describe_step
+from ...project.delivery_record import EXTENDED_VARIABLES, Choice, describe_step
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import reveal_and_wipe
 from ..export_environment import list_callers_settings, list_earlier_variables
@@ -109,7 +109,7 @@ def _open_resolver(session: Session) -> Resolver:
     resolver = current.create_resolver(session, current.project(session))
     if resolver.is_nested and not session.settings.profiles:
         choices = {choice for _, _, choice, _ in resolver.inheritance.origins.values()}
-        if any(choice and not choice.startswith(("store=", STEP_PREFIX)) for choice in choices):
+        if any(Choice(choice).names for choice in choices):
             from ...project.inheritance import InheritedEnvironment
 
             settings = session.settings.under(profile=DEFAULT_PROFILE)

@@ -1,0 +1,79 @@
+"""Load a program's project with the profiles and the store of the `fw run` that started it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from functools import cache
+
+from ..errors import ArgumentValueError
+from ..model import __version__
+from ..model.named_tuple import NamedTuple
+from ..model.settings import DELIVERED_VARIABLE, PROFILE, STORE, Settings
+from .delivery_record import STEP_PREFIX, Choice, VariableOrigin, read_delivery_record
+from .inheritance import is_related
+from .manifest.compiled import DEFAULT_PROFILE
+from .project import Project, load_project
+
+
+class ProgramProject(NamedTuple):
+    """A project, the settings that select its profiles and store, and whether those are an outer `fw run`'s."""
+
+    project: Project
+    settings: Settings
+    is_adopted: bool = False
+
+
+def load_program_project(directory: str | None, settings: Settings, *, follows_modes: bool = True) -> ProgramProject:
+    """Load a project. What the program has not selected itself comes from the outer run.
+
+    Args:
+        follows_modes: whether a mode that the run has inferred, such as ``test`` for pytest, selects its profile.
+    """
+
+    @cache
+    def load_with(*profiles: str) -> Project:
+        return load_project(directory, profiles, os.environ, __version__)
+
+    if DELIVERED_VARIABLE not in os.environ or settings.find(PROFILE)[1] == "flag":
+        return ProgramProject(load_with(*settings.profiles), settings)
+
+    # Only the manifest tells whether the run was for this project. It usually was, so try its profiles first.
+    record = read_delivery_record(os.environ)
+    expected = _adopt_choice(record, None, settings, follows_modes)
+    try:
+        project = load_with(*expected.profiles)
+    except ArgumentValueError:
+        project = load_with()
+    adopted = _adopt_choice(record, project, settings, follows_modes)
+    return ProgramProject(load_with(*adopted.profiles), adopted, is_adopted=adopted is not settings)
+
+
+def _adopt_choice(
+    record: Mapping[str, VariableOrigin], project: Project | None, settings: Settings, follows_modes: bool
+) -> Settings:
+    """Return the settings with the run's choice for a project, or for any project if that is ``None``.
+
+    The record has ``FACTORYWAGER_PROFILE`` or ``FACTORYWAGER_STORE`` if an option of the run has overridden that value.
+    """
+    for name, (_, service, text, _) in record.items():
+        is_chosen = (text or name == PROFILE.variable) and not text.startswith(STEP_PREFIX)
+        if is_chosen and (project is None or is_related(project, name, service)):
+            choice = Choice(text)
+            break
+    else:
+        return settings
+
+    store = choice.store
+    if store and STORE.variable not in record:
+        store = os.environ.get(STORE.variable) or store
+
+    if settings.profiles and PROFILE.variable not in record:
+        is_runs_profile = {*settings.profiles} <= {*choice.profiles}
+        return settings.under(store=store) if store and is_runs_profile else settings
+
+    selected = choice.names if follows_modes else choice.profiles
+    profiles = [name for name in selected if project is None or name in project.profiles]
+    if settings.profiles and not profiles:
+        profiles = [DEFAULT_PROFILE]
+    return settings.under(profile=",".join(profiles), store=store)

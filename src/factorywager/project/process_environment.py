@@ -1,0 +1,117 @@
+"""Set a project's variables in this process, for the library's `load`."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Mapping, MutableMapping, Sequence
+
+from ..errors import FallbackWarning, warn
+from ..flow import Flow
+from ..model import Secret
+from ..model.reference import is_reference
+from .delivery import list_deliverable, select_deliverable
+from .inheritance import build_record_variables
+from .manifest.conversion import get_required_newline
+from .outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
+from .resolver import Resolver
+
+
+def set_variables(
+    resolver: Resolver, environment: MutableMapping[str, str], *, override: bool, mint: bool
+) -> Flow[bool]:
+    """Set the variables, and return whether there are any. With ``override``, those that are set are replaced."""
+    names = [name for name in list_deliverable(resolver.manifest, "run") if not resolver.is_inherited(name)]
+    caller_environment, delivery = resolver.environment, None
+    if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
+        from .dotenv.loading import begin_delivery, load_variables
+
+        delivery = begin_delivery(resolver, caller_environment, override=override)
+    governed = resolver.dotenv.layout_by_variable if delivery is not None else ()
+    already_set = (
+        {}
+        if override
+        else _find_already_set(resolver, [name for name in names if name not in governed], caller_environment)
+    )
+    outcomes = yield from resolver.resolve_for_program(
+        [name for name in names if name not in already_set],
+        mint=mint,
+        callers_first=not override,
+    )
+    try:
+        resolver.require({**(outcomes if delivery is None else delivery.relax_requirements(outcomes)), **already_set})
+        deliverable = select_deliverable(resolver.manifest, outcomes, "run")
+        files = {name: outcome for name, outcome in deliverable.items() if outcome.declaration.file}
+        variables = reveal_and_wipe({name: outcome for name, outcome in deliverable.items() if name not in files})
+        if delivery is not None:
+            variables = yield from load_variables(resolver, delivery, variables, caller_environment, override=override)
+        for name, outcome in files.items():
+            variables |= _write_file(name, outcome)
+        record = build_record_variables(
+            variables, resolver, resolver.list_settings(), delivery.modes if delivery else ()
+        )
+        replaced = resolver.inheritance.list_replaced(resolver)
+        restored = {name: caller_environment[name] for name in replaced if name in caller_environment}
+        for name in {*replaced, *(delivery.unset if delivery else ())} - variables.keys():
+            environment.pop(name, None)
+        is_new = any(environment.get(name) != value for name, value in variables.items())
+        _update(environment, {**restored, **variables, **record})
+        return is_new or (bool(variables or deliverable) and (override or delivery is not None))
+    finally:
+        wipe_outcomes(outcomes)
+        wipe_outcomes(already_set)
+
+
+def _find_already_set(
+    resolver: Resolver, names: Sequence[str], environment: Mapping[str, str]
+) -> dict[str, ValueOutcome]:
+    """Return the outcomes of the declarations whose variables are already set, and are left unchanged.
+
+    References are excluded: whatever set them (``flask run``, an editor) read a `.env` file without resolving them.
+    """
+    outcomes = {}
+    for name in names:
+        declaration = resolver.manifest.declarations[name]
+        variable = declaration.file.variable if declaration.file else name
+        text = environment.get(variable)
+        if text is not None and not is_reference(text):
+            value = Secret(os.fsencode(text))
+            outcomes[name] = ValueOutcome(declaration, ValueStatus.RESOLVED, value, "the environment")
+    return outcomes
+
+
+def _update(environment: MutableMapping[str, str], variables: Mapping[str, str]) -> None:
+    environment.update(variables)
+    if sys.platform == "win32" and environment is os.environ:
+        from ..system.windows_environment import keep_case
+
+        keep_case(variables)
+
+
+def _write_file(name: str, outcome: ValueOutcome) -> dict[str, str]:
+    """The variable with the path of a value that is delivered as a file."""
+    file = outcome.declaration.file
+    assert outcome.value is not None
+    assert file is not None
+    if sys.platform == "linux":
+        return {file.variable: _write_memory_file(file.name, file.mode, outcome.value)}
+    else:
+        warn(
+            f"skipped {name}: load() cannot deliver a secret as a file on this platform; use `fw run` instead",
+            FallbackWarning,
+        )
+        return {}
+
+
+def _write_memory_file(name: str, mode: int, value: Secret) -> str:
+    """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
+    if sys.platform != "linux":
+        raise NotImplementedError
+    from ..system.libc import create_memory_file
+
+    descriptor = create_memory_file(name)
+    with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:
+        file.write(view)
+        file.write(get_required_newline(view))
+    os.fchmod(descriptor, mode)
+    return f"/proc/{os.getpid()}/fd/{descriptor}"
