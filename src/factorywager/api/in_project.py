@@ -60,6 +60,7 @@ class ProjectEntries:
         self._operations = operations
         self._is_given = is_given
         self._has_failed = False
+        self._replaced: set[str] = set()  # the fallbacks whose variables `fw` has set, perhaps for another project
         self._faked: set[str] = set()  # the entries in which a test may have put a value
         self._program, self.services = _find_project()
         self.values: PartialValues[Secret] = PartialValues()
@@ -130,6 +131,8 @@ class ProjectEntries:
                 self.values[name] = Secret(outcome.value.bytes)
             else:
                 self.fallbacks[name] = Secret(outcome.value.bytes)
+                if outcome.name in os.environ and outcome.name not in resolver.environment:
+                    self._replaced.add(name)
         is_foreign = outcome.error is not None and outcome.error.is_about_project  # as if it had no entries
         if is_declared and outcome.is_error and not is_foreign:
             try:
@@ -145,6 +148,10 @@ class ProjectEntries:
         if name in self.fallbacks:
             own.append((SERVICE, self.fallbacks))
         is_first = yield from self._comes_first(name)
+        if name in self._replaced and not is_first:
+            own.reverse()
+            is_shared = yield from self._has_entry(SERVICE, name)
+            is_first = not is_shared
         if own and not is_first and name in DATABASE_ENTRIES and (yield from self._has_entry(SERVICE, "db-password")):
             # The parts of a login come from where its password does.
             if "db-password" not in self.declared:
@@ -176,7 +183,8 @@ class ProjectEntries:
             stored = yield from self._operations.get(ref)
             if stored is not None:
                 return (yield from follow(self._operations, stored))
-        return self.values.get(name)
+        value: Secret | None = self.values.get(name)
+        return value
 
     def list_login_services(self) -> Flow[Sequence[str]]:
         """Return the services to try for a database login. Its parts never come from two of them."""
@@ -200,6 +208,7 @@ class ProjectEntries:
         if isinstance(parts, StoreError):
             return parts
         parts = PartialValues(parts | self.values, parts.unreadable | self.values.unreadable)
+        set_names -= self._replaced
         for pair in pairs.items():
             for name in pair:
                 if name in self.fallbacks and not any(other in parts or other in set_names for other in pair):
