@@ -20,11 +20,10 @@ pytestmark = pytest.mark.external
 PAGE = Path(__file__).parents[2] / "docs" / "guides" / "frameworks.md"
 
 
-@pytest.fixture
-def application(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FastAPI:
+def load_application(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FastAPI:
     """That of the page, in a project that declares what it needs."""
     (tmp_path / "factorywager.toml").write_text(
-        '[project]\nname = "com.example.shop"\n[secrets.STRIPE_KEY]\n'
+        '[project]\nname = "com.example.shop"\n[secrets.DATABASE_URL]\n'
         '[secrets.REGION]\nsecret = false\ndefault = "eu-north"\n'
     )
     monkeypatch.chdir(tmp_path)
@@ -35,14 +34,18 @@ def application(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FastAPI:
     return names["app"]
 
 
-def test_it_has_the_values_before_the_first_request(application: FastAPI, isolated_secrets: IsolatedSecrets) -> None:
+def test_it_has_the_values_before_the_first_request(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, isolated_secrets: IsolatedSecrets
+) -> None:
+    with pytest.raises(NotFoundError, match="DATABASE_URL"):
+        load_application(tmp_path, monkeypatch)
+    isolated_secrets.secrets.set("com.example.shop", "database-url", "made up")
+    application = load_application(tmp_path, monkeypatch)
+
     @application.get("/length")
     def length(request: Request) -> int:
-        return len(request.state.config.stripe_key)
+        return len(request.state.config.database_url)
 
-    with pytest.raises(NotFoundError, match="STRIPE_KEY"), TestClient(application):
-        pass
-    isolated_secrets.secrets.set("com.example.shop", "stripe-key", "made up")
     with TestClient(application) as client:
         assert client.get("/length").json() == 7
 

@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from factorywager.blocking import SecretsManager
+from factorywager.blocking import Secrets, SecretsManager
 from factorywager.cli.command_session import CommandSession
 from factorywager.cli.output import Output
 from factorywager.cli.project import current
@@ -74,7 +74,8 @@ def test_only_a_service_that_the_user_has_typed_is_exempt(owner):
 
 
 def test_the_library_does_not_read_the_owners_secret(owner):
-    with SecretsManager() as manager:
+    with Secrets() as secrets:
+        manager = SecretsManager(secrets)
         assert manager.retrieve_securely("api-key") == MINE
         clone_stranger(owner)
         assert manager.retrieve_securely("api-key") is None

@@ -1,0 +1,257 @@
+"""Every call of the library gives what `fw run` gives, and what python-dotenv gave before the import."""
+
+from __future__ import annotations
+
+import io
+import json
+import subprocess
+import sys
+import venv
+from pathlib import Path
+
+import pytest
+from dotenv import dotenv_values
+
+from .user import User, parse_environment
+
+pytestmark = [pytest.mark.long, pytest.mark.smoke]
+
+TOKEN, PASSWORD, HOST = NAMES = ("TIER_API_TOKEN", "DATABASE_PASSWORD", "DATABASE_HOST")
+LOGIN = "DATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_NAME=shop\n"
+DEV = f"{TOKEN}=dev7Qx2Lm9Rt4Kp\n{PASSWORD}=dev3Hd8Wn5Zc1Ty\n{HOST}=dev.test\n{LOGIN}"
+LIVE = f"{TOKEN}=live5Nw8Hs3Jc6Vb\n{PASSWORD}=live9Gk2Pa4Ry7Md\n{HOST}=live.test\n"
+MINE = {TOKEN: "mine4Hd6Bv7Xc1Zq", PASSWORD: "mine8Tk1Pz4Mh2Ge", HOST: "mine.test"}
+NEW = "next3Bv7Xc1Zq9Wd"
+PRODUCTION = {"FACTORYWAGER_PROFILE": "production"}
+
+
+class Library:
+    """Runs code in library_calls.py, as a program that a user has started with some variables."""
+
+    def __init__(self, process):
+        self._process = process
+
+    def run(self, user, code, variables=None):
+        request = [str(user.directory), user.env | (variables or {}), code]
+        print(json.dumps(request), file=self._process.stdin, flush=True)
+        return json.loads(self._process.stdout.readline())
+
+    def try_calls(self, user, variables, table):
+        calls = self.run(user, f"result = list({table})")
+        return {call: self.run(user, f"result = ({table})[{call!r}]()", variables) for call in calls}
+
+    def check_calls(self, user, expected, variables=None, table="CALLS | OVERRIDING_CALLS"):
+        results = self.try_calls(user, variables, table)
+        wrong = {
+            call: values
+            for call, values in results.items()
+            if isinstance(values, str) or values.items() - expected.items()
+        }
+        assert wrong == {}
+
+    def check_masking(self, user, expected, variables=None):
+        assert self.run(user, f"result = log_guarded({expected[TOKEN]!r})", variables) == f"[masked:{TOKEN}]"
+
+
+@pytest.fixture(scope="module")
+def library():
+    program = [sys.executable, "-P", Path(__file__).with_name("library_calls.py")]
+    with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        yield Library(process)
+
+
+def import_project(home, files):
+    user = User(home)
+    user.shell("git init -q -b main shop; echo '.env*' > shop/.gitignore")
+    user.directory = home / "shop"
+    for name, text in files.items():
+        (user.directory / name).parent.mkdir(exist_ok=True)
+        (user.directory / name).write_text(text)
+    user.do(["import", "--yes", *files])
+    return user
+
+
+@pytest.fixture
+def ada(tmp_path):
+    return import_project(tmp_path / "ada", {".env": DEV, ".env.production": LIVE})
+
+
+def capture_run(user, options="", **variables):
+    return parse_environment(user.do(f"run {options} -- printenv -0", **variables))
+
+
+def find_expected(user, plaintext, options="", **variables):
+    """Return what python-dotenv gives for the plaintext, which must be what `fw run` passes."""
+    expected = dotenv_values(stream=io.StringIO(plaintext)) | variables
+    delivered = capture_run(user, options, **variables)
+    assert [delivered.get(name) for name in NAMES] == [expected[name] for name in NAMES]
+    return expected
+
+
+def test_the_callers_variable_wins(library, ada):
+    expected = find_expected(ada, DEV, **MINE)
+    library.check_calls(ada, expected, MINE, "CALLS")
+    library.check_calls(ada, expected, capture_run(ada, **MINE), "CALLS")
+    library.check_calls(ada, find_expected(ada, DEV), MINE, "OVERRIDING_CALLS")
+    library.check_masking(ada, expected, MINE)
+    library.check_masking(ada, find_expected(ada, DEV), MINE)
+
+
+def test_a_typed_value_wins(library, ada):
+    ada.shell(f"sed -i '/{TOKEN}=/c {TOKEN}={NEW}' .env")
+    expected = find_expected(ada, f"{DEV}{TOKEN}={NEW}")
+    library.check_calls(ada, expected)
+    library.check_masking(ada, expected)
+
+
+def test_a_profile_is_followed_however_it_was_chosen(library, ada):
+    expected = find_expected(ada, DEV + LIVE, **PRODUCTION)
+    overridden = capture_run(ada, "--profile production", FACTORYWAGER_PROFILE="default")
+    for variables in (PRODUCTION, capture_run(ada, "--profile production"), overridden):
+        library.check_calls(ada, expected, variables)
+        library.check_masking(ada, expected, variables)
+    for call in ("blocking.resolve_all({})", "read_fields(Plain.load({}))", "read_environment(blocking.load({}))"):
+        values = library.run(ada, "result = " + call.format("profile='production'"), capture_run(ada))
+        assert values.items() <= expected.items()
+    code = f"blocking.load(); result = blocking.resolve({TOKEN!r})"
+    assert library.run(ada, code, overridden) == expected[TOKEN]
+
+
+def test_a_profile_replaces_a_plain_line(library, tmp_path):
+    plain = f"{HOST}=dev.test\n{TOKEN}=dev7Qx2Lm9Rt4Kp\n{LOGIN}"
+    user = import_project(tmp_path / "ada", {".env": plain, ".env.production": LIVE})
+    (user.directory / ".env").write_text(plain)
+    library.check_calls(user, find_expected(user, plain + LIVE, **PRODUCTION), PRODUCTION)
+
+
+def test_a_start_hooks_profile_stays(library, ada):
+    venv.create(ada.directory / ".venv", symlinks=True)
+    ada.do("integrate python")
+    (ada.directory / "app.py").write_text("import json, os; print(json.dumps(dict(os.environ)))")
+    hooked = json.loads(ada.shell("FACTORYWAGER_READY=0 FACTORYWAGER_PROFILE=production .venv/bin/python app.py"))
+    expected = find_expected(ada, DEV + LIVE, **PRODUCTION)
+    assert hooked[TOKEN] == expected[TOKEN]
+    library.check_calls(ada, expected, hooked)
+    (ada.directory / "defaults").write_text(f"{HOST}=other.test")
+    assert library.run(ada, "result = read_environment(dotenv.load_dotenv('defaults'))", hooked)[HOST] == expected[HOST]
+
+
+def test_the_team_file_and_a_restricted_profile(library, ada, tmp_path):
+    bob = User(tmp_path / "bob")
+    ada.do("team init ada")
+    ada.do(f"team add bob {bob.do('team key')}")
+    ada.do(f"team push {TOKEN} {PASSWORD}")
+    ada.do("team restrict production")
+    ada.do(f"team push {TOKEN} {PASSWORD} --profile production")
+    bob.directory = ada.directory
+    library.check_calls(bob, find_expected(bob, DEV))
+
+    bob.do(f"team pull {TOKEN} {PASSWORD}")
+    ada.do(f"set {TOKEN}", NEW)
+    ada.do(f"team push {TOKEN}")
+    library.check_calls(bob, find_expected(bob, f"{DEV}{TOKEN}={NEW}"))
+
+    assert bob.fw("run -- printenv", **PRODUCTION).status != 0
+    results = library.try_calls(bob, PRODUCTION, "CALLS | OVERRIDING_CALLS")
+    assert results == dict.fromkeys(results, "OutsiderError") | {"%secrets": "UsageError"}
+
+
+def test_an_app_of_a_monorepo(library, tmp_path):
+    user = import_project(tmp_path / "ada", {".env": f"ROOT_TOKEN={NEW}\n", "web/.env": DEV, "api/.env": LIVE})
+    user.directory /= "api"
+    other_app = capture_run(user)
+    user.directory = user.directory.with_name("web")
+    library.check_calls(user, find_expected(user, DEV))
+    library.check_calls(user, find_expected(user, DEV), other_app)
+
+
+@pytest.mark.parametrize("has_manifest", [True, False])
+def test_a_server_has_only_variables(library, ada, tmp_path, has_manifest):
+    server = User(tmp_path / "server")
+    if has_manifest:
+        server.shell(f"cp {ada.directory}/factorywager.toml .")
+    variables = dotenv_values(stream=io.StringIO(DEV + LIVE))
+    library.check_calls(server, find_expected(server, "", **variables), variables, "CALLS")
+    error = "ArgumentValueError" if has_manifest else "NotFoundError"
+    assert library.run(server, "blocking.resolve('NEVER_SET')") == error
+    assert library.run(server, "Plain.load()", variables | {"NEVER_SET": "fw://local.shop/other"}) == error
+
+
+def test_a_fake_value_wins_over_the_real_one(library, ada):
+    code = f"""
+given = blocking.Secrets(factorywager.MemoryStore())
+given.set('local.shop', 'tier-api-token', 'fake')
+result = [blocking.resolve({TOKEN!r}, secrets=given), blocking.HybridConfig(given).get_api_token()]
+with isolated() as test:
+    for secrets in (test.secrets, test.children()):
+        secrets.set('local.shop', 'tier-api-token', 'fake')
+    result += [blocking.resolve({TOKEN!r}), blocking.HybridConfig().get_api_token()]
+    if os.fork() == 0:
+        os._exit(blocking.resolve({TOKEN!r}) != 'fake')
+    assert os.wait()[1] == 0
+os.environ['FACTORYWAGER_STORE'] = 'memory'
+blocking.SecretsManager().store_securely('tier-api-token', 'fake')
+result.append(blocking.HybridConfig().get_api_token())
+"""
+    assert library.run(ada, code, capture_run(ada) | {TOKEN: NEW}) == ["fake"] * 5
+
+
+def test_a_login_comes_from_where_its_password_is(library, ada):
+    ada.do(f"store-db shared.test 5432 me {NEW} shop --service com.factorywager.cli")
+    code = "result = [blocking.HybridConfig().resolve('db-host'), CALLS['Config.get_database_url']()[NAMES[2]]]"
+    assert library.run(ada, code) == ["dev.test"] * 2
+    ada.do(f"delete {PASSWORD} --yes")
+    assert library.run(ada, code) == ["shared.test"] * 2
+
+
+def test_a_secret_that_is_turned_off_has_no_value(library, ada):
+    ada.shell(f"sed -i '/{PASSWORD}=/c {PASSWORD}=' .env")
+    assert not capture_run(ada).get(PASSWORD)
+    for call in ("resolve('db-password')", "get_database_url()"):
+        assert library.run(ada, f"result = blocking.HybridConfig().{call}") == "NotFoundError"
+
+
+def test_a_line_cannot_refer_to_another_service(library, ada):
+    ada.do("set pin --service com.example.bank", NEW)
+    ada.shell("printf '%s\\n' A=fw: 'OTHER=${A}//com.example.bank/pin' >> .env")
+    assert library.run(ada, "result = blocking.HybridConfig().resolve('other')") == "NotFoundError"
+
+
+def test_a_mode_does_not_change_what_a_file_has(library, tmp_path):
+    user = import_project(tmp_path / "ada", {".env": DEV, ".env.test": LIVE})
+    user.shell("printf '#!/bin/sh\\nprintenv -0' > pytest; chmod +x pytest")
+    in_tests = parse_environment(user.do("run -- ./pytest"))
+    assert library.run(user, "result = CALLS['resolve']()", in_tests)[TOKEN] == in_tests[TOKEN]
+    assert library.run(user, "result = dotenv.dotenv_values('.env')", in_tests) == find_expected(user, DEV)
+
+
+def test_load_keeps_what_a_run_has_selected(library, ada):
+    delivered = capture_run(ada, "--profile production")
+    ada.do(f"set {TOKEN} --profile production", NEW)
+    for call in ("load", "load_dotenv", "Config.resolve"):
+        assert library.run(ada, f"result = CALLS[{call!r}]()", delivered)[TOKEN] == delivered[TOKEN]
+
+
+def test_a_store_that_the_program_selects_wins_over_the_runs(library, ada):
+    code = "result = blocking.SecretsManager().retrieve_securely('tier-api-token')"
+    memory = {"FACTORYWAGER_STORE": "memory"}
+    delivered = capture_run(ada, "--store vault", **memory)
+    assert library.run(ada, code, delivered) == delivered[TOKEN]
+    assert library.run(ada, code, capture_run(ada, "--store vault") | memory) is None
+
+
+def test_a_call_loads_the_project_once(library, ada):
+    code = """
+from factorywager.project import project
+project._read_cache = counter = Mock(wraps=project._read_cache)
+CALLS[{!r}]()
+result = counter.call_count
+"""
+    delivered = capture_run(ada, "--profile production")
+    calls = ["load", "load_dotenv", "Settings", "Config.resolve_many", "Config.get_database_url"]
+    assert {call: library.run(ada, code.format(call), delivered) for call in calls} == dict.fromkeys(calls, 1)
+
+
+def test_guard_keeps_an_earlier_value(library, ada):
+    code = f"guard({{'K': {NEW!r}}}); guard({{'K': 'other-value'}}); result = log_guarded({NEW!r})"
+    assert library.run(ada, code) == "[masked:K]"
