@@ -255,3 +255,32 @@ result = counter.call_count
 def test_guard_keeps_an_earlier_value(library, ada):
     code = f"guard({{'K': {NEW!r}}}); guard({{'K': 'other-value'}}); result = log_guarded({NEW!r})"
     assert library.run(ada, code) == "[masked:K]"
+
+
+def test_guard_masks_the_value_behind_a_reference(library, tmp_path):
+    user = import_project(tmp_path / "ada", {".env": DEV})
+    user.shell(f"sed -i '/{TOKEN}=/c {TOKEN}=${{FW_{TOKEN}_7B5BFCDA}}' .env")
+    library.check_masking(user, {TOKEN: NEW}, {f"FW_{TOKEN}_7B5BFCDA": NEW})
+
+
+def test_a_login_from_store_db_stays_together(library, ada):
+    ada.do(f"store-db shared.test 5432 me {MINE[PASSWORD]} shop --service com.factorywager.cli")
+    ada.do(f"store-db stored.test 5432 me {NEW} shop")
+    code = "result = blocking.HybridConfig().resolve_many(['db-host', 'db-password'])"
+    delivered = capture_run(ada)
+    for variables in ({}, delivered):
+        assert library.run(ada, code, variables) == {"db-host": "stored.test", "db-password": NEW}
+    assert library.run(ada, "result = CALLS['Config.get_database_url']()", delivered).items() <= delivered.items()
+
+
+def test_a_runs_reason_covers_its_program(library, ada):
+    ada.shell("""sed -i '/^.profiles.production/a reason = "required"' factorywager.toml""")
+    assert library.run(ada, "blocking.load()", PRODUCTION) == "ArgumentValueError"
+    delivered = capture_run(ada, "--profile production --reason deploy")
+    library.check_calls(ada, delivered, delivered)
+
+
+def test_a_callers_invalid_value_is_an_error_of_the_library(library, ada):
+    ada.shell(f"""sed -i '/^{TOKEN} =/c {TOKEN} = {{ type = "json" }}' factorywager.toml""")
+    code = "dataclasses.make_dataclass('C', [('tier_api_token', dict)], bases=(factorywager.Settings,)).load()"
+    assert library.run(ada, code, MINE) == "CorruptError"

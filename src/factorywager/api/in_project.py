@@ -115,7 +115,7 @@ class ProjectEntries:
         if may_have_fake and (yield from self._has_entry(SERVICE, name_for_variable(SERVICE, variable), name)):
             return None
         # `fw store-db` writes db-password beside the imported database-password, and the later one counts.
-        if not is_set and name not in (declaration.entry, variable):
+        if name not in (declaration.entry, variable):
             for service in self.services[:1]:
                 if (yield from self._has_entry(service, name)):
                     in_use = yield from find_names_in_use(self._operations, service, {declaration.entry: name})
