@@ -12,6 +12,8 @@ from pathlib import Path
 import pytest
 from dotenv import dotenv_values
 
+from factorywager.model.settings import BROKER
+
 from .user import User, parse_environment
 
 pytestmark = [pytest.mark.long, pytest.mark.smoke]
@@ -284,3 +286,13 @@ def test_a_callers_invalid_value_is_an_error_of_the_library(library, ada):
     ada.shell(f"""sed -i '/^{TOKEN} =/c {TOKEN} = {{ type = "json" }}' factorywager.toml""")
     code = "dataclasses.make_dataclass('C', [('tier_api_token', dict)], bases=(factorywager.Settings,)).load()"
     assert library.run(ada, code, MINE) == "CorruptError"
+
+
+def test_behind_the_broker_a_placeholder_wins(library, tmp_path):
+    user = User(tmp_path / "ada")
+    (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
+    user.do(f"set {TOKEN}", NEW)
+    code = "result = blocking.HybridConfig().get_api_token()"
+    variables = {TOKEN: "placeholder"}
+    assert library.run(user, code, variables) == capture_run(user, **variables)[TOKEN] == NEW
+    assert library.run(user, code, variables | {BROKER: str(tmp_path / "broker")}) == "placeholder"
