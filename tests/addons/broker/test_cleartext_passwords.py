@@ -108,6 +108,21 @@ def test_postgresql_gets_the_password_only_if_node_postgres_would_send_it(
     assert is_trusted or "add sslmode=verify-full&sslrootcert=FILE to the URL" in output
 
 
+@pytest.mark.parametrize(("mode", "error"), [("require", b"TLS"), ("prefer", b"without completing authentication")])
+def test_postgresql_cannot_skip_tls_or_the_login(mode: str, error: bytes, started: Callable[..., Running]) -> None:
+    def skip_both(connection: socket.socket) -> bytes:
+        for answer in (b"N", b"Z\0\0\0\x05I"):
+            connection.recv(1000)
+            connection.sendall(answer)
+        return b""
+
+    with serve(skip_both) as (port, _):
+        running, _ = route_through_broker(started, f"postgres://app:{PASSWORD}@localhost:{port}/?sslmode={mode}", port)
+        with socket.create_connection(("127.0.0.1", running.port), 60) as client, client.makefile("rb") as answers:
+            client.sendall(b"\0\0\0\x12\0\3\0\0user\0app\0\0p" + (len(MARK) + 4).to_bytes(4) + MARK.encode())
+            assert error in answers.read()
+
+
 @pytest.mark.parametrize(
     ("options", "is_trusted"),
     [

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import http.client
 import socket
 import ssl
 import threading
@@ -296,3 +297,18 @@ def test_connections_end_with_the_broker(running: Running) -> None:
     with running.raw() as client, running.raw(OTHER) as other:
         running.stop()
         assert read_all(client) == read_all(other) == b""
+
+
+def test_a_kept_connection_is_not_used_for_another_server(running: Running, upstream: Upstream) -> None:
+    client = http.client.HTTPConnection("127.0.0.1", running.port, timeout=20)
+    for host in (API, OTHER):
+        assert ask(client, "GET", f"https://{host}/", {"Proxy-Authorization": running.login}).status == 200
+    client.close()
+    assert upstream.connections == 2
+
+
+def test_a_masked_answer_is_uncompressed_and_keeps_its_end(running: Running, upstream: Upstream) -> None:
+    assert running.ask("GET", "/", KEY | {"Accept-Encoding": "br"}).repeated["headers"]["accept-encoding"] == "identity"
+    start = VALUE[:12].encode()
+    upstream.scripts["/"] = lambda connection: connection.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + start)
+    assert running.ask("GET", "/", KEY).body == start

@@ -96,6 +96,7 @@ def test_a_query_can_be_canceled(begun: Callable[..., Running], postgres: Postgr
     assert "canceling statement due to user request" in "\n".join(process.errors)
 
 
+@pytest.mark.smoke
 def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running], postgres: Postgres) -> None:
     value = postgres.url(ADMIN)
     running = begun(value, f"127.0.0.1:{postgres.port}/path")
@@ -107,6 +108,7 @@ def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running]
     assert psql(url(running, value), "select 1").stdout == "1\n"
 
 
+@pytest.mark.smoke
 def test_a_password_that_was_replaced_is_read_again(begun: Callable[..., Running], postgres: Postgres) -> None:
     value = postgres.url(ADMIN)
     running = begun(value.replace(ADMIN.password, "of-yesterday"))
@@ -187,10 +189,12 @@ def test_a_client_of_redis_logs_in_with_a_placeholder(
     ("command", "password"),
     [("AUTH pw", 1), ("auth me pw", 2), ("HELLO 3 AUTH me pw SETNAME x", 4), ("HELLO 3", None), ("GET auth", None)],
 )
+@pytest.mark.smoke
 def test_the_password_in_a_command_of_redis(command: str, password: int | None) -> None:
     assert _find_password(command.encode().split()) == password
 
 
+@pytest.mark.smoke
 def test_a_client_of_redis_is_told_why_it_is_refused(
     redis: tuple[str, str], begun: Callable[..., Running], postgres: Postgres
 ) -> None:
@@ -205,6 +209,7 @@ def test_a_client_of_redis_is_told_why_it_is_refused(
     assert "not a Redis URL with a single server" in redis_cli(url(begun(postgres.url(ADMIN)), redis[0]), "PING")
 
 
+@pytest.mark.smoke
 def test_a_program_gets_no_option_for_tls(running: Running) -> None:
     value = "postgresql+asyncpg://a%40b:p%2Fw@db.example.com/shop?ssl=require&application_name=a+b"
     assert url(running, value) == (
@@ -217,5 +222,6 @@ def test_a_program_gets_no_option_for_tls(running: Running) -> None:
 @pytest.mark.parametrize(
     "value", ["mysql://a:b@db/x", "postgres://db/x", "postgres://a:b@one,two/x", "text", "postgres://a:b@db:port/x"]
 )
+@pytest.mark.smoke
 def test_other_values_are_no_database(value: str) -> None:
     assert parse_database_url(value.encode()) is None

@@ -30,6 +30,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
         ("submodule.a.update", "rebase", True),
         ("submodule.a.update", "!a", False),
         ("core.worktree", "/made-up", False),
+        ("core.worktree", "/made-up/shop/a", False),
         ("core.sshcommand", "a", False),
         ("includeif.gitdir:/.path", "a", False),
     ],

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.broker.logins import HelperLogins
 from factorywager.errors import FactoryWagerError, PlatformError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
@@ -39,6 +40,15 @@ def test_a_login_counts_at_its_server_alone(running: Running, upstream: Upstream
         == f"factorywager: the credentials for {OTHER} cannot be sent to another server: GET {API}/user\n"
     )
     assert running.known.notes == []
+
+
+def test_only_its_own_registry_can_send_a_login_to_a_token_server() -> None:
+    logins = HelperLogins()
+    for name, server in (("docker:a", API), ("docker:b", OTHER), ("git:a", API)):
+        logins.register(json.dumps({"name": name, "server": server, "value": VALUE}).encode())
+    realm = b'Bearer realm="https://%s.test/token"'
+    logins.allow_token_realm(API, 443, [(b"WWW-Authenticate", realm % b"tokens"), (b"X-Echo", realm % b"echo")])
+    assert [[rule.host for rule in login.requests] for login in logins] == [[API, "tokens.test"], [OTHER], [API]]
 
 
 def test_a_new_value_of_a_login_has_the_same_placeholder(running: Running, upstream: Upstream) -> None:

@@ -113,7 +113,9 @@ CASES = [
     (SCRAM, "localhost", "tls=false", "", "not a supported TLS option"),
     (SCRAM, "localhost", "sslmode=require", "PGSSLMODE=verify-full", ""),
     (SCRAM, "127.0.0.1", "", "PGSSLMODE=verify-full PGSSLROOTCERT={ca}", ""),
-    (SCRAM, "localhost", "sslmode=require", "PGSSLROOTCERT={other}", "not trusted"),
+    pytest.param(
+        SCRAM, "localhost", "sslmode=require", "PGSSLROOTCERT={other}", "not trusted", marks=pytest.mark.smoke
+    ),
     (SCRAM, "localhost", "sslmode=require", "HOME={tmp}/other-home", "not trusted"),
     (SCRAM, "localhost", "", "HOME={tmp}/other-home", ""),
     (SCRAM, "localhost", "service=shop", "PGSERVICEFILE={tmp}/services", "not trusted"),

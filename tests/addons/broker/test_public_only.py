@@ -15,7 +15,7 @@ import pytest
 
 from factorywager.addons.broker import addresses
 from factorywager.addons.broker.addresses import is_public
-from factorywager.addons.broker.hosts import is_listed
+from factorywager.addons.broker.hosts import HostPolicy, is_listed
 from factorywager.addons.broker.project_credentials import ProjectCredentials
 from harness.parts import require
 
@@ -97,6 +97,7 @@ def test_local_addresses_are_not_public_in_any_form() -> None:
 
 @linux
 @pytest.mark.long
+@pytest.mark.smoke
 def test_the_address_of_a_network_device_is_not_public() -> None:
     unshare, ip = require("unshare", "ip")
     devices = ["link add name one type veth peer name two", "addr add 203.0.113.1/24 dev one"]
@@ -154,3 +155,10 @@ def test_plain_http_never_gets_a_secret(started: Callable[..., Running], web: We
     running = started(credential(API, f"{API}:80"), places={(API, 80): web.server_port})
     assert get_url(running, f"http://{API}/a", Authorization=MARK).body == b"ok"
     assert web.seen == [("/a", {"Host": API, "Authorization": MARK})]
+
+
+def test_a_rule_does_not_open_its_host_to_plain_http(started: Callable[..., Running], web: Web) -> None:
+    policy = HostPolicy()
+    policy.allows = lambda *_: False
+    running = started(credential(f"{API}:80"), places={(API, 80): web.server_port}, policy=policy)
+    assert (get_url(running, f"http://{API}/a").status, web.seen) == (403, [])

@@ -292,3 +292,17 @@ def test_a_project_cannot_name_a_private_file_as_constraints(home: Path, monkeyp
     monkeypatch.setenv("PIP_CONFIG_FILE", f"{home}/blog/pip.conf")
     monkeypatch.setenv("PIP_CONSTRAINT", f"{home}/blog/pins.txt")
     assert SECRET not in str(copy_settings(Mounts(), ProgramSearch([]), f"{home}/shop"))
+
+
+def test_settings_share_nothing_private_or_behind_a_projects_link(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    keyrings = ".local/share/keyrings"
+    create_files(home, ["private/notes", "private/toolchains/a", "shop/link>~/private", "bin/rustup*"])
+    create_files(home, [f"{keyrings}/a*", f"bin/a>~/{keyrings}/a"])
+    monkeypatch.setenv("PIP_CONFIG_FILE", f"{home}/shop/link/notes")
+    monkeypatch.setenv("PIP_FIND_LINKS", f"{home}/shop/link {home}/{keyrings}/a")
+    monkeypatch.setenv("RUSTUP_HOME", f"{home}/shop/link")
+    monkeypatch.setenv("PATH", f"{home}/bin")
+    mounts = Mounts()
+    mounts.bind(f"{home}/shop")
+    words = ToolView(mounts, f"{home}/shop", ["rustup"]).write_settings(str(home)) + mounts.list_arguments()
+    assert [word for word in words if word.startswith((f"{home}/private", f"{home}/{keyrings}"))] == []

@@ -102,7 +102,9 @@ def outside(shop: Shop, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ou
 
 @pytest.mark.external
 def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside, shop: Shop) -> None:
-    more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~"
+    more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~; printenv ALL_PROXY"
+    more += '; touch "$SSL_CERT_FILE" && echo "CA file"'
+    shop.env["ALL_PROXY"] = "socks5://ada:made-up@proxy.test"
     assert outside.reached("none", more) == {
         '{"login": "ada"}',
         f"factorywager: {OTHER} is not an allowed host",

@@ -120,6 +120,7 @@ def test_git_works_wherever_the_project_is(repository: Repository, tmp_path: Pat
     assert not (tmp_path / "ran").exists()
 
 
+@pytest.mark.smoke
 def test_the_env_files_of_other_projects_stay_hidden(repository: Repository) -> None:
     repository.outside("mkdir app api; git mv factorywager.toml app; echo made-up > api/.env; echo own > app/.env")
     repository.shop.directory /= "app"
@@ -132,6 +133,7 @@ def test_a_git_file_cannot_expose_another_repository(repository: Repository) -> 
     assert repository.inside("cat ../other.git/HEAD || echo hidden").out == b"hidden\n"
 
 
+@pytest.mark.smoke
 def test_the_user_s_settings_apply_without_credentials(repository: Repository) -> None:
     (repository.home / ".gitconfig").write_text(f"""
 [user]
@@ -254,7 +256,7 @@ def test_the_next_run_finishes_the_job_after_a_kill(repository: Repository) -> N
     assert not (repository.top / ".git/config").is_symlink()
 
 
-@pytest.mark.parametrize("place", ["../fix", "/tmp/{name}/fix"])
+@pytest.mark.parametrize("place", ["../fix", pytest.param("/tmp/{name}/fix", marks=pytest.mark.smoke)])
 def test_a_new_worktree_survives_and_can_be_moved_out(repository: Repository, tmp_path: Path, place: str) -> None:
     path = (repository.top / place.format(name=f"{tmp_path.name}-{tmp_path.stat().st_ino}")).resolve()
     done = repository.inside(f"git worktree add -q {path}; cd {path}; echo work > file; git add file")
@@ -318,6 +320,7 @@ def test_the_command_cannot_change_the_record_of_team_files(
     assert (done.out, record.read_text()) == (b"hidden\n", "seen")
 
 
+@pytest.mark.smoke
 def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) -> None:
     repository.outside("sed -i '/GET api.example.test.user/d' factorywager.toml")
     assert repository.shop("allow").status == 0
@@ -327,7 +330,7 @@ def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) ->
         assert ((repository.top / "first").read_text(), process.communicate("\n")[0]) == ("403", "200")
 
 
-@pytest.mark.parametrize("edit", ["true", "echo '# mine' >> factorywager.toml"])
+@pytest.mark.parametrize("edit", ["true", pytest.param("echo '# mine' >> factorywager.toml", marks=pytest.mark.smoke)])
 def test_a_rule_that_the_user_adds_is_no_change_to_review(repository: Repository, edit: str) -> None:
     with repository.running(edit) as process:
         terminal = at_terminal(repository.shop, "rule", "add", "--host", "other.example.test")

@@ -123,6 +123,7 @@ def test_the_command_cannot_type_into_the_terminal(shop: Shop) -> None:
     assert terminal.screen.endswith("errno 1\nerrno 1\n")
 
 
+@pytest.mark.smoke
 def test_the_command_is_as_confined_as_bubblewraps_own_process(shop: Shop) -> None:
     require("bwrap")
     script = "for p in 2 $$; do grep -E '^(Cap|NoNewPrivs|[UG]id)' /proc/$p/status; readlink /proc/$p/ns/*; echo; done"

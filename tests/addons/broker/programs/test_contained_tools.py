@@ -73,6 +73,7 @@ def test_the_system_s_tools_find_their_files_in_etc(machine: Workstation, comman
     assert machine.check(*CONTAINED, *command.split()) == machine.check(*command.split())
 
 
+@pytest.mark.smoke
 def test_fw_passes_placeholders_on_and_cannot_reach_the_store(machine: Workstation) -> None:
     request = f'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'
     machine.write_file(
@@ -86,6 +87,7 @@ def test_fw_passes_placeholders_on_and_cannot_reach_the_store(machine: Workstati
         assert "the store is not available in the sandbox" in done.out.decode() + done.err
 
 
+@pytest.mark.smoke
 def test_a_credential_helper_needs_a_rule(machine: Workstation) -> None:
     def answer(connection: socket.socket) -> None:
         if b64encode(f"ada:{SECRET}".encode()) in server.own.request:

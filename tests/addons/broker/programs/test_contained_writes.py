@@ -23,6 +23,7 @@ def _share(repository: Repository, path: str) -> None:
     assert repository.shop("allow").status == 0
 
 
+@pytest.mark.smoke
 def test_writes_outside_the_project_are_kept_or_rejected(repository: Repository, tmp_path: Path) -> None:
     done = repository.inside("""
 mkdir -p ~/.cache/tool; echo cache > ~/.cache/tool/a; echo notes > ~/'my notes'; echo plan > ../plan; touch /tmp/scratch

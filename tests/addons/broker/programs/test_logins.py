@@ -97,7 +97,7 @@ if shutil.which("terraform"):  # no registry that CI reaches has it
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", _TOOLS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name == "git")) for name in _TOOLS])
 def test_a_tool_uses_a_login_that_it_does_not_have(name: str, shop: Shop) -> None:
     tool = _TOOLS[name]
     require(*filter(None, [tool.program]))
@@ -131,6 +131,7 @@ def test_npm_itself_gets_placeholders_from_run(shop: Shop) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_what_a_tool_reports_or_removes_changes_no_login(shop: Shop) -> None:
     store(shop, f"git:https://{OTHER}")
     script = f"""
@@ -138,7 +139,7 @@ said() {{ printf 'protocol=https\\nhost={OTHER}\\nusername=ada\\npassword=%s\\n'
 mark=$(printf 'protocol=https\\nhost={OTHER}\\n' | {_HELPER} git get | sed -n 's/^password=//p')
 again=$(printf 'protocol=https\\nhost={OTHER}\\n' | {_HELPER} git get | sed -n 's/^password=//p')
 [ "$mark" = "$again" ] && echo same
-said "$mark" | {_HELPER} git store; said "$mark" | {_HELPER} git erase
+said "$mark" | {_HELPER} git erase; said "$mark" | {_HELPER} git store
 printf '{{"ServerURL":"{OTHER}","Username":"bob","Secret":"%s"}}' "$mark" | {_HELPER} docker store
 echo "$mark" | factorywager-keyring set {OTHER} ada
 """
@@ -154,6 +155,7 @@ echo "$mark" | factorywager-keyring set {OTHER} ada
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_tool_that_cannot_use_a_placeholder_is_refused(shop: Shop) -> None:
     require("docker")
     for name in ("kubectl:work", f"docker:bob@{OTHER}", "git:http://127.0.0.1", f"git:https://{OTHER}"):

@@ -76,6 +76,7 @@ def test_an_agent_that_starts_it_elsewhere_names_the_project(shop: Shop, tmp_pat
     anyio.run(use)
 
 
+@pytest.mark.smoke
 def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
     (shop.directory / ".env").write_text(f"GITHUB_TOKEN={TOKEN}\nDATABASE_URL={DATABASE}\n")
     ways = [
@@ -113,7 +114,7 @@ def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
     assert said[-2:] == ["invalid URL: it must start with https://", "GITHUB_TOKEN is stored"]
 
 
-@pytest.mark.parametrize("mode", MODES)
+@pytest.mark.parametrize("mode", [pytest.param(mode, marks=[pytest.mark.smoke] * (mode == MODES[0])) for mode in MODES])
 def test_a_person_is_asked_for_a_missing_secret(shop: Shop, mode: str) -> None:
     from mcp.types import ElicitResult
 
@@ -161,6 +162,7 @@ def test_an_agent_without_forms_gets_the_question_as_the_answer(
     assert anyio.run(ask) == f"STRIPE_KEY is not stored yet. Ask the user to run {_SET}."
 
 
+@pytest.mark.smoke
 def test_a_secret_in_a_locked_store_is_not_called_missing(shop: Shop) -> None:
     phrase = shop.directory / "phrase"
     phrase.touch(0o600)
@@ -238,6 +240,7 @@ def test_a_request_without_a_response_times_out(shop: Shop) -> None:
         assert anyio.run(use).startswith("timed out after 3 s without a response")
 
 
+@pytest.mark.smoke
 def test_behind_a_broker_a_placeholder_is_not_a_stored_secret(shop: Shop) -> None:
     (shop.directory / "leaked").write_text(DATABASE)
     words = ["run", "--broker", "--", "factorywager", "mcp"]
@@ -254,6 +257,7 @@ def test_behind_a_broker_a_placeholder_is_not_a_stored_secret(shop: Shop) -> Non
     anyio.run(use)
 
 
+@pytest.mark.smoke
 def test_options_that_contradict_the_broker_are_rejected(shop: Shop) -> None:
     async def use() -> str:
         async with _agent(shop, words=["run", "--broker", "--", "factorywager", "mcp", "--profile", "x"]) as call:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+import zlib
 from pathlib import Path
 
 import pytest
@@ -64,7 +65,7 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("exceptions", ["localhost,.example.test", "*"])
+@pytest.mark.parametrize("exceptions", [pytest.param("localhost,.example.test", marks=pytest.mark.smoke), "*"])
 def test_no_proxy_spares_no_server_with_a_rule(shop: Shop, exceptions: str) -> None:
     done = shop.behind("sh", "-c", f"{_GET}get user; echo $NO_PROXY", env={"NO_PROXY": exceptions})
     answer, left = done.out.decode().split()[-2:]
@@ -73,6 +74,7 @@ def test_no_proxy_spares_no_server_with_a_rule(shop: Shop, exceptions: str) -> N
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_placeholders_are_new_and_values_without_a_rule_left_out(shop: Shop) -> None:
     first, second = (shop.behind(*_SHOW).out.decode().strip().split(",") for _ in range(2))
     token, key, database, level = first
@@ -85,6 +87,7 @@ def test_placeholders_are_new_and_values_without_a_rule_left_out(shop: Shop) -> 
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_new_rule_and_a_new_value_count_at_once(shop: Shop) -> None:
     require("curl")
     steps = """\
@@ -132,6 +135,7 @@ def test_the_audit_log_has_every_use_and_no_value(shop: Shop) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_commands_that_give_or_decide_are_refused_behind_the_broker(shop: Shop) -> None:
     script = f"""
 for line in "get github-token" "export --secrets" "inject x" "allow" "agent rule add GITHUB_TOKEN api.example.test"; do
@@ -185,6 +189,7 @@ exec tail -f /dev/null
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
     require("curl")
     file = shop.directory / "factorywager.toml"
@@ -248,6 +253,7 @@ def test_a_company_s_proxy_stays_the_way_out(shop: Shop, variable: str) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
     bundle = str(shop.services.authority.file)
     env = {"MADE_UP_API_KEY": "made_up_9Tr4Ew2Qa8", "CURL_CA_BUNDLE": "/nowhere.pem", "OF_A_TOOL": bundle}
@@ -287,3 +293,19 @@ def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> 
     done = shop.behind("true")
     assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
     assert done.status != 0
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_real_value_needs_give_in_an_allowed_project(shop: Shop) -> None:
+    manifest = shop.directory / "factorywager.toml"
+    text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
+    manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')
+    assert "not in effect" in shop.behind("true").err
+    assert shop("allow").status == 0
+    assert "cannot pass the real value" in shop.behind("true", options=["--give", "GITHUB_TOKEN"]).err
+    (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\n")
+    shown = shop.behind("env", options=["--env-file", ".env"]).out.decode()
+    assert (DATABASE in shown, TOKEN in shown) == (True, False)
+    packed = dict(line.partition("=")[::2] for line in shown.splitlines())["FACTORYWAGER_BROKER_ENV"]
+    assert DATABASE not in zlib.decompress(bytes.fromhex(packed)).decode()
