@@ -77,6 +77,7 @@ def test_what_the_hook_loaded_for_another_project_is_unloaded(machine: Workstati
     assert f"OTHER={_OTHER}\n" in machine.check("bash", "-c", script, "bash", "--give", "OTHER")
 
 
+@pytest.mark.smoke
 def test_copies_in_other_variables_become_placeholders(machine: Workstation) -> None:
     copies = {"GH_TOKEN": TOKEN, "HEADER": f"Authorization: Bearer {TOKEN}"}
     output = machine.check(*_BROKER, "sh", "-c", f'env; curl -sS -H "$HEADER" https://{API}/user', env=copies)
@@ -124,6 +125,7 @@ def test_a_served_env_file_has_no_values_for_it(machine: Workstation, options: t
             machine.close()
 
 
+@pytest.mark.smoke
 def test_a_served_link_gets_a_warning(machine: Workstation) -> None:
     with subprocess.Popen(machine.wrap_command(["fw", "env-file", "--link", ".env"]), env=machine.env):
         try:

@@ -75,7 +75,7 @@ def test_codex_leaves_no_server_with_its_environment(machine: Workstation, optio
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("inside", [False, True])
+@pytest.mark.parametrize("inside", [False, pytest.param(True, marks=pytest.mark.smoke)])
 @pytest.mark.parametrize("temporary", ["/tmp", None])
 def test_tmux_starts_a_server_of_its_own(machine: Workstation, inside: bool, temporary: str | None) -> None:
     require("tmux")

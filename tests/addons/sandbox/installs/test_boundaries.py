@@ -62,6 +62,7 @@ def test_secret_files_are_hidden_and_survive(machine: Isolated) -> None:
     assert _read_tree(project) == before
 
 
+@pytest.mark.smoke
 def test_git_and_the_manifests_are_read_only(machine: Isolated) -> None:
     require("git")
     machine.check("git", "init", "-q")
@@ -76,6 +77,7 @@ def test_git_and_the_manifests_are_read_only(machine: Isolated) -> None:
     assert run_script(machine, "echo $HUSKY") == "0\n"
 
 
+@pytest.mark.smoke
 def test_only_listed_variables_are_inherited(machine: Isolated) -> None:
     secret = dict.fromkeys(
         ("ANYTHING", "NPM_TOKEN", "UV_PUBLISH_TOKEN", "CARGO_REGISTRY_TOKEN", "SSH_AUTH_SOCK"), TOKEN
@@ -83,13 +85,13 @@ def test_only_listed_variables_are_inherited(machine: Isolated) -> None:
     secret |= {"npm_config_otp": TOKEN, "npm_config_//registry.test/:_authToken": TOKEN, "NODE_OPTIONS": TOKEN}
     secret |= dict.fromkeys(("HTTPS_PROXY", "PIP_PROXY", "UV_INDEX_URL"), f"http://ada:{TOKEN}@proxy.test:3128")
     env = {**secret, "CFLAGS": "-O1", "MINE": "given"}
-    seen = machine.check("fw", "run", "--sandbox", "--give", "MINE", "--", "env", env=env)
+    seen = machine.check("fw", "run", "--sandbox", "--give", "MINE", "--", "env", f"A=http://a:{TOKEN}@a.test", env=env)
     assert TOKEN not in seen
     assert {"CFLAGS=-O1", "MINE=given"} <= {*seen.splitlines()}
     assert not (machine.home / ".local/share/factorywager").exists()
 
 
-@pytest.mark.parametrize("tls", [True, False])
+@pytest.mark.parametrize("tls", [True, pytest.param(False, marks=pytest.mark.smoke)])
 def test_credentials_allow_only_downloads(machine: Isolated, tls: bool) -> None:
     require("curl")
     registry = Registry(machine, machine.directory, tls=tls)
@@ -120,14 +122,17 @@ def test_npm_cannot_publish(machine: Isolated) -> None:
     assert "PUT" not in {method for method, _, _ in registry.seen}
 
 
+@pytest.mark.smoke
 def test_a_token_for_https_is_never_sent_without_tls(machine: Isolated) -> None:
     registry = Registry(machine, machine.directory, tls=False)
     other = "@other:registry=http://other.test/\n//other.test/:_auth=YWRhOm90aGVyLXBhc3N3b3Jk\n"  # this one has no TLS
     write_files(machine.home, {".npmrc": f"//{registry.host}/:_authToken={TOKEN}\n{other}"})
     run_script(machine, f'{_STATUS} -H "Authorization: Bearer {_USER_TOKEN}" {registry.url}/reporter')
+    assert run_script(machine, f"{_STATUS} -x ${{HTTPS_PROXY##*@}} {registry.url}/reporter") == "407 "
     assert [token.startswith("fw_registry_") for _, _, token in registry.seen] == [True]
 
 
+@pytest.mark.smoke
 def test_a_project_cannot_reach_a_local_service(machine: Isolated) -> None:
     local = Registry(machine, machine.directory, "local.test", is_private=False)
     files = {
@@ -169,6 +174,7 @@ def test_a_project_cannot_read_a_variable_through_its_npmrc(machine: Isolated) -
     assert secret not in seen
 
 
+@pytest.mark.smoke
 def test_links_in_a_project_do_not_widen_the_sandbox(machine: Isolated) -> None:
     outside = machine.home / "other"
     write_files(outside, {"notes": "madeUp", "pyvenv.cfg": "", "bin/pip": "#!/bin/sh\n", "hooks/x": ""})

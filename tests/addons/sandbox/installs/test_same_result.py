@@ -48,7 +48,6 @@ def run_sandboxed(machine: Isolated, *command: str) -> tuple[int, str]:
 
 
 @pytest.mark.long
-@pytest.mark.smoke
 def test_uv_builds_the_same_version_and_files(machine: Isolated) -> None:
     if not (PEERS / "setuptools_scm").exists():
         pytest.skip("needs setuptools-scm: run `.ci/prepare`")
@@ -66,7 +65,7 @@ def test_uv_builds_the_same_version_and_files(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("checkout", ["plain", "crlf", "worktree", "submodule"])
+@pytest.mark.parametrize("checkout", [pytest.param("plain", marks=pytest.mark.smoke), "crlf", "worktree", "submodule"])
 def test_only_files_that_equal_their_committed_version_are_shown(machine: Isolated, checkout: str) -> None:
     shown = {"a b/.env.test": "A=1\n", ".envrc": "use nix\n", ".mcp.json": "{ }\n", ".npmrc": "//a.test/:_auth=YTpi\n"}
     commit_files(machine, {**shown, ".env": "TOKEN=\n"})

@@ -116,6 +116,7 @@ def test_pip_reads_the_files_that_the_user_names(machine: Isolated) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_git_works_in_a_worktree_without_credentials(machine: Isolated) -> None:
     require("git")
     machine.check("git", "init", "-q")

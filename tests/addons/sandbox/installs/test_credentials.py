@@ -1,0 +1,161 @@
+"""What an install may read, and where its credentials may go. Every secret here starts with "madeUp"."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from base64 import b64decode, b64encode
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.addons.broker.exchange import ClientRequest
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.sandbox.installs.downloads import DownloadPolicy, _DownloadInjector
+from factorywager.addons.sandbox.installs.installation import find_install_target
+from factorywager.addons.sandbox.installs.npm_settings import conceal_project_npmrc
+from factorywager.addons.sandbox.installs.registries import Registries, StoredLogins
+from factorywager.addons.sandbox.installs.sandbox import InstallSandbox
+from factorywager.errors import ArgumentValueError
+
+from .projects import write_files
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")
+
+LONG = "madeUpTokenAsTheUserName"
+A, B = "https://ada:madeUpA@a.test/", "https://ada:madeUpB@b.test/"
+NPM = "registry=https://a.test/\n"
+UV = '[[index]]\nname = "a"\nurl = "https://a.test"\n[[index]]\nname = "b"\nurl = "https://b.test"\n'
+CARGO = '[registries]\na.index = "sparse+https://a.test/"\nb.index = "sparse+https://b.test/"\n'
+STORE = StoredLogins(lambda _: "madeUpStored", lambda *_: ("ada", "madeUpStored"), lambda *_: "madeUpStored")
+# The user's files and $variables. Only madeUpA may be sent, and only to a.test.
+SETTINGS = {
+    "npm": {".npmrc": f"{NPM}_authToken=madeUpA\notp=madeUp\nproxy={B}\nother={B}\ncert=madeUp\n; madeUp"},
+    "npm variable": {"$npm_config_registry": A, "$npm_config_otp": "madeUp", "$OTHER": "madeUp"},
+    "pnpm": {".config/pnpm/config.yaml": f"registry: {A}\nother: {B}\ntoken: madeUp\nregistries:\n  _auth: madeUp\n"},
+    "yarn": {".yarnrc.yml": f"npmRegistryServer: {A}\nother: {B}\notherToken: madeUp\n"},
+    "bun": {".bunfig.toml": f'[install]\nregistry = "{A}"\nother = "{B}"\ntoken = "madeUp"\n'},
+    "pip": {".pip/pip.conf": f"[global]\nindex-url = {A}\nother = {B}\npassword = madeUp\nclient-cert = madeUp\n"},
+    "uv variables": {"$UV_INDEX_URL": A, "$UV_PUBLISH_URL": B, "$UV_INDEX_C_USERNAME": "madeUp"},
+    "no keyring": {"$PIP_INDEX_URL": f"{A} https://ada@b.test/", "$UV_INDEX": "https://ada@b.test/"},
+    "project's URL": {"shop/uv.toml": f'index-url = "{A}"'},
+    "requirements": {"$PIP_CONSTRAINT": "~/pins.txt", "pins.txt": f"-i {A}"},
+    "cargo": {".cargo/config.toml": f'registries.a.index = "{A}"\nother = "{B}"\nenv.TOKEN.value = "madeUp"\n'},
+    "cargo variables": {"$CARGO_REGISTRIES_A_INDEX": A, "$CARGO_OTHER": B, "$CARGO_REGISTRY_TOKEN": "madeUp"},
+    "other variables": {"$UV_INDEX": A, "$CFLAGS": B, "$LC_TOKEN": "madeUp", "$NODE_OPTIONS": "--title=madeUp"},
+    "netrc": {
+        "$UV_INDEX": "https://a.test https://c.test",
+        ".netrc": "machine a.test login ada password madeUpA\nmachine b.test login ada password madeUpB\n",
+    },
+    "git": {"$CARGO_REGISTRIES_A_INDEX": "https://a.test", ".git-credentials": f"{B}\n{A}\n"},
+    "project's npmrc": {
+        ".npmrc": f"{NPM}@c:registry=https://c.test/\n//a.test/:_authToken=madeUpA\n",
+        "shop/.npmrc": "//c.test/:_authToken=${A}\n//b.test/:_authToken=${B}\n//a.test/:_authToken=${AWS_KEY}\n"
+        f"//registry.npmjs.org/:_authToken=${{B}}\nkey=madeUp\nproxy={B}\nregistry={A}\n",
+        "$A": "madeUpA",
+        "$B": "madeUpB",
+        "$AWS_KEY": "madeUp",
+    },
+    "project's uv index": {
+        "shop/uv.toml": UV.replace("a.test", "c.test"),
+        "$UV_INDEX": "a=https://a.test https://c.test",
+        "$UV_INDEX_A_PASSWORD": "madeUpA",
+        "$UV_INDEX_B_PASSWORD": "madeUpB",
+    },
+    "project's cargo registry": {
+        "shop/.cargo/config.toml": CARGO.replace("a.test", "c.test"),
+        ".cargo/config.toml": CARGO.replace("b.", "c."),
+        ".cargo/credentials.toml": '[registries]\na.token = "madeUpA"\nb.token = "madeUpB"\n',
+    },
+}
+
+
+def prepare(home: Path, settings: dict[str, str]) -> tuple[InstallSandbox, str]:
+    """Return the sandbox, and the text of its variables and replaced files."""
+    environment = {name[1:]: text for name, text in settings.items() if name[0] == "$"}
+    write_files(home, {name: text for name, text in settings.items() if name[0] != "$"})
+    target = find_install_target(["true"], environment, f"{home}/shop", str(home))
+    sandbox = InstallSandbox("bwrap", None)
+    variables = sandbox.prepare(target, Registries(environment, str(home), STORE), ())
+    return sandbox, str([variables, sandbox._tools.texts])
+
+
+@pytest.mark.parametrize("name", SETTINGS)
+def test_a_credential_is_hidden_and_stays_with_its_registry(home: Path, name: str) -> None:
+    sandbox, visible = prepare(home, SETTINGS[name])
+    assert "madeUp" not in visible
+    logins = {value: servers for _, value, servers in sandbox.describe()["logins"] if "madeUp" in value}
+    assert logins == {"madeUpA": [("a.test", 443)]}
+    assert ("a.test", 443) not in sandbox.describe()["plain"]
+
+
+def test_a_token_in_place_of_the_user_is_hidden(home: Path) -> None:
+    settings = {"$UV_INDEX": f"https://{LONG}@a.test", ".netrc": f"machine a.test login {LONG} password x"}
+    assert "madeUp" not in prepare(home, settings)[1]
+    registries = Registries({"NPM_TOKEN": b64encode(b"madeUp:madeUp").decode()}, str(home), STORE)
+    for value in ("${NPM_TOKEN}", b64encode(f"{LONG}:x".encode()).decode()):
+        line = conceal_project_npmrc(registries, f"_auth={value}", str(home))
+        assert b64decode(line.removeprefix("_auth=")).count(b"fw_registry_") == 2
+    registries.warn_untrusted("TOKEN", f"https://{LONG}@a.test", ".npmrc")
+    assert "madeUp" not in registries.warnings[0]
+
+
+def test_the_users_files_are_hidden_in_the_project_too(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FACTORYWAGER_HOME", f"{home}/shop/vault")
+    settings = {"$NETRC": f"{home}/shop/logins", "shop/logins": "machine a.test password madeUp"}
+    settings |= {"$VIRTUAL_ENV": f"{home}/venv", "venv/pyvenv.cfg": "", "venv/.env": "A=madeUp"}
+    sandbox, _ = prepare(home, settings | {"shop/pyproject.toml": "[tool.factorywager]"})
+    assert sandbox._tools.texts[f"{home}/shop/logins"] == sandbox._tools.texts[f"{home}/venv/.env"] == ""
+    assert f"--tmpfs {home}/shop/vault" in " ".join(sandbox._mounts.list_arguments())
+    assert not sandbox._mounts.is_writable(f"{home}/shop/pyproject.toml")
+
+
+def test_links_lead_to_no_file_outside_the_project(home: Path) -> None:
+    write_files(home, {"private/pins.txt": "madeUp", "shop/node_modules/a/other.js": "", "cached.js": ""})
+    (home / "shop/pins.txt").symlink_to("../private/pins.txt")
+    (home / "shop/node_modules/a/index.js").hardlink_to(home / "cached.js")
+    (home / "shop/.npmrc").symlink_to("../private/npmrc")
+    assert "madeUp" not in prepare(home, {"$PIP_CONSTRAINT": "~/shop/pins.txt", "private/npmrc": "key=a\nmadeUp"})[1]
+    assert (home / "cached.js").stat().st_nlink == 1
+
+
+def test_the_project_is_never_a_private_directory(home: Path) -> None:
+    write_files(home, {"package.json": "{}"})
+    assert find_install_target(["npm", "ci"], {}, f"{home}/shop", str(home)).root == f"{home}/shop"
+    for directory in (home, "/etc", home / ".ssh", home / ".local/share/keyrings"):
+        with pytest.raises(ArgumentValueError, match="cannot use --sandbox in"):
+            find_install_target(["npm", "ci"], {}, str(directory), str(home))
+
+
+def test_a_credential_only_authorizes_downloads() -> None:
+    logins = [("fw_registry_0", "madeUp", [("a.test", 443)])]
+    policy = DownloadPolicy({"hosts": ["b.test"], "servers": [("a.test", 443)], "plain": [], "logins": logins}, None)
+    assert [policy.must_be_public(f"{name}.test", 443) for name in "abc"] == [False, False, True]
+
+    def admit(line: str, header: bytes = b"accept", login: bytes = b"Bearer fw_registry_0") -> list[bytes]:
+        request = ClientRequest(*line.split(), [(b"authorization", login), (header, login)], "a.test", 443)
+        headers = asyncio.run(_DownloadInjector(policy).admit(request)).headers
+        return [name for name, value in headers if b"madeUp" in value or name.startswith(b"proxy")]
+
+    assert admit("GET /a") == admit("POST /a/git-upload-pack", b"proxy-authorization") == [b"authorization"]
+    assert admit("POST /-/npm/v1/security/audits") == []
+    for line in ("PUT /a/git-upload-pack", "POST /a", "GET /a?_method=PUT", "GET /a?service=git-receive-pack"):
+        with pytest.raises(Rejection, match="only downloads"):
+            admit(line)
+    with pytest.raises(Rejection, match="only downloads"):
+        admit("GET /a", b"X-HTTP-Method", b"Basic " + b64encode(b"ada:fw_registry_0"))
+
+
+def test_a_directory_that_cannot_be_searched_stops_the_install(home: Path) -> None:
+    with patch("os.scandir", side_effect=PermissionError), pytest.raises(ArgumentValueError, match="cannot search"):
+        prepare(home, {})
+
+
+def test_only_a_separate_virtual_environment_is_shared(home: Path) -> None:
+    write_files(home, dict.fromkeys(["pyvenv.cfg", ".local/pyvenv.cfg", "a/pyvenv.cfg", "a/shop/b", "private/b"], ""))
+    write_files(home, {"other/pyvenv.cfg": ""})
+    (home / "a/shop/link").symlink_to(home / "other")
+    for name in ("", ".local", "a", "private", "a/shop/link"):
+        environment = {"VIRTUAL_ENV": f"{home}/{name}"}
+        assert find_install_target(["uv", "sync"], environment, f"{home}/a/shop", str(home)).environments == []
