@@ -136,6 +136,7 @@ def test_another_arrangement_is_left_alone(tool: str, text: str, error: type[Exc
 
 
 @pytest.mark.long  # starts the server
+@pytest.mark.smoke
 def test_each_project_is_set_up_and_restored_by_itself(
     helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -94,6 +94,7 @@ def test_git_fills_the_store_and_is_answered_from_it(git: Git, server: GitServer
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_refused_password_is_erased_and_a_newer_one_is_not(git: Git, server: GitServer) -> None:
     name = f"git:http://alice@{server.host}"
     git.helpers.set(name, "refused")
@@ -146,6 +147,7 @@ def test_a_value_that_git_cannot_take_is_refused_by_its_name(
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_the_path_counts_first_then_the_host_and_a_token_serves_any_user(git: Git) -> None:
     def fill(asked: str) -> dict[str, str]:
         done = git("credential", "fill", stdin=asked)
@@ -163,6 +165,7 @@ def test_the_path_counts_first_then_the_host_and_a_token_serves_any_user(git: Gi
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_an_expiry_and_a_refresh_token_come_back(git: Git) -> None:
     helper = [str(git.helpers.path / "git-credential-factorywager")]
 
@@ -249,7 +252,7 @@ TOKEN = f"ghp_{'16C7e42F292c6912E771' * 2}"[:40]  # made up
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("filler", ["", "x-oauth-basic", TOKEN])
+@pytest.mark.parametrize("filler", ["", pytest.param("x-oauth-basic", marks=pytest.mark.smoke), TOKEN])
 def test_a_token_in_the_place_of_the_user_is_no_part_of_a_name(git: Git, filler: str) -> None:
     """``git clone https://TOKEN@github.com/…`` is what many pages say."""
     assert git.helpers.command("audit", "on").status == 0

@@ -31,6 +31,7 @@ def registry() -> Iterator[GuardedServer]:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_docker_logs_in_and_out(place: Place, registry: GuardedServer) -> None:
     require("docker")
     place.helpers.install("docker-credential-factorywager", "docker")
@@ -63,6 +64,7 @@ def test_docker_logs_in_and_out(place: Place, registry: GuardedServer) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_cargo_logs_in_and_out(place: Place, tmp_path: Path) -> None:
     require("cargo")
     server = PROGRAMS["cargo"].serve(tmp_path)

@@ -219,6 +219,7 @@ def test_kubectl_s_file_may_have_comments_and_spaces(name: str, lines: str, toke
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_tool_gets_the_value_where_migrate_has_left_a_reference(place: Place) -> None:
     files = {
         "git-credentials": _kept_by_git(place, "https://alice:made-up-1@example.com\n"),

@@ -150,14 +150,15 @@ def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -
         Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS
     )
     (journal,) = run(records.journals())
+    assert not journal.is_unfinished
     assert run(read_run(records, journal)).entries == [(SERVICE, "docker:ada@a.example")]
     kept = "".join(
         each.reveal() for each in run(records.read_saved_many(journal, ["run", "0/before", "0/after"])).values()
     )
-    records.close()
     assert not [each for each in ("made-up", _AUTH, other, "auths") if each in kept]
     done_by(place, "docker", "--undo")
-    assert file.read_text() == before
+    assert (file.read_text(), run(records.journals())) == (before, [])
+    records.close()
 
 
 def test_a_file_that_a_variable_named_is_listed_and_undone_without_it(place: Place) -> None:
@@ -236,3 +237,20 @@ def test_undo_follows_a_new_link_and_warns_that_git_tracks_it(place: Place, tool
     subprocess.run("git init -q && git add -A", shell=True, cwd=dotfiles, check=True)
     assert re.search(rf"git tracks \S*dotfiles/{file.name}", done_by(place, tool, "--undo"))
     assert (file.is_symlink(), file.read_text()) == (True, _FILES[tool][1])
+
+
+def test_undo_takes_one_whole_tool_and_only_its_own_files(place: Place) -> None:
+    docker, _ = _write(place, "docker", json.dumps({"auths": {"a.example": {"auth": _AUTH}}})), _write(place, "uv")
+    before, keyring = docker.read_text(), place.helpers.install("keyring", "keyring")
+    done_by(place, "docker")
+    done_by(place, "uv")
+    assert integrate(place, "docker", "a.example", "--undo").status == 2
+    done_by(place, "uv", "--undo")
+    done_by(place, "docker", "--undo")
+    assert (docker.read_text(), keyring.exists()) == (before, True)
+
+
+def test_nothing_moves_to_a_store_that_ends_with_the_process(place: Place) -> None:
+    file = _write(place, "cargo")
+    assert "lost when this process exits" in integrate(place, "cargo", "--store", "memory").err
+    assert "made-up-1" in file.read_text()

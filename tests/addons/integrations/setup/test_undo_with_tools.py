@@ -65,6 +65,7 @@ def test_aws_keeps_its_regions_and_its_newest_keys(machine: Isolated) -> None:
         assert (listed.count(mark), listed.count("shared-credentials-file"), region in listed) == (2, 2, True)
 
 
+@pytest.mark.smoke
 def test_git_keeps_its_settings_and_the_logins_that_it_learned(machine: Isolated) -> None:
     require("git")
 
@@ -157,7 +158,7 @@ def test_kubectl_keeps_its_contexts_and_its_newest_credentials(machine: Isolated
     }
 
 
-@pytest.mark.parametrize("at_terminal", [True, False])
+@pytest.mark.parametrize("at_terminal", [True, pytest.param(False, marks=pytest.mark.smoke)])
 def test_a_protected_credential_returns_only_with_the_passphrase(machine: Isolated, at_terminal: bool) -> None:
     file, phrase = machine.home / ".npmrc", machine.home / "phrase"
     file.write_text(before := "fund=false\n//a.test/:_authToken=made-up-token\n")

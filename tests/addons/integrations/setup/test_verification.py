@@ -127,7 +127,9 @@ def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
+@pytest.mark.parametrize(
+    "tool", [pytest.param(tool, marks=[pytest.mark.smoke] * (tool in ("docker", "uv"))) for tool in INTEGRATION_TOOLS]
+)
 def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: Place) -> None:
     """Our programs are broken here: they end with an error of their own."""
     words = _with_login(place, tool)
@@ -281,6 +283,7 @@ def typed(place: Place) -> Callable[..., IntegrationOutcome]:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callable[..., IntegrationOutcome]) -> None:
     before = _everything(place)
     with pytest.raises(LockedError, match=r"cannot verify that docker can read docker:bob@ghcr.io"):
@@ -289,6 +292,7 @@ def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callab
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_a_person_may_move_a_login_that_the_tool_cannot_show(typed: Callable[..., IntegrationOutcome]) -> None:
     (asked,) = typed(accept=True).asked
     assert (asked.login, asked.answered) == ("docker:bob@ghcr.io", False)
