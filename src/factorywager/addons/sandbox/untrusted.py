@@ -14,6 +14,7 @@ from typing import Final
 
 ASIDE_SUFFIX: Final = ".sandbox"  # the suffix of a file that was renamed to get it out of the way
 MAX_FILE_BYTES: Final = 64 << 20  # bytes of a file that is read
+O_PATH: Final[int] = getattr(os, "O_PATH", 0o10000000)  # asm-generic/fcntl.h; conda-forge's Python 3.11.0 lacks it
 
 
 @contextmanager
@@ -24,7 +25,7 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
     *parents, name = path.split("/")
     directory = _open_real_directory("/".join(parents))
     if directory is None:
-        directory = os.open("/", os.O_PATH)
+        directory = os.open("/", O_PATH)
     else:
         parents = []
     try:
@@ -32,7 +33,7 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
             if create:
                 with suppress(FileExistsError):
                     os.mkdir(each, dir_fd=directory)
-            above, directory = directory, os.open(each, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+            above, directory = directory, os.open(each, O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
             os.close(above)
         yield directory, name
     finally:
@@ -44,7 +45,7 @@ def _open_real_directory(path: str) -> int | None:
     if sys.platform != "linux":
         raise NotImplementedError
     try:
-        directory = os.open(path, os.O_PATH | os.O_DIRECTORY)  # O_PATH has no effect on what a link leads to
+        directory = os.open(path, O_PATH | os.O_DIRECTORY)  # O_PATH has no effect on what a link leads to
     except OSError:
         return None
     with suppress(OSError):
