@@ -194,7 +194,7 @@ def _repair_generation(
         saved: RepairResult = yield Work(work, terms.deadline)
     except (StoreError, ReopenNeeded):
         if failed:  # see `rekey`
-            yield from access.keys.remove_uncommitted_key(header, terms)
+            yield from access.keys.remove(header, terms)  # an external key file is still in use
         raise
     if old_header.mode is Mode.PASSPHRASE:
         # In the other modes the key stays, for the files that were moved.
