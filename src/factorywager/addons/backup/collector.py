@@ -141,7 +141,7 @@ class BackupCollector:
                 previous = read_previous_versions(self._operations, store, service, names)
                 for name in names:
                     info = infos[Ref(service, name)]
-                    value = found.get(name)
+                    value = None if name in found.unreadable else found.get(name)
                     if value is None and name not in found.unreadable:
                         continue  # it has just been deleted
                     older = [each for each in previous.get(name, ()) if each.value != value]

@@ -1,0 +1,190 @@
+"""A backup or restore that is incomplete says so, and neither one exposes a protected value."""
+
+import os
+from contextlib import closing
+from datetime import UTC, datetime
+from pathlib import Path
+from unittest.mock import Mock, patch
+
+import pytest
+
+from factorywager import errors
+from factorywager.addons.backup import file, lines, merging, protected, retention
+from factorywager.addons.backup.collector import BackupCollector
+from factorywager.addons.backup.records import RecordStore
+from factorywager.flow.blocking import run
+from factorywager.formats.age.keys import PrivateKey
+from factorywager.middleware.protection.keys import KeyRecord
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.ref import MIGRATIONS_SERVICE
+from factorywager.project.folder_services import find_folder_service
+from factorywager.records.journal import JOURNAL_SERVICE
+from factorywager.stores.abilities import Former
+from factorywager.stores.full_entry import FullEntry
+from factorywager.stores.memory import MemoryStore
+from harness import protection
+from harness.backups import KEY, PUBLIC
+from harness.in_process import run_in_process
+
+from .workshop import SERVICE, Computer
+
+REF = Ref(SERVICE, "token")
+HEADER = lines.BackupHeader("vault", datetime(2020, 1, 1, tzinfo=UTC), "example")
+
+
+@pytest.fixture
+def computer(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    computer = Computer(tmp_path / "home")
+    computer.put("token", "example")
+    Path("key").write_text(f"{KEY}\n")
+    yield computer
+    computer.operations.close()
+
+
+def fw_store(line):
+    return run_in_process(["store", *line.split(), "--store", "vault"])
+
+
+def make_entry(ref, value, year=2020):
+    return FullEntry(ref, Former(Secret(value), datetime(year, 1, 1, tzinfo=UTC)))
+
+
+def as_flow(result):
+    yield from ()
+    return result
+
+
+def save(*items):
+    file.write_backup("saved", [KEY.public], lines.encode_backup(HEADER, items), overwrite=True)
+    return "saved"
+
+
+@pytest.mark.parametrize(
+    ("name", "fault"),
+    [
+        ("decrypt_chunks", lambda *_: ()),
+        ("decrypt_chunks", errors.CorruptError("example")),
+        ("read_at", lambda *arguments: os.pread(*arguments).replace(b"age-encryption", b"AGE-encryption")),
+        ("flush_and_drop_cache", lambda descriptor: os.ftruncate(descriptor, 0)),
+    ],
+)
+def test_a_backup_that_reads_back_differently_replaces_nothing(computer, name, fault):
+    before = Path(save()).read_bytes()
+    with patch.object(file, name, side_effect=fault), pytest.raises(errors.PlatformError, match="verification"):
+        save()
+    assert Path("saved").read_bytes() == before
+
+
+def test_missing_damaged_and_newer_lines_are_rejected():
+    header, entry, end = lines.encode_backup(HEADER, [lines.BackupEntry(make_entry(REF, "example"))])
+    for damaged in ([header, entry], [header, end], [header, b"{}", end], [header.replace(b":1,", b":2,"), entry, end]):
+        with pytest.raises(errors.StoreError):
+            list(lines.decode_backup(damaged))
+
+
+@pytest.mark.parametrize("snapshot", [errors.CorruptError("example"), lambda: as_flow([FullEntry(REF, None)])])
+def test_an_incomplete_backup_fails_and_removes_no_older_one(computer, snapshot):
+    line = f"backup folder/ --to {PUBLIC} --keep"
+    assert [fw_store(f"{line} {rest}").status for rest in ("1", "1 --dry-run", "0")] == [0, 0, 2]
+    record = computer.home / "backups/vault"
+    record.unlink()
+    with patch.object(RecordStore, "snapshot", side_effect=snapshot):
+        assert fw_store(f"{line} 1").status == errors.CorruptError.exit_status
+    fw_store(f"{line} 1 --dry-run")
+    assert (len(os.listdir("folder")), record.exists()) == (2, False)
+
+
+def test_no_sheet_is_printed_without_a_backup(computer):
+    for line in ("new --sheet --dry-run", "key --sheet", "new --sheet --keep 1", "new --split 1/2"):
+        assert fw_store(f"backup {line}").out == b""
+
+
+def test_readable_versions_and_earlier_keys_are_not_backed_up(computer):
+    store = run(computer.operations.serving(computer.operations.terms()))
+    protection.protect(store, *REF, "newer")
+    record = protection.create_key(store)
+    run(computer.operations.internally("test").set(record.ref, record.encode()))
+    run(computer.operations.internally("test").set(Ref(MIGRATIONS_SERVICE, "undo"), Secret("example")))
+    assert [len(item.whole.former) for item in BackupCollector(computer.operations).collect_items()] == [0, 0]
+
+
+def test_a_restore_brings_back_no_earlier_passphrase(computer):
+    store = run(computer.operations.serving(computer.operations.terms()))
+    options = protection.create_key(store).unlock_options
+    old, new = KeyRecord.create(KEY, options), KeyRecord.create(PrivateKey(bytes(32)), options, [KEY])
+    run(computer.operations.internally("test").set(new.ref, new.encode()))
+    computer.restore(save(*(lines.BackupEntry(make_entry(record.ref, old.encode().reveal())) for record in (old, new))))
+    assert [len(run(store.versions(record.ref, computer.operations.terms()))) for record in (old, new)] == [0, 1]
+
+
+def test_a_newer_readable_value_is_restored_as_protected(computer):
+    store = run(computer.operations.serving(computer.operations.terms()))
+    with patch("time.time_ns", return_value=10**18):
+        protection.protect(store, *REF, "from 2001")
+    computer.restore(save(lines.BackupEntry(make_entry(REF, "newer"))))
+    assert protection.reveal(store, *REF) == "newer" != protection.read_stored(store, *REF)
+    same_date = save(lines.BackupEntry(make_entry(REF, "newer")))
+    assert computer.restore(same_date).outcomes == {REF: "newer here"}
+
+
+def test_undo_data_is_recognized_by_the_name_or_the_value_of_a_protected_secret():
+    records = {"journal/1": f'["{SERVICE}", "token"]', "2/kept/0": "KEY=example-Rk3vQ9xLm2", "3/kept/0": "unrelated"}
+    items = [lines.BackupEntry(make_entry(Ref("journal", name), text), "syncs") for name, text in records.items()]
+    items.append(lines.BackupEntry(make_entry(REF, "example-Rk3vQ9xLm2")))
+    assert protected.find_exposing_runs(items, [REF]) == {"1", "2"}
+
+
+def test_only_a_newer_record_replaces_the_current_one():
+    older, newer = make_entry(REF, "older"), make_entry(REF, "newer", 2021)
+    assert (merging.merge_record(older, newer), merging.merge_record(newer, older)) == (newer, None)
+
+
+def test_every_batch_is_restored_and_a_conflict_needs_attention(computer, monkeypatch):
+    monkeypatch.setattr("factorywager.addons.backup.restorer._MAX_BATCH_ENTRIES", 2)
+    save(*(lines.BackupEntry(make_entry(Ref(SERVICE, name), "misdated", 2999)) for name in ("a", "b", "token")))
+    assert (fw_store("restore saved --key key").status, len(computer.histories())) == (22, 3)
+
+
+def test_a_value_that_cannot_be_written_is_not_reported_as_restored(computer, monkeypatch):
+    monkeypatch.setattr(MemoryStore, "_write", Mock(side_effect=errors.TooLongError("example")))
+    restorer = Computer(computer.home, MemoryStore()).restore(save(lines.BackupEntry(make_entry(REF, "example"))))
+    assert (restorer.outcomes, [error.name for error in restorer.failed]) == ({}, ["token"])
+
+
+def test_a_folder_gets_its_service_back_unless_it_has_one(computer):
+    for service in ("dry", "first", "second"):
+        computer.restore(save(lines.BackupFolder(os.getcwd(), service)), dry_run=service == "dry")
+    assert find_folder_service(os.getcwd()) == "first"
+    assert list(BackupCollector(computer.operations).collect_items())[-1] == (os.getcwd(), "first")
+
+
+def test_a_backup_of_a_lost_store_outlasts_the_grace_period_and_a_cut_index(computer, monkeypatch):
+    monkeypatch.setattr(retention, "_GRACE", -60)
+    retention.write_index("old", ["a", "b"])
+    assert retention._has_lost_entries("old", retention._read_index("old"), set())
+    Path(retention._locate_index("old")).write_text("1 a b")
+    assert retention._read_index("old") is None
+
+
+def test_newer_records_stop_a_restore_before_it_writes(computer):
+    with pytest.raises(errors.StoreError, match="newer"):
+        computer.restore(save(lines.BackupEntry(make_entry(Ref(JOURNAL_SERVICE, "format"), "99"), "syncs")))
+
+
+def test_fingerprint_keys_are_not_replaced_and_the_sync_state_is_not_backed_up(computer):
+    key = Ref(JOURNAL_SERVICE, "key")
+    with closing(RecordStore(computer.operations, "syncs")) as records:
+        for year in (2020, 2021):
+            run(records.add([make_entry(ref, str(year), year) for ref in (key, Ref("base/a", "a"))], dry_run=False))
+        assert [entry.current.value.reveal() for entry in run(records.snapshot())] == ["2020"]
+
+
+def test_an_unreadable_entry_of_another_store_is_reported(computer, monkeypatch):
+    other = Computer(computer.home, MemoryStore())
+    other.put("token", "example")
+    values = PartialValues()
+    values.unreadable["token"] = errors.CorruptError("example")
+    monkeypatch.setattr(MemoryStore, "get_many", lambda *_: as_flow(values))
+    assert other.back_up("saved").lost == [f"{REF} cannot be read"]
