@@ -99,6 +99,7 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("rotate", "token", "--undo").status == 0
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_three_computers_become_one(command: CommandLine, tmp_path: Path) -> None:
     """Each has a key of its own, by which undoing knows a file again."""
@@ -340,6 +341,7 @@ def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> Non
     assert (refused.status, "pass one of the backup files in it" in refused.err) == (2, True)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_the_newest_backup_of_a_folder_is_restored(command: CommandLine, key: str) -> None:
     for value in (b"one", b"two"):
@@ -386,6 +388,7 @@ def test_a_timer_says_at_once_what_it_could_not_do(command: CommandLine, key: st
     assert "&& XDG_RUNTIME_DIR=/run/user/1000 FACTORYWAGER_" in done.out.decode()
 
 
+@pytest.mark.long
 def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> None:
     def said() -> str:
         return next((line for line in command("status").err.splitlines() if "store backup" in line), "")

@@ -41,7 +41,11 @@ def _lose_vault(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("anew", [("one",), _NAMES, ("a", "b", "c", "d")], ids=["one", "same names", "more"])
+@pytest.mark.parametrize(
+    "anew",
+    [("one",), pytest.param(_NAMES, marks=pytest.mark.smoke), ("a", "b", "c", "d")],
+    ids=["one", "same names", "more"],
+)
 def test_the_last_backup_of_a_lost_store_stays(command: CommandLine, anew: tuple[str]) -> None:
     _fill(command, *_NAMES)
     _back_up(command)

@@ -224,6 +224,7 @@ def test_a_keyring_keeps_the_date_of_a_restored_value(
         assert keyring.restore(monday).outcomes == {ref: RestoreOutcome.RESTORED}
         assert run(keyring.operations.list(SERVICE))[0].modified < datetime.now(UTC) - timedelta(days=29)
         keyring.back_up(tmp_path / "copy")
+        keyring.restore(friday, dry_run=True)
         assert keyring.restore(tuesday).outcomes == {ref: RestoreOutcome.REPLACED}
         assert keyring.restore(monday).outcomes == {ref: RestoreOutcome.NEWER}
         assert keyring.histories() == {ref: ["monday", "tuesday"]}

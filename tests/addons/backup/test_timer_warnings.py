@@ -71,6 +71,7 @@ def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, k
         assert _list_warnings(command) == []
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_only_the_timer_s_own_folder_counts(command: CommandLine) -> None:
     folder = command.directory / "backups"
