@@ -143,6 +143,7 @@ def test_a_keyring_s_file_goes_back_with_its_mark(keyring: GnomeKeyring, other: 
     machine.store.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_the_user_reads_which_store_is_older(command: CommandLine) -> None:
     """The vault, and a team's file after `git checkout` of an earlier commit, which may be meant."""
@@ -176,6 +177,7 @@ def test_the_user_reads_which_store_is_older(command: CommandLine) -> None:
     assert (json.loads(shown.out)["older"], json.loads(shown.out)["changes"][0]["action"]) == ("there", "conflict")
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_what_a_backup_brings_back_replaces_nothing_newer(command: CommandLine) -> None:
     def do(*words: str, value: str = "") -> Done:
@@ -294,3 +296,14 @@ def test_random_histories(monkeypatch: pytest.MonkeyPatch) -> None:
     for _ in range(often(500)):
         with tempfile.TemporaryDirectory(dir=memory) as place, monkeypatch.context() as meanwhile:
             history(Path(place), meanwhile)
+
+
+def test_a_value_that_came_back_after_the_copy_is_not_overwritten(copies: Copies) -> None:
+    for number, value in enumerate("121"):
+        fill(copies.other, {"a": value})
+        copies.machine.apply()
+        copies.copy(str(number))
+    for what in ("vault", "home"):
+        copies.restore("0", what)
+        fill(copies.machine.store, {"a": "3"})
+        assert copies.machine.actions() == {"a": "conflict"}

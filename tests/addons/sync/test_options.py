@@ -85,6 +85,7 @@ def reader(server: Development, company: OpenBaoStore, monkeypatch: pytest.Monke
     store.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_what_a_token_may_not_do_is_said_beforehand(
     tmp_path: Path, reader: OpenBaoStore, company: OpenBaoStore
@@ -118,6 +119,7 @@ def test_an_empty_value_there_deletes_nothing_here(
     assert ours.entries() == {"a": "1", "b": "1"}
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_saved_plan_is_done_as_it_was_seen(command: CommandLine) -> None:
     team.pair(command)
@@ -133,6 +135,7 @@ def test_a_saved_plan_is_done_as_it_was_seen(command: CommandLine) -> None:
     assert command("get", "--service", "p", "--store", "team", "old").status == 3
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_person_sees_the_rename_and_settles_the_conflict(command: CommandLine) -> None:
     def do(*words: str, value: str = "") -> str:

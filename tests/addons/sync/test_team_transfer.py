@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import re
 import shlex
@@ -30,8 +31,9 @@ class Member:
         self.command, self.clone, self.env = command, clone, env
 
     def __call__(self, line: str, stdin: str = "", status: int = 0) -> Done:
-        variables = " ".join(f"{name}={shlex.quote(value)}" for name, value in self.env.items())
-        done = self.command.shell(f"cd {self.clone} && printf %s {shlex.quote(stdin)} | {variables} fw {line}")
+        command = copy.copy(self.command)
+        command.directory = self.clone
+        done = command(*shlex.split(line), stdin=stdin.encode(), env=self.env)
         assert done.status == status, done.err
         return done
 
@@ -91,6 +93,7 @@ def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
     return bob
 
 
+@pytest.mark.smoke
 def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     bob("set API_TOKEN", "from-bob")
     assert "`fw secret copy API_TOKEN --to-store team --yes`" in bob("run -- true").err
@@ -106,7 +109,10 @@ def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     assert "Already in sync" in alice("sync plan").err
 
 
-@pytest.mark.parametrize(("has_copy", "choice", "kept"), [(True, 0, "from-bob"), (False, 1, "from-alice")])
+@pytest.mark.parametrize(
+    ("has_copy", "choice", "kept"),
+    [(True, 0, "from-bob"), pytest.param(False, 1, "from-alice", marks=pytest.mark.smoke)],
+)
 def test_a_conflict_changes_nothing_until_it_is_decided(
     alice: Member, bob: Member, has_copy: bool, choice: int, kept: str
 ) -> None:
@@ -122,6 +128,7 @@ def test_a_conflict_changes_nothing_until_it_is_decided(
     assert (bob.read("vault"), bob.read("team")) == (kept, kept)
 
 
+@pytest.mark.smoke
 def test_a_merge_conflict_is_resolved_by_variable_name(alice: Member, bob: Member) -> None:
     for member, value in ((alice, "from-alice"), (bob, "from-bob")):
         member.follow(member("set API_TOKEN", value).err)
@@ -133,6 +140,7 @@ def test_a_merge_conflict_is_resolved_by_variable_name(alice: Member, bob: Membe
     assert bob.read("vault") == "from-alice"
 
 
+@pytest.mark.smoke
 def test_a_deletion_needs_a_name_and_prune_and_is_not_reverted(alice: Member, bob: Member) -> None:
     bob("team pull")
     alice("delete API_TOKEN --undeclare")
@@ -157,6 +165,7 @@ def test_pulling_by_name_restores_a_deleted_copy(alice: Member) -> None:
     assert alice.transfer("pull") == {}
 
 
+@pytest.mark.smoke
 def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
     alice.append('[secrets.DB_PASSWORD]\nchain = ["store"]\n', "factorywager.local.toml")
     alice("allow")
@@ -167,6 +176,7 @@ def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
     assert alice.transfer("push scratch") == {"scratch": "add"}
 
 
+@pytest.mark.smoke
 def test_an_app_is_suggested_until_its_secrets_are_pushed(alice: Member) -> None:
     (alice.clone / "web").mkdir()
     alice.append(f"WEB_TOKEN=web-{OLD}\n", "web/.env")
@@ -177,6 +187,7 @@ def test_an_app_is_suggested_until_its_secrets_are_pushed(alice: Member) -> None
     assert "Not pushed" not in alice("team push --yes").err
 
 
+@pytest.mark.smoke
 def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     alice.append("\n[profiles.staging]\n")
     alice("allow")
@@ -209,6 +220,7 @@ def test_an_inherited_copy_does_not_hide_the_value_of_a_profile(alice: Member, b
     assert bob("get API_TOKEN --profile staging").out == b"personal\n"
 
 
+@pytest.mark.smoke
 def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice: Member) -> None:
     before = (alice.clone / "factorywager.team").read_bytes()
     assert "would push API_TOKEN, DB_PASSWORD" in alice("team push", status=2).err
@@ -229,6 +241,7 @@ def test_a_script_pulls_only_named_secrets_or_those_of_a_trusted_manifest(bob: M
     assert bob.transfer("pull --dry-run") == {"DB_PASSWORD": "add"}
 
 
+@pytest.mark.smoke
 def test_the_plan_shows_where_an_untrusted_manifest_takes_a_value_from(alice: Member) -> None:
     alice("set root-password --service com.example.bank", "private")
     (alice.clone / "factorywager.toml").write_text(
@@ -242,6 +255,7 @@ def test_the_plan_shows_where_an_untrusted_manifest_takes_a_value_from(alice: Me
     assert "root-password" not in (alice.clone / "factorywager.team").read_text()
 
 
+@pytest.mark.smoke
 def test_an_older_team_file_does_not_replace_a_pushed_value(alice: Member, bob: Member) -> None:
     alice.follow(alice("set API_TOKEN", "only-here").err)
     alice.git("checkout factorywager.team")
@@ -249,6 +263,7 @@ def test_an_older_team_file_does_not_replace_a_pushed_value(alice: Member, bob: 
     assert alice.read("vault") == "only-here"
 
 
+@pytest.mark.smoke
 def test_a_forced_pull_can_be_undone(alice: Member) -> None:
     alice("team push --yes")
     alice("set API_TOKEN", "mine")
@@ -259,6 +274,7 @@ def test_a_forced_pull_can_be_undone(alice: Member) -> None:
     assert alice.read("vault") == "mine"
 
 
+@pytest.mark.smoke
 def test_the_manifest_s_remote_does_not_redirect_a_push(alice: Member) -> None:
     file = alice.clone / "factorywager.toml"
     file.write_text(file.read_text().replace('store = "team"', 'store = "vault"\nservice = "elsewhere"'))
@@ -288,6 +304,7 @@ def test_an_agent_cannot_push(alice: Member) -> None:
     assert "is disabled" in alice("team push API_TOKEN", status=4).err
 
 
+@pytest.mark.smoke
 def test_a_protected_secret_is_skipped(alice: Member) -> None:
     with closing(VaultStore()) as store:
         protection.create_key(store)
@@ -308,6 +325,7 @@ def test_a_dry_run_and_a_declined_plan_change_nothing(alice: Member) -> None:
     assert (alice.clone / "factorywager.team").read_bytes() == before
 
 
+@pytest.mark.smoke
 def test_a_value_that_changes_during_the_question_is_not_overwritten(alice: Member) -> None:
     terminal = at_terminal(alice.command, "team", "push")
     terminal.expect("Push 2 changes")

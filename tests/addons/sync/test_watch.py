@@ -24,7 +24,7 @@ def _reported(process: Process, text: str) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("pushes", [False, True])
+@pytest.mark.parametrize("pushes", [pytest.param(False, marks=pytest.mark.smoke), True])
 def test_changes_are_carried_over_as_they_come(command: CommandLine, pushes: bool) -> None:
     team.pair(command)
     assert command("allow").status == 0

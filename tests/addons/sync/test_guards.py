@@ -1,0 +1,218 @@
+"""A sync writes only what was planned and allowed, and reports what it could not write."""
+
+from pathlib import Path
+from unittest.mock import Mock, patch
+
+import pytest
+
+from factorywager import errors
+from factorywager.addons.sync import history, merging, spellings
+from factorywager.addons.sync.merging import SyncConsent, SyncedState
+from factorywager.addons.sync.one_way import Transfer
+from factorywager.addons.sync.side import ABSENT, ProtectedState, SideNames, SideState, SyncSide
+from factorywager.blocking import Secrets, Sync
+from factorywager.cli.session import Session
+from factorywager.project import newer_declarations
+from factorywager.stores.memory import MemoryStore
+from factorywager.system.terminal.prompts import Prompts
+from harness.in_process import run_in_process
+
+from .machines import SERVICE, Machine, fill, held
+
+OLD, OURS, THEIRS = (SideState(text, text) for text in ("old", "ours", "theirs"))
+REMOTE = '[sync.company]\nstore = "vault"\nservice = "remote"\n'
+
+
+class UnversionedStore(MemoryStore):
+    revise = revisions = None
+
+
+def compare(here, there):
+    return merging.merge({"a": here}, {"a": there}, {"a": SyncedState("old", "old", "old")})[0]
+
+
+def fw(line):
+    return run_in_process(line.split())
+
+
+def declare(text=REMOTE):
+    Path("factorywager.toml").write_text(f'[project]\nname = "shop"\n[secrets.OURS]\n{text}')
+    assert fw("allow").status == 0
+
+
+@pytest.fixture
+def secrets(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    declare()
+    with Secrets("vault") as secrets:
+        secrets.set("shop", "ours", "example")
+        secrets.set("remote", "theirs", "example")
+        yield secrets
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "verdicts"),
+    [
+        (OURS, THEIRS, "conflict overwrite conflict overwrite"),
+        (OLD, THEIRS, "behind overwrite behind overwrite"),
+        (OLD, ABSENT, "behind add behind add"),
+        (ABSENT, OLD, "deleted deleted delete delete"),
+        (ABSENT, THEIRS, "conflict conflict conflict delete"),
+    ],
+)
+def test_a_transfer_discards_a_value_only_with_force_or_prune(source, target, verdicts):
+    for is_push, change in ((True, compare(source, target)), (False, compare(target, source))):
+        transfers = [Transfer(is_push, is_push, force, prune) for prune in (False, True) for force in (False, True)]
+        assert [transfer.judge_change(change) for transfer in transfers] == verdicts.split()
+        assert [transfer.is_held_when_older("update") for transfer in transfers] == [True, False, True, False]
+
+
+def test_unreadable_and_rotating_secrets_are_held_back(machine):
+    assert not compare(SideState(unreadable=True), OLD).will_apply
+    assert compare(OLD, ProtectedState(unreadable=True)).held == merging.PROTECTED
+    assert merging.hold_back([compare(OLD, THEIRS)], machine.pairing, SyncConsent(), (), ["a"], 1)[0].held
+
+
+def test_a_choice_settles_only_a_conflict_and_a_deletion_stays_one():
+    assert merging.resolve_conflict(compare(OLD, THEIRS), SyncConsent(here=["a"])).action == "pull"
+    assert merging.resolve_conflict(compare(ABSENT, THEIRS), SyncConsent(here=["a"])).action == "delete-there"
+    assert merging.resolve_conflict(compare(OURS, ABSENT), SyncConsent(there=["a"])).action == "delete-here"
+    assert merging.resolve_conflict(compare(OURS, THEIRS), SyncConsent(newer=["a"]), {"a": 1}, {"a": 1}).held
+
+
+def test_a_variable_with_two_spellings_is_not_pushed():
+    project = spellings.ProjectNames({"a": "A"}, {"a": "A"})
+    twins = spellings.pair_spellings(project, SideNames(["a", "A"]), SideNames([]), {}).twins
+    assert spellings.withhold_duplicates(merging.merge({"a": OURS}, {}, {}), twins)[0].held
+
+
+@pytest.mark.parametrize("changed", ["source", "target", "nothing is written"])
+def test_a_store_without_revisions_is_checked_before_and_after_a_write(tmp_path, changed):
+    other = UnversionedStore()
+    machine = Machine(tmp_path / "home", other)
+    fill(machine.store, {"a": "planned"})
+
+    def interfere(_):
+        if changed == "nothing is written":
+            other._write = Mock()
+        else:
+            fill(other if changed == "target" else machine.store, {"a": "meanwhile"})
+
+    assert isinstance(machine.apply(agree=interfere).failed["a"], errors.ConflictError)
+    assert held(other) == ({"a": "meanwhile"} if changed == "target" else {})
+
+
+def test_an_interrupted_undo_must_be_finished_first(machine, other):
+    for value in ("1", "2"):
+        fill(machine.store, {"a": value})
+        machine.apply()
+    with patch.object(SyncSide, "change", side_effect=KeyboardInterrupt), pytest.raises(KeyboardInterrupt):
+        machine.undo()
+    with pytest.raises(errors.ConflictError, match="was interrupted"):
+        machine.apply()
+    with pytest.raises(errors.NotFoundError):
+        Machine(machine.home, other, identity="shop/another").undo()
+    assert (machine.undo(), held(other), machine.undo(), held(other)) == ({"a": True}, {"a": "1"}, {"a": True}, {})
+
+
+def test_equal_values_and_deletions_are_remembered(machine, other):
+    for store in (machine.store, other):
+        fill(store, {"a": "1", "b": "1"})
+    machine.apply()
+    fill(other, {"a": None})
+    machine.apply()
+    fill(machine.store, {"a": "1", "b": "2"})
+    assert machine.actions() == {"a": "push", "b": "push"}
+
+
+@pytest.mark.parametrize(
+    ("manifest", "options", "status"),
+    [
+        (REMOTE, "--dry-run", 0),
+        (REMOTE, "--check", 20),
+        (REMOTE, "--push", 2),
+        (REMOTE, "--undo --prune", 2),
+        (REMOTE + 'direction = "pull"', "", 22),
+        (REMOTE.replace("remote", "shop"), "", 2),
+        (REMOTE + REMOTE.replace("company", "same"), "company", 2),
+        (REMOTE + '[sync.second]\nstore = "memory"', "", 2),
+    ],
+)
+def test_nothing_is_pushed(secrets, manifest, options, status):
+    declare(manifest)
+    assert (fw(f"store sync {options}").status, secrets.get("remote", "ours")) == (status, None)
+
+
+def test_nothing_is_pulled_or_deleted_unless_the_manifest_allows_it(secrets):
+    declare(REMOTE + 'direction = "push"')
+    secrets.set("shop", "second", "example")
+    fw("store sync")
+    secrets.delete("shop", "ours")
+    fw("store sync")
+    assert (secrets.get("shop", "theirs"), secrets.get("remote", "ours")) == (None, "example")
+    secrets.set("remote", "second", "newer")
+    assert fw("store sync --undo").status == 22
+
+
+def test_a_sync_needs_trust_and_consent(secrets):
+    with patch.object(Session, "can_prompt_at_terminal", True), patch.object(Prompts, "confirm", return_value=False):
+        assert "canceled" in fw("store sync").err
+    fw("deny")
+    assert (fw("store sync").status, secrets.get("remote", "ours")) == (4, None)
+
+
+@pytest.mark.parametrize("error", [errors.TooLongError("example"), errors.UnavailableError("example")])
+@pytest.mark.parametrize("line", ["store sync", "team push OURS", "team push OURS --dry-run"])
+def test_a_failed_write_is_no_success(secrets, line, error):
+    if "team" in line:
+        declare("")
+        fw("team init alice")
+    with patch.object(SyncSide, "check_limits", side_effect=error):
+        done = fw(line)
+    assert (done.status, "1 change" in done.err) == (error.exit_status, False)
+
+
+def test_the_library_raises_the_failure_of_a_store(secrets):
+    failure = errors.UnavailableError("example")
+    with patch.object(SyncSide, "change", side_effect=failure), pytest.raises(errors.UnavailableError):
+        Sync(Secrets("vault", service="shop"), other=Secrets("memory")).apply()
+
+
+def test_another_branch_holds_back_a_deletion_and_a_rotation_any_change(machine, other, monkeypatch):
+    fill(machine.store, {"a": "1", "b": "1", "c": "1"})
+    machine.apply()
+    fill(machine.store, {"a": None, "b": None, "c": "2"})
+    fill(other, {"b": "2"})
+    machine.syncs._checkout = Mock()
+    monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: dict.fromkeys(names, "merge"))
+    assert machine.actions() == {"a": "merge", "b": "merge", "c": "push"}
+    rotation = Mock(is_unfinished=True, items=[Mock(service=SERVICE, names=["c"])])
+
+    def list_journals(_):
+        yield from ()
+        return [rotation]
+
+    monkeypatch.setattr("factorywager.records.reader.JournalReader.journals", list_journals)
+    assert machine.actions()["c"] == "a rotation is in progress"
+
+
+def test_an_entry_outside_the_prefix_is_not_pulled(tmp_path):
+    fill(other := UnversionedStore(), {"app-a": "1", "app-": "2", "b": "3"})
+    assert Machine(tmp_path / "home", other, prefix="app-").actions() == {"a": "pull"}
+
+
+def test_a_transfer_rejects_what_it_would_misread(secrets):
+    declare("")
+    fw("team init alice")
+    assert [fw(f"team push OURS {option}").status for option in ("--service other", "--store team")] == [2, 2]
+    run_in_process(["set", "OURS", "--store", "team"], "shared")
+    secrets.delete("shop", "ours")
+    assert (fw("team push OURS --prune").status, fw("get OURS --store team").out) == (22, b"shared\n")
+    secrets.set_many("shop", {"ours": "one", "OURS": "another"})
+    assert "more than one name" in fw("team push OURS --force").err
+
+
+def test_a_copy_of_unknown_age_has_no_common_state_if_its_value_was_synced_twice():
+    first, second = ({"a": SyncedState(text, text, text)} for text in ("old", "ours"))
+    assert history.find_common_state([first, second], first, {"a": OLD}, {"a": THEIRS}, history.RunsSeen(None, 2)) == {}
