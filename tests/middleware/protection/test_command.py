@@ -174,7 +174,7 @@ def run_until_killed(fw: Fw, store: Store, step: int, *arguments: str) -> bool:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("store", ["vault", "no-history"], indirect=True)
+@pytest.mark.parametrize("store", [pytest.param("vault", marks=pytest.mark.smoke), "no-history"], indirect=True)
 def test_interrupted_at_each_write_it_finishes_later(fw: Fw, store: Store) -> None:
     arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
     for step in range(40):
@@ -214,6 +214,7 @@ def test_sigkill_before_a_write_loses_nothing(fw: Fw, store: Store, step: int) -
     assert_protected(store)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_the_sheet_sets_a_new_passphrase_and_the_old_ways_end(fw: Fw, store: Store) -> None:
     put(store, KEY, VALUE, EXPIRES)
@@ -233,6 +234,7 @@ def test_the_sheet_sets_a_new_passphrase_and_the_old_ways_end(fw: Fw, store: Sto
     assert reveal(store, *KEY) == VALUE
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("step", range(4))
 def test_an_interrupted_rekey_loses_nothing(fw: Fw, store: Store, step: int) -> None:

@@ -88,7 +88,7 @@ def test_identity_files_in_the_layout_of_each_plugin(name: str, comments: str) -
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("has_comment", [True, False])
+@pytest.mark.parametrize("has_comment", [pytest.param(True, marks=pytest.mark.smoke), False])
 def test_a_plugin_without_pin_or_touch_is_warned_of(
     tmp_path: Path, plugin: Path, screen: Screen, has_comment: bool
 ) -> None:
@@ -100,6 +100,7 @@ def test_a_plugin_without_pin_or_touch_is_warned_of(
         unwrap_with_key_file(way, UserPrompter("", allowed=False))
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_the_recorded_plugin_runs_and_its_messages_are_shown(
     tmp_path: Path, plugin: Path, screen: Screen, monkeypatch: pytest.MonkeyPatch
@@ -138,6 +139,7 @@ def test_a_plugin_that_cannot_be_used_is_unavailable(
     check_failure("", "not found")
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_wrong_pin_is_asked_again_and_never_shown(
     tmp_path: Path, plugin: Path, screen: Screen, monkeypatch: pytest.MonkeyPatch
@@ -152,6 +154,7 @@ def test_a_wrong_pin_is_asked_again_and_never_shown(
         unwrap_with_key_file(way, UserPrompter(""))
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_key_is_not_added_unless_it_decrypts(tmp_path: Path, plugin: Path, screen: Screen) -> None:
     (text, public), (_, other) = generate_key(), generate_key()
@@ -163,6 +166,7 @@ def test_a_key_is_not_added_unless_it_decrypts(tmp_path: Path, plugin: Path, scr
         wrap_to_key_file(KEY, text.split()[-1], UserPrompter(""), pytest.fail)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_only_a_key_file_without_a_passphrase_is_warned_of(tmp_path: Path, screen: Screen) -> None:
     way, warning = add_key(tmp_path, create_age_key()[0])

@@ -57,7 +57,7 @@ def shop(command: CommandLine) -> CommandLine:
     return command
 
 
-@pytest.mark.parametrize("selection", ["STRIPE_KEY", "stripe-key", "--project"])
+@pytest.mark.parametrize("selection", ["STRIPE_KEY", "stripe-key", pytest.param("--project", marks=pytest.mark.smoke)])
 def test_every_entry_of_a_variable_is_protected_and_unprotected(shop: CommandLine, selection: str) -> None:
     assert "Not protected" not in _succeed(shop, "protect", selection).err
     others = ["auth-secret"] * (selection == "--project")
@@ -66,6 +66,7 @@ def test_every_entry_of_a_variable_is_protected_and_unprotected(shop: CommandLin
     assert _list_protected(shop) == []
 
 
+@pytest.mark.smoke
 def test_a_profile_is_protected_alone_and_the_others_are_named(shop: CommandLine) -> None:
     for _ in range(2):  # also if it is protected already
         said = _succeed(shop, "protect", "STRIPE_KEY", "--profile", "production").err
@@ -77,6 +78,7 @@ def test_a_profile_is_protected_alone_and_the_others_are_named(shop: CommandLine
     assert _list_protected(shop) == ["stripe-key", "stripe-key.base"]
 
 
+@pytest.mark.smoke
 def test_the_team_file_a_dotenv_line_and_the_environment_are_named(shop: CommandLine) -> None:
     for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
         _succeed(shop, *words)

@@ -85,6 +85,7 @@ def test_purge_deletes_released_undo_data(shop: Shop) -> None:
     assert shop.find_exposed(AUTH) == []
 
 
+@pytest.mark.smoke
 @long
 def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: Shop) -> None:
     record_released_run(shop, "docker", AUTH)
@@ -142,6 +143,7 @@ def test_a_logout_fails_and_deletes_nothing(shop: Shop, name: str, words: str, t
     shop("get", "--service", HELPERS_SERVICE, name, status=5)
 
 
+@pytest.mark.smoke
 @long
 def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) -> None:
     protect_login(shop, "docker:dev@r.example")

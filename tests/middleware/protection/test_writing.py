@@ -35,7 +35,7 @@ def shop(command: CommandLine) -> Shop:
     return Shop(command)
 
 
-@pytest.fixture(params=["vault", "secret-service"])
+@pytest.fixture(params=[pytest.param("vault", marks=pytest.mark.smoke), "secret-service"])
 def any_shop(request: pytest.FixtureRequest, tmp_path: Path) -> Shop:
     if request.param != "vault":
         request.getfixturevalue("keyring").start()
@@ -104,7 +104,7 @@ def test_a_backup_from_before_protect_exposes_nothing(any_shop: Shop) -> None:
     assert (restored, shop.find_exposed()) == ({FIRST, SECOND}, [])
 
 
-@pytest.mark.parametrize("has_key", [False, True])
+@pytest.mark.parametrize("has_key", [False, pytest.param(True, marks=pytest.mark.smoke)])
 def test_a_backup_opens_on_another_machine(
     shop: Shop, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, has_key: bool
 ) -> None:
@@ -125,6 +125,7 @@ def test_a_backup_opens_on_another_machine(
         assert new.reveal("own") == "its own value"
 
 
+@pytest.mark.smoke
 def test_restoring_a_protected_backup_protects_the_same_value(shop: Shop) -> None:
     shop.declare()
     shop("set", "STRIPE_KEY", value=FIRST)
@@ -150,6 +151,7 @@ def test_setup_and_credential_helpers_keep_protection(shop: Shop) -> None:
     assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
 
 
+@pytest.mark.smoke
 def test_a_team_file_gets_no_protected_value(shop: Shop) -> None:
     shop.declare()
     shop.protect()
@@ -202,6 +204,7 @@ def test_copy_rename_edit_and_diff_prompt_once(any_shop: Shop) -> None:
     assert (shop.reveal("renamed"), shop.find_exposed()) == (FIRST.replace("first", "third"), [])
 
 
+@pytest.mark.smoke
 def test_copying_onto_an_entry_never_removes_protection(shop: Shop) -> None:
     shop.declare()
     shop.protect()
@@ -216,6 +219,7 @@ def test_copying_onto_an_entry_never_removes_protection(shop: Shop) -> None:
     assert shop.find_exposed("older plain value", "newer plain value") == []
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("any_shop", ["secret-service"], indirect=True)
 def test_a_move_to_the_vault_brings_the_key_along(any_shop: Shop) -> None:
     any_shop.declare()
@@ -360,6 +364,7 @@ def test_a_leak_is_closed_by_set_and_revoked_after_one_prompt(shop: Shop) -> Non
     assert shop.find_exposed() == []
 
 
+@pytest.mark.smoke
 def test_undoing_a_sync_does_not_overwrite_a_protected_entry(shop: Shop) -> None:
     shop.declare(_REMOTE.format("vault"))
     for name in ("STRIPE_KEY", "plain"):

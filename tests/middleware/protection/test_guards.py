@@ -1,0 +1,152 @@
+"""`fw protect` loses no value or key, and reports no protection that it has not achieved."""
+
+import json
+import os
+from contextlib import closing
+from datetime import UTC, datetime
+from pathlib import Path
+from unittest.mock import Mock, patch
+
+import pytest
+
+from factorywager.cli.secrets import protecting
+from factorywager.cli.session import Session
+from factorywager.errors import AuthenticationError, ConflictError, CorruptError
+from factorywager.flow.blocking import run
+from factorywager.formats.age.keys import Passphrase, PrivateKey
+from factorywager.middleware.protection.envelope import encrypt_value
+from factorywager.middleware.protection.keys import KeyRecord
+from factorywager.middleware.protection.prompter import UserPrompter
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import PROTECTION_SERVICE
+from factorywager.operations import Operations, leaks
+from factorywager.stores.secret_service.store import SecretServiceStore
+from factorywager.stores.store import Options
+from factorywager.stores.vault.store import VaultStore
+from harness.backups import KEY
+from harness.in_process import run_in_process
+from harness.protection import PASSPHRASE, create_key, make_unlocker, protect, read_stored, reveal
+
+PLAIN, LOCKED = Ref("shop", "plain"), Ref("shop", "locked")
+REKEY = "--rekey --passphrase-file phrase"
+
+
+@pytest.fixture
+def store(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.setattr(Passphrase.__init__, "__defaults__", (2,))
+    monkeypatch.setattr(Session, "unlock_key", lambda _, program, record, refs: make_unlocker().ask(record, refs))
+    for name, text in {"phrase": PASSPHRASE, "empty": "", "first": KEY, "second": KEY}.items():
+        Path(name).touch(0o600)
+        Path(name).write_text(str(text))
+    with closing(VaultStore()) as store:
+        run(Operations(store).set(PLAIN, Secret("example")))
+        protect(store, *LOCKED, "example")
+        yield store
+
+
+def fw_protect(line):
+    return run_in_process(["protect", *line.split()])
+
+
+@pytest.mark.parametrize("line", [f"fw://{PLAIN}", f"--undo fw://{LOCKED}", "--add-key first", REKEY])
+def test_a_dry_run_writes_nothing(store, line):
+    before = store.access.stamp()
+    assert (fw_protect(f"{line} --dry-run").status, store.access.stamp()) == (0, before)
+
+
+def test_a_key_is_not_replaced_by_an_unusable_one(store):
+    before = create_key(store)
+    assert "is empty" in fw_protect("--rekey --passphrase-file empty").err
+    with patch.object(KeyRecord, "list_keys", side_effect=[{}, CorruptError("the new key is damaged")]):
+        assert "the new key is damaged" in fw_protect(REKEY).err
+    with patch("factorywager.middleware.protection.key_files.encrypt", return_value=b"damaged"):
+        assert fw_protect("--add-key first").status != 0
+    assert create_key(store) == before
+
+
+def test_an_added_key_replaces_only_the_one_of_the_same_file(store):
+    for name in ("first", "second", "first"):
+        fw_protect(f"--add-key {name}")
+    assert [option.kind for option in create_key(store).unlock_options] == ["passphrase", "identity", "identity"]
+
+
+def test_a_rekey_leaves_nothing_for_the_old_key_and_reports_what_it_skips(store):
+    operations = Operations(store).stored()
+    run(operations.set(PLAIN, encrypt_value(PrivateKey(bytes(32)).public, PLAIN, Secret("example"))))
+    assert "is missing" in fw_protect(f"fw://{PLAIN}").err
+    done = fw_protect(f"{REKEY} --json")
+    assert "its key is missing" in done.err
+    assert [secret["name"] for secret in json.loads(done.out)["secrets"]] == ["locked"]
+    assert len(run(operations.list(PROTECTION_SERVICE))) == len(run(operations.versions(LOCKED))) == 1
+
+
+@pytest.mark.parametrize(("writes", "status"), [(1, 0), (3, ConflictError.exit_status)])
+def test_a_value_that_another_program_stores_meanwhile_is_not_lost(store, monkeypatch, writes, status):
+    overwrite, newer = protecting.overwrite, [f"newer-{number}" for number in range(writes)]
+
+    def overwrite_late(*arguments):
+        if newer:
+            yield from Operations(store).unprotecting().set(PLAIN, Secret(newer.pop()))
+        yield from overwrite(*arguments)
+
+    monkeypatch.setattr(protecting, "overwrite", overwrite_late)
+    assert fw_protect(f"fw://{PLAIN}").status == status
+    assert status or reveal(store, *PLAIN) == "newer-0"
+    with pytest.raises(ConflictError):
+        run(protecting.rewrite_entry(Operations(store), PLAIN, Secret("example"), Secret("outdated")))
+
+
+def test_a_readable_version_that_stays_is_an_error(store, monkeypatch):
+    monkeypatch.setattr(VaultStore, "merge_entries", Mock(return_value=()))
+    assert "could not be removed" in fw_protect(f"fw://{PLAIN}").err
+
+
+def test_a_leak_is_reported_before_its_fingerprint_is_deleted(store):
+    run(leaks.record_leaks(Operations(store), {PLAIN: "a log"}, 1_700_000_000))
+    assert "has leaked" in fw_protect(f"fw://{PLAIN}").err
+    assert run(leaks.list_leaks(Operations(store))) == []
+
+
+def test_project_takes_undeclared_secrets_but_no_settings_or_references(store):
+    Path("factorywager.toml").write_text(
+        '[project]\nname = "shop"\n[secrets.PORT]\nsecret = false\n[sync.company]\nstore = "memory"\n'
+    )
+    run(Operations(store).set_many("shop", {"port": Secret("3000"), "link": Secret(f"fw://{PLAIN}")}))
+    assert "cannot be used with --service" in fw_protect("--project --service other").err
+    assert "the remote company" in fw_protect("--project").err
+    assert run(Operations(store).find_protected("shop")) == ["locked", "plain"]
+    with patch("factorywager.cli.protect.commands.protect.list_other_places", return_value=[Mock(kind="manifest")]):
+        assert fw_protect("--project").status == 21  # a place that could not be checked
+
+
+def test_the_expiry_outlasts_decryption_and_undo(store):
+    operations, expires = Operations(store, unlocker=make_unlocker()), datetime(2100, 1, 1, tzinfo=UTC)
+    run(operations.set(LOCKED, Secret("dated"), Options(expires)))
+    assert run(operations.get(LOCKED)).expires == expires
+    fw_protect(f"--undo fw://{LOCKED}")
+    assert (read_stored(store, *LOCKED), run(operations.get(LOCKED)).expires) == ("dated", expires)
+
+
+def test_three_wrong_passphrases_are_wiped_and_end_the_prompt():
+    with patch.object(UserPrompter, "ask_secret") as ask, pytest.raises(AuthenticationError):
+        UserPrompter("", allowed=False).ask_until_correct("Passphrase", lambda _: None)
+    assert ask.return_value.wipe.call_count == 3
+
+
+@pytest.mark.external
+def test_a_keyring_gets_a_new_history_key_and_stays_protected_without_the_mark(store, keyring, monkeypatch):
+    keyring.start()
+    monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
+    home = Path(os.environ["FACTORYWAGER_HOME"])
+    with closing(SecretServiceStore()) as system:
+        create_key(system)
+        (home / "protected-secret-service").unlink()
+        for value in ("older", "newer"):
+            run_in_process(["set", f"fw://{PLAIN}"], value)
+        (history,) = home.glob("history/*/*.db")
+        assert (fw_protect(f"fw://{PLAIN}").status, history.exists()) == (0, False)
+        (home / "protected-secret-service").unlink()
+        run_in_process(["set", f"fw://{PLAIN}"], "newest")
+        assert reveal(system, *PLAIN) == "newest" != read_stored(system, *PLAIN)
