@@ -215,6 +215,7 @@ def test_no_line_of_the_header_can_be_changed(
     assert run(vault.get(_ref(), terms(interactive=True))) is not None
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_header_that_was_changed_while_the_kernel_keeps_the_key(
     open_vault: Callable[..., VaultStore], home: Path
@@ -255,6 +256,7 @@ def test_a_header_that_asks_for_too_much_work_is_refused_at_once(
         run(vault.get(_ref(), terms(interactive=True)))
 
 
+@pytest.mark.long
 def test_the_command_says_what_a_swapped_vault_is(command: CommandLine, tmp_path: Path) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     command.env[PASSPHRASE_FILE] = _private(tmp_path / "phrase", PHRASE.encode())
@@ -275,7 +277,7 @@ def test_the_command_says_what_a_swapped_vault_is(command: CommandLine, tmp_path
 @pytest.mark.parametrize(
     "what", ["vault.header", "*.key", "*.db", "*.db-journal", "*.db-wal", KEY_FILE, PASSPHRASE_FILE]
 )
-@pytest.mark.parametrize("verb", ["get", "set", "rekey"])
+@pytest.mark.parametrize("verb", ["get", *(pytest.param(verb, marks=pytest.mark.long) for verb in ("set", "rekey"))])
 def test_a_pipe_in_the_place_of_a_file_is_refused_at_once(
     command: CommandLine, tmp_path: Path, home: Path, verb: str, what: str, written_to: bool
 ) -> None:

@@ -127,6 +127,7 @@ def test_an_external_key_file_is_not_copied_overwritten_or_deleted(sealed, home,
 @pytest.mark.parametrize("mode", Mode)
 def test_keys_and_values_are_wiped_without_the_garbage_collector(open_vault, monkeypatch, mode):
     monkeypatch.setattr(keys, "VaultHeader", cheap_header)
+    monkeypatch.setattr(header_copies, "is_damaged", lambda _: False)  # leaves the spare key to its finalizer
     vault = open_vault(os_store=MemoryStore(), passphrase=ask("second phrase"))
     run(vault.admin.init(mode, terms(), ask("first phrase")))
     put(vault, "entry", "example")
@@ -140,8 +141,11 @@ def test_keys_and_values_are_wiped_without_the_garbage_collector(open_vault, mon
         replace_generation(vault, "repair")
     left = [bytes(call.args[0]._view or b"") for call in allocate.call_args_list]
     key, master = run(vault.access.keys.open_with_wrapping_key(get_header(vault), terms(interactive=True)))
-    secrets = [b"example", b"phrase", key.view, master.view, wire.derive_database_key(master)]
-    assert not any(bytes(getattr(secret, "view", secret)) in b"".join(left) for secret in secrets)
+    secrets = [
+        bytes(buffer.view) for buffer in (key, wire.encode_hex_key(key), master, wire.derive_database_key(master))
+    ]
+    stored = 2 if mode is Mode.SEALED else 0  # by the mock keyring, for the current and the damaged files
+    assert [b"".join(left).count(secret) for secret in (*secrets, b"example", b"phrase")] == [0, stored, 0, 0, 0, 0]
     spare = header_copies.read(vault.access.home, header_copies.format_copy_name(get_header(vault)))[1]
     assert (spare.view == key.view) == (mode is Mode.KEY_FILE)
 
@@ -214,3 +218,41 @@ def test_a_key_that_gets_no_timeout_is_revoked(sealed, monkeypatch):
     with pytest.raises(errors.UnavailableError):
         kernel_keyring.cache_key(get_header(sealed), wire.random_key(), 60)
     keyctl.assert_any_call(kernel_keyring._REVOKE, 7)
+
+
+def test_a_rekey_revokes_the_key_in_the_kernel(sealed):
+    with patch.object(keys, "VaultHeader", cheap_header), patch.object(kernel_keyring, "revoke_key") as revoke:
+        run(sealed.admin.rekey(Mode.PASSPHRASE, terms(), ask("example phrase")))
+        header = get_header(sealed)
+        run(sealed.admin.rekey(Mode.SEALED, terms()))
+    revoke.assert_called_once_with(header)
+
+
+@pytest.mark.parametrize(("mode", "setting"), [(Mode.KEY_FILE, "KEY_FILE"), (Mode.PASSPHRASE, "PASSPHRASE_FILE")])
+def test_a_setting_is_enforced_once_it_has_opened_the_vault(sealed, tmp_path, monkeypatch, mode, setting):
+    monkeypatch.setattr(keys, "VaultHeader", cheap_header)
+    run(sealed.admin.rekey(mode, terms(), ask("example phrase"), str(tmp_path / "KEY_FILE")))
+    sealed.close()
+    (tmp_path / "PASSPHRASE_FILE").touch(0o600)
+    (tmp_path / "PASSPHRASE_FILE").write_text("example phrase")
+    monkeypatch.setenv(f"FACTORYWAGER_VAULT_{setting}", str(tmp_path / setting))
+    assert (read(sealed, "entry"), sealed.access.keys.pin.is_enforced()) == ("example", True)
+
+
+def test_a_forked_child_cannot_finish_its_parent_s_operation(sealed):
+    with sealed.access.borrow(terms().deadline) as opened, patch("factorywager.stores.vault.engine._leak") as leak:
+        opened.engine.after_fork()
+        with pytest.raises(errors.UnavailableError, match="parent"):
+            opened.entries.delete(REF)
+    leak.assert_called_once()  # closing the connection would roll back the parent's transaction
+
+
+def test_a_late_recovery_brings_back_no_replaced_header_or_key(vault):
+    put(vault, "entry", "example")
+    before = vault.access.home.read_header()
+    with patch.object(vault.access.home, "remove_generation"):
+        replace_generation(vault, "rekey")
+    assert header_copies.recover_key_file(vault.access.home, before.header) is None
+    with vault.access.borrow(terms().deadline) as opened, pytest.warns(errors.BestPracticeWarning):
+        header_copies.restore_header(vault.access.home, before, opened.engine)
+    assert get_header(vault) != before.header

@@ -211,6 +211,7 @@ def test_many_threads_open_with_a_passphrase_at_once(
     assert found == ["made-up"] * len(stores)
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_user_is_asked_where_that_is_allowed_and_only_then(open_vault: Callable[..., VaultStore]) -> None:
     asked = []
@@ -251,6 +252,7 @@ def test_a_vault_without_a_way_to_its_passphrase_is_locked_and_says_so(vault: Va
 # --- the kernel's keyring ---------------------------------------------------------------------
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_unlock_and_lock(vault: VaultStore, passphrase_file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     run(admin(vault).init(Mode.PASSPHRASE, terms()))

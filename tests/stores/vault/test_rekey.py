@@ -215,9 +215,8 @@ def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
     assert read(open_vault(os_store=keeper), "entry") == "made-up"
 
 
-@pytest.mark.smoke
 @pytest.mark.long
-@pytest.mark.parametrize("from_file", [True, False])
+@pytest.mark.parametrize("from_file", [pytest.param(True, marks=pytest.mark.smoke), False])
 def test_the_same_passphrase_again_is_refused(
     open_vault: Callable[..., VaultStore],
     home: Path,

@@ -154,6 +154,7 @@ def test_a_forked_child_uses_a_connection_of_its_own(vault: VaultStore) -> None:
     assert problems(vault) == []
 
 
+@pytest.mark.smoke
 @pytest.mark.long
 def test_a_fork_in_the_middle_of_a_transaction_undoes_nothing(vault: VaultStore) -> None:
     put(vault, "entry", "made-up-old")
