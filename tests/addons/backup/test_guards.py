@@ -129,7 +129,7 @@ def test_a_newer_readable_value_is_restored_as_protected(computer):
     assert computer.restore(same_date).outcomes == {REF: "newer here"}
 
 
-def test_undo_data_is_recognized_by_the_name_or_the_value_of_a_protected_secret():
+def test_undo_data_is_found_by_a_protected_name_or_value():
     records = {"journal/1": f'["{SERVICE}", "token"]', "2/kept/0": "KEY=example-Rk3vQ9xLm2", "3/kept/0": "unrelated"}
     items = [lines.BackupEntry(make_entry(Ref("journal", name), text), "syncs") for name, text in records.items()]
     items.append(lines.BackupEntry(make_entry(REF, "example-Rk3vQ9xLm2")))
@@ -160,7 +160,7 @@ def test_a_folder_gets_its_service_back_unless_it_has_one(computer):
     assert list(BackupCollector(computer.operations).collect_items())[-1] == (os.getcwd(), "first")
 
 
-def test_a_backup_of_a_lost_store_outlasts_the_grace_period_and_a_cut_index(computer, monkeypatch):
+def test_a_lost_store_s_backup_stays_and_a_cut_index_is_ignored(computer, monkeypatch):
     monkeypatch.setattr(retention, "_GRACE", -60)
     retention.write_index("old", ["a", "b"])
     assert retention._has_lost_entries("old", retention._read_index("old"), set())
@@ -173,7 +173,7 @@ def test_newer_records_stop_a_restore_before_it_writes(computer):
         computer.restore(save(lines.BackupEntry(make_entry(Ref(JOURNAL_SERVICE, "format"), "99"), "syncs")))
 
 
-def test_fingerprint_keys_are_not_replaced_and_the_sync_state_is_not_backed_up(computer):
+def test_fingerprint_keys_stay_and_the_sync_state_is_not_backed_up(computer):
     key = Ref(JOURNAL_SERVICE, "key")
     with closing(RecordStore(computer.operations, "syncs")) as records:
         for year in (2020, 2021):

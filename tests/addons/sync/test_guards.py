@@ -213,6 +213,6 @@ def test_a_transfer_rejects_what_it_would_misread(secrets):
     assert "more than one name" in fw("team push OURS --force").err
 
 
-def test_a_copy_of_unknown_age_has_no_common_state_if_its_value_was_synced_twice():
+def test_a_value_that_was_synced_twice_does_not_date_a_copy():
     first, second = ({"a": SyncedState(text, text, text)} for text in ("old", "ours"))
     assert history.find_common_state([first, second], first, {"a": OLD}, {"a": THEIRS}, history.RunsSeen(None, 2)) == {}

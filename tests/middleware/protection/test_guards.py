@@ -136,7 +136,7 @@ def test_three_wrong_passphrases_are_wiped_and_end_the_prompt():
 
 
 @pytest.mark.external
-def test_a_keyring_gets_a_new_history_key_and_stays_protected_without_the_mark(store, keyring, monkeypatch):
+def test_a_keyring_gets_a_new_history_key_and_needs_no_mark(store, keyring, monkeypatch):
     keyring.start()
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     home = Path(os.environ["FACTORYWAGER_HOME"])
