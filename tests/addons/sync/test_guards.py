@@ -162,6 +162,7 @@ def test_a_sync_needs_trust_and_consent(secrets):
     assert (fw("store sync").status, secrets.get("remote", "ours")) == (4, None)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("error", [errors.TooLongError("example"), errors.UnavailableError("example")])
 @pytest.mark.parametrize("line", ["store sync", "team push OURS", "team push OURS --dry-run"])
 def test_a_failed_write_is_no_success(secrets, line, error):
@@ -202,6 +203,7 @@ def test_an_entry_outside_the_prefix_is_not_pulled(tmp_path):
     assert Machine(tmp_path / "home", other, prefix="app-").actions() == {"a": "pull"}
 
 
+@pytest.mark.external
 def test_a_transfer_rejects_what_it_would_misread(secrets):
     declare("")
     fw("team init alice")
