@@ -139,8 +139,10 @@ class ChildProcess:
         if sys.platform == "linux":
             import resource
 
+            from .libc import exchange_limits
+
             with suppress(OSError):  # it has ended
-                resource.prlimit(self._process.pid, resource.RLIMIT_DATA, (size, size))
+                exchange_limits(self._process.pid, resource.RLIMIT_DATA, (size, size))
 
     def write(self, data: bytes) -> None:
         """Write to its standard input.
@@ -185,7 +187,7 @@ class ChildProcess:
         if sys.platform == "linux":
             import fcntl
 
-            with suppress(OSError):  # beyond the user's limit
+            with suppress(OSError, AttributeError):  # beyond the user's limit, or a Python without the constant
                 return fcntl.fcntl(self._output.fileno(), fcntl.F_SETPIPE_SZ, size)
         return 0
 

@@ -42,6 +42,22 @@ def create_memory_file(name: str) -> int:
     return descriptor
 
 
+def exchange_limits(pid: int, limit: int, new: tuple[int, int] | None = None) -> tuple[int, int]:
+    """Call prlimit(2), which `resource` lacks in the oldest such Pythons. Returns the previous soft and hard limit."""
+    if sys.platform == "linux":
+        import resource
+
+        if hasattr(resource, "prlimit"):
+            return resource.prlimit(pid, limit) if new is None else resource.prlimit(pid, limit, new)
+    import ctypes
+
+    pair = ctypes.c_int64 * 2
+    previous = pair()
+    if ctypes.CDLL(None, use_errno=True).prlimit64(pid, limit, new and pair(*new), previous):
+        raise OSError(number := ctypes.get_errno(), os.strerror(number))
+    return previous[0], previous[1]
+
+
 def disable_core_dumps() -> None:
     """Have Linux dump nothing of this process, and let only root read its memory; execve(2) ends that.
 

@@ -64,7 +64,7 @@ class Shop:
 def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Shop]:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "home"))
     shop = Shop(lending, tmp_path / "home")
-    monkeypatch.setattr(module, "_now", shop.now)
+    monkeypatch.setattr(module, "read_uptime", shop.now)
     yield shop
     run(shop.leases.revoke_all())
     shop.operations.close()

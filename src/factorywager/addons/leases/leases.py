@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import sys
-import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
@@ -14,6 +12,7 @@ from ...model import Secret
 from ...operations import Operations
 from ...project.sources.lease_record import AuthLookup, LeaseRecord
 from ...stores.store import Terms
+from ...system.clock import read_uptime
 from .issuers import create_lease_issuer
 from .lease import LeaseIssuer
 from .lease_ledger import LeaseJournal, LeaseLedger
@@ -27,7 +26,7 @@ class _ActiveLease:
     """One lease of this run.
 
     Attributes:
-        ends: by `_now`, as everything here.
+        ends: by `read_uptime`, as everything here.
         due: when it is to be renewed; ``None`` for never.
     """
 
@@ -41,7 +40,7 @@ class _ActiveLease:
 
     def set_lifetime(self, seconds: float | None) -> None:
         """Set the expiry, and schedule renewal at half the lifetime, which leaves time for a retry."""
-        now = _now()
+        now = read_uptime()
         self.ends = None if seconds is None else now + seconds
         self.due = None if seconds is None else now + seconds / 2
 
@@ -121,7 +120,7 @@ class LeaseManager:
         """
         ending = []
         for source, active in list(self._held.items()):
-            now = _now()
+            now = read_uptime()
             if active.due is None or active.ends is None or now < active.due:
                 continue
             before, why = active.ends, "the issuer cannot renew it"
@@ -134,7 +133,7 @@ class LeaseManager:
                     active.set_lifetime(seconds)
             if active.ends > before + 1:  # servers count whole seconds
                 continue
-            left = before - _now()
+            left = before - read_uptime()
             active.due = now + max(left, 0.0) / 2
             if left < _EXPIRY_MARGIN:
                 active.due = None
@@ -146,7 +145,7 @@ class LeaseManager:
         """Seconds until `renew` is to be called: only a few, because the clock that counts them stops while the machine
         sleeps."""
         due = [active.due for active in list(self._held.values()) if active.due is not None]
-        return max(min([*due, _now() + _MAX_SLEEP]) - _now(), 0.0)
+        return max(min([*due, read_uptime() + _MAX_SLEEP]) - read_uptime(), 0.0)
 
     def revoke_all(self) -> Flow[None]:
         """Revoke all leases.  One that cannot be revoked is reported, and left to the next run."""
@@ -177,15 +176,6 @@ class LeaseManager:
             active.issuer.close()
             for value in (*active.values.values(), active.key):
                 value.wipe()
-
-
-def _now() -> float:
-    """Seconds on a clock that is never set, and that keeps running while the machine sleeps."""
-    if sys.platform == "linux":
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
-    if sys.platform == "win32":
-        return time.monotonic()
-    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 _CLEANUP_HINT: Final = "run `fw store lease cleanup` to try again (the next `fw run` also does)"

@@ -10,7 +10,6 @@ from __future__ import annotations
 import math
 import os
 import sys
-import time
 from collections.abc import Callable, Mapping
 from typing import Final, Protocol
 from zlib import crc32
@@ -20,6 +19,7 @@ from ....flow import Deadline
 from ....model import Secret
 from ....model.home import state_directory
 from ....model.locked import LockedBuffer
+from ....system.clock import read_uptime
 from ....system.files.descriptor import read_into, redirect_to_null
 from ....system.files.private import make_private_directory, try_remove
 from ....system.files.reading import read_regular_file
@@ -173,8 +173,8 @@ def _wait_and_clear(
     clipboard: Clipboard, fingerprint: ValueFingerprint, seconds: int, marker: LatestCopyMarker
 ) -> None:
     """Wait until the time is over, then empty the clipboard; with 0 seconds, only serve it."""
-    end = _now() + seconds if seconds else math.inf
-    while (seconds or clipboard.is_serving) and (remaining := end - _now()) > 0:
+    end = read_uptime() + seconds if seconds else math.inf
+    while (seconds or clipboard.is_serving) and (remaining := end - read_uptime()) > 0:
         reachable = clipboard.wait(min(remaining, _POLL_INTERVAL))
         if not marker.is_ours():
             return  # a later copy: its process empties the clipboard
@@ -182,15 +182,6 @@ def _wait_and_clear(
             break
     if seconds and clipboard.holds(fingerprint):
         clipboard.empty()
-
-
-def _now() -> float:
-    """Seconds that also pass while the machine sleeps, where the system counts them."""
-    if sys.platform == "darwin":  # unlike the clock behind `time.monotonic`, this one does (clock_gettime(3))
-        return time.clock_gettime(time.CLOCK_MONOTONIC)
-    if sys.platform == "linux":
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
-    return time.monotonic()
 
 
 def _read_value() -> Secret:
