@@ -17,6 +17,7 @@ DEVELOPMENT = {"API_TOKEN": "dev-7Qx2Lm9Kp4Zr", "SESSION_SECRET": "dev-5Hd1cV82n
 PRODUCTION = {"API_TOKEN": "live-3Rt8Zw5Nc1Yb", "SESSION_SECRET": "live-9Sd4cX15kLm4"}
 PASSPHRASE = "made-up words of a long phrase"
 PRINT = "-- printenv API_TOKEN SESSION_SECRET"
+IMPORT_BLOG = "mkdir ../blog; cd ../blog; echo MAIL_TOKEN=made-up-8Rc3bY04nPq5 > .env; fw import"
 LOST = "inherited value of API_TOKEN, SESSION_SECRET"
 
 
@@ -35,7 +36,7 @@ def ada(keyring, tmp_path):
     imported = user.fw("import .env .env.production")
     assert "fw store backup FILE" in imported.out.decode() + imported.err
     user.do("team init ada")
-    user.do("set API_TOKEN", DEVELOPMENT["API_TOKEN"])
+    user.do("set API_TOKEN --expires 900d", DEVELOPMENT["API_TOKEN"])
     return user
 
 
@@ -86,9 +87,20 @@ def test_one_command_restores_both_profiles_and_the_team(ada, keyring):
     assert_right_and_quiet(ada)
     assert ada.do("get API_TOKEN --store team").strip() == DEVELOPMENT["API_TOKEN"]
     assert ada.do("get API_TOKEN --version 1").strip() == "old-1Uw4dY26nRb2"
-    assert records
-    assert records.items() <= read_records(ada).items()
-    assert "set aside" in ada.do("doctor --json")
+    assert records.keys() == read_records(ada).keys()  # the backup has their keys
+
+
+def test_a_late_restore_keeps_the_records_that_were_made_since_the_reset(ada, keyring):
+    ada.shell("fw store backup ../saved/ --sheet > ../sheet")
+    records = read_records(ada)
+    reset(keyring)
+    ada.shell(f"{IMPORT_BLOG}; printf one | fw set spare; printf two | fw set spare")
+    assert "set aside" in ada.do("doctor")
+    ada.do("store restore ../saved --key ../sheet")
+    assert records.items() < read_records(ada).items()
+    assert ada.do("get API_TOKEN --version 1").strip() == "old-1Uw4dY26nRb2"
+    assert ada.shell("cd ../blog; fw get spare --version 1").strip() == "one"
+    assert "8Rc3bY04nPq5" in ada.shell("cd ../blog; fw import --undo; cat .env")
 
 
 def test_without_a_backup_every_lost_value_is_named_and_asked_for(ada, keyring):
@@ -113,7 +125,7 @@ def test_without_a_backup_every_lost_value_is_named_and_asked_for(ada, keyring):
 
 def test_an_import_works_and_the_old_keyring_finds_its_records_again(ada, keyring):
     old = reset(keyring)
-    ada.shell("mkdir ../blog; cd ../blog; echo MAIL_TOKEN=made-up-8Rc3bY04nPq5 > .env; fw import")
+    ada.shell(IMPORT_BLOG)
     (first,) = ada.home.rglob("migrations/secret-service")
     moved = first.rename(ada.home / "moved")  # a gap in the numbers does not hide the new records
     assert "8Rc3bY04nPq5" in ada.shell("cd ../blog; fw import --undo; cat .env")

@@ -19,6 +19,7 @@ from ..model import Ref, Secret
 from ..model.home import default_vault_directory, records_directory
 from ..model.ref import VAULT_KEYS_SERVICE
 from ..model.settings import Settings
+from ..stores.provider import is_system_keyring
 from ..stores.store import LostValueError
 from ..stores.vault.access import ReopenNeeded
 from ..stores.vault.home import CurrentHeader, VaultDirectory
@@ -57,6 +58,15 @@ def has_vault(directory: str) -> bool:
 def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
     """Find the directory that holds one kind of records for a store."""
     return _choose_directory(records_directory(kind, store.name), store, terms)
+
+
+def is_replaced(directory: str, store: Store, terms: Terms) -> Flow[bool]:
+    """Whether a store has lost the key of the records in a directory, and has begun new ones of that kind."""
+    parent, name = os.path.split(directory)
+    if not is_system_keyring(store.name) or not name.startswith(store.name):
+        return False
+    current = yield from _choose_directory(os.path.join(parent, store.name), store, terms)
+    return current != directory and has_vault(current)
 
 
 def _choose_directory(base: str, store: Store, terms: Terms) -> Flow[str]:
@@ -129,6 +139,7 @@ class RecordVault:
     """
 
     def __init__(self, directory: str, store: Store, what: str, loss: str) -> None:
+        self._base = directory
         self._directory = directory
         self._store = store
         self._vault = open_record_vault(directory, store)
@@ -138,17 +149,17 @@ class RecordVault:
     def read(self, action: Callable[[VaultEntries], T], terms: Terms, absent: T) -> Flow[T]:
         """Do ``action`` and return its result; ``absent`` if there is no vault yet."""
         yield from self._locate(terms)
-        with self._explain_errors(self._vault.home):
+        with self._explain_errors(self._directory):
             return (yield from self._vault.access.read(action, terms, absent))
 
     def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
         """Run ``action`` as one atomic change, creating the vault if necessary."""
         yield from self._locate(terms)
-        with self._explain_errors(self._vault.home):
+        with self._explain_errors(self._directory):
             try:
                 yield from self._vault.access.write(action, terms)
             except ReopenNeeded:
-                yield Work(lambda: make_record_directory(self._vault.home), terms.deadline)
+                yield Work(lambda: make_record_directory(self._directory), terms.deadline)
                 yield from self._vault.admin.ensure(Mode.SEALED, terms)
                 yield from self._vault.access.write(action, terms)
 
@@ -167,11 +178,12 @@ class RecordVault:
     def _locate(self, terms: Terms) -> Flow[None]:
         if self._is_located:
             return
-        with self._explain_errors(self._vault.home):
-            directory = yield from _choose_directory(self._directory, self._store, terms)
-        if directory != self._directory and not self._is_located:  # another task may have been faster
+        with self._explain_errors(self._directory):
+            directory = yield from _choose_directory(self._base, self._store, terms)
+        if directory != self._directory:
+            self._directory = directory
             self._vault = open_record_vault(directory, self._store)
-        self._is_located = True
+        self._is_located = has_vault(directory)  # until then, a restore may bring back the key of an older one
 
 
 @contextmanager

@@ -389,22 +389,21 @@ def test_a_timer_says_at_once_what_it_could_not_do(command: CommandLine, key: st
 
 
 @pytest.mark.long
-def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> None:
+def test_status_reminds_of_a_backup(command: CommandLine, key: str) -> None:
     def said() -> str:
         return next((line for line in command("status").err.splitlines() if "store backup" in line), "")
 
-    for number in range(10):
-        assert said() == ""
-        assert command("set", f"token-{number}", stdin=b"one").status == 0
-    assert said() == "10 secrets not backed up. Run `fw store backup FILE` to create a backup."
+    assert said() == ""
+    assert command("set", "token", stdin=b"one").status == 0
+    assert said() == "1 secret not backed up. Run `fw store backup FILE` to create a backup."
     assert command("vault", "backup", "file", "--to", key).status == 0
     assert said() == ""
     mark = Path(command.env["FACTORYWAGER_HOME"], "backups", "vault")
     os.utime(mark, (mark.stat().st_mtime - 40 * 86_400,) * 2)
-    assert said().startswith("10 secrets changed since the last backup on 20")
+    assert said().startswith("1 secret changed since the last backup on 20")
     assert json.loads(command("status", "--json").out)["backup"]
     os.utime(mark, (mark.stat().st_mtime + 400 * 86_400,) * 2)  # the clock was wrong when that backup was made
-    assert said().startswith("10 secrets not backed up")
+    assert said().startswith("1 secret not backed up")
 
 
 def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) -> None:

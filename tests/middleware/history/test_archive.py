@@ -6,7 +6,7 @@ That every store has versions is in the conformance suite (tests/stores/conforma
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -16,7 +16,7 @@ from factorywager import Secrets
 from factorywager.addons.scan.scan import Scope, scan
 from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
-from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, NotFoundError, PlatformError
+from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, PlatformError
 from factorywager.flow.blocking import run
 from factorywager.middleware.history.archive import HistoryArchive
 from factorywager.model import Ref, Secret
@@ -177,16 +177,7 @@ def test_our_own_bookkeeping_has_no_history(secrets: Secrets, home: Path) -> Non
     assert not home.exists()
 
 
-def _lose_the_key(home: Path, store: SecretServiceStore) -> None:
-    """The archive's key is an entry of the store, like those that it is about."""
-    secrets = Secrets(store, interactive=False)
-    (header,) = home.glob("*/vault.header")
-    for info in secrets.list("com.factorywager.vault"):
-        if info.name.partition("-")[0] in header.read_text():
-            run(store.delete(Ref(info.service, info.name), secrets.operations.terms()))
-
-
-def _fill_the_place(home: Path, store: SecretServiceStore) -> None:
+def _fill_the_place(home: Path) -> None:
     for path in (home / "secret-service").iterdir():
         path.unlink()
     (home / "secret-service").rmdir()
@@ -241,14 +232,11 @@ def test_a_read_opens_nothing_while_no_date_has_passed(
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.HistoryWarning")
 @pytest.mark.filterwarnings("ignore:former values")  # of the deletion that ends the test
-@pytest.mark.parametrize("harm", [_lose_the_key, _fill_the_place])
-def test_set_warns_and_succeeds_if_the_history_is_damaged(
-    harm: Callable[[Path, SecretServiceStore], None], secrets: Secrets, store: SecretServiceStore, home: Path
-) -> None:
+def test_set_warns_and_succeeds_if_the_history_is_damaged(secrets: Secrets, home: Path) -> None:
     for value in ("value one", "value two"):
         secrets.set("token", value)
     secrets.operations.close()
-    harm(home, store)
+    _fill_the_place(home)
     with pytest.warns(HistoryWarning, match=f"could not save the previous version of {SERVICE}/token") as caught:
         secrets.set("token", "value three")
     assert not any(value in str(caught[0].message) for value in ("value one", "value two", "value three"))
@@ -291,13 +279,10 @@ def test_nothing_opens_the_files_without_the_store(secrets: Secrets, home: Path)
         held = path.read_bytes()
         assert all(word not in held for word in (b"needle", b"token", SERVICE.encode()))
     archive = HistoryArchive(str(home / "secret-service"), MemoryStore())
-    with pytest.raises(NotFoundError, match="cannot open previous versions"):
-        run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms()))
+    assert run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms())) == ((), None, None)
 
 
-def test_the_advice_helps_who_has_a_new_keyring(
-    secrets: Secrets, store: SecretServiceStore, command: CommandLine
-) -> None:
+def test_a_new_keyring_starts_a_new_history(secrets: Secrets, store: SecretServiceStore, command: CommandLine) -> None:
     """As after a lost password: the key of the history is gone, and there is no vault."""
     others = {info.name for info in run(secrets.operations.list(VAULT_KEYS_SERVICE))}  # of vaults that other tests use
     for value in ("one", "two"):
@@ -307,10 +292,6 @@ def test_the_advice_helps_who_has_a_new_keyring(
     secrets.operations.close()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     entry = ("--service", SERVICE, "token")
-    for line, advice in ((("history", *entry), "store repair`"), (("vault", "repair"), "store repair --start-anew`")):
-        done = command(*line)
-        assert done.status in (3, 14)
-        assert f"`fw {advice}" in done.err
-    assert command("vault", "repair", "--start-anew").status == 14
     assert command("set", *entry, stdin=b"three").err.count("warning") == 0
+    assert command("vault", "repair", "--start-anew").status == 14  # it moves only the old files
     assert command("history", *entry).out.count(b"\n") == 3

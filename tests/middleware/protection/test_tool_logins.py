@@ -153,6 +153,7 @@ def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) 
 
 
 @long
+@pytest.mark.smoke
 def test_python_keyring_replaces_but_does_not_delete_a_password(shop: Shop) -> None:
     protect_login(shop, "dev", "r.example")
     with shop.open_store() as store:

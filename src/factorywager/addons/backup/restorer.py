@@ -25,6 +25,7 @@ from ...model.secret import is_protected
 from ...operations.checked import overwrite, overwrite_many
 from ...project.folder_services import find_folder_service, plan_service_record
 from ...records import journal as journal_format
+from ...records.vaults import KeyStore, is_replaced
 from ...stores.abilities import Former, KeepsVersions, RevisesMany
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.provider import is_system_keyring
@@ -105,7 +106,7 @@ class BackupRestorer:
         store = run(self._operations.serving(self._operations.terms()))
         self.keeps_history = is_system_keyring(store.name) or isinstance(store, KeepsVersions)
         self._store_sets_dates = not isinstance(store, TransfersFullEntries)
-        needed = _list_needed_vault_keys()
+        needed = _list_needed_vault_keys(self._operations)
         # first the keys that open the records on this computer
         self._merge(store, VAULT_KEYS_SERVICE, [each for each in keys if each.ref.name in needed])
         if can_protect(store.name):
@@ -372,8 +373,11 @@ def _check_record_format(item: BackupEntry) -> None:
         journal_format.FORMAT.check_version_record(item.whole.current.value)
 
 
-def _list_needed_vault_keys() -> set[str]:
-    """The names of the keys that open a vault on this computer: the main one, or records."""
+def _list_needed_vault_keys(operations: Operations) -> set[str]:
+    """The names of the keys that open a vault on this computer: the main one, or records.
+
+    Records that were replaced after a keyring reset stay closed, or they would hide the newer ones.
+    """
     home = default_vault_directory()
     folders = [f"{home}{os.sep}{name}" for name in os.listdir(home)] if os.path.isdir(home) else []
     found = [f"{folder}{os.sep}{name}" for folder in folders if os.path.isdir(folder) for name in os.listdir(folder)]
@@ -382,7 +386,7 @@ def _list_needed_vault_keys() -> set[str]:
         if os.path.exists(f"{directory}{os.sep}vault.header"):
             with suppress(StoreError):
                 in_force = VaultDirectory(directory).read_header()
-                if in_force is not None:
+                if in_force is not None and not run(is_replaced(directory, KeyStore(operations), operations.terms())):
                     names.add(in_force.header.key_entry_name)
     return names
 

@@ -21,7 +21,7 @@ from ...errors import (
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.home import records_directory
-from ...model.ref import TEAM_KEYS_SERVICE, describe_store, is_reserved
+from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE, describe_store, is_reserved
 from ...stores.store import Options, Store, Terms
 from . import RECORD_KIND, get_expiry_marker_path, has_backdated, read_earliest_expiry
 
@@ -280,6 +280,8 @@ class HistoryStore:
 
     def _update_dates(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Update the dates of entries that were just written."""
+        if service == VAULT_KEYS_SERVICE:  # they have none, and a restore may be about to write the archive's own key
+            return
         file = get_expiry_marker_path(self.name)
         if names and has_backdated(file) and (service == TEAM_KEYS_SERVICE or not is_reserved(service)):
             with suppress(StoreError, ImportError, OSError):  # the store's own date outdates the record a second later

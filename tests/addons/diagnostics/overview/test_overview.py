@@ -161,6 +161,7 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     assert shop("status").err.splitlines() == [
         "shop: 1 secret, 1 missing.",
         "Missing: MISSING. Run `fw setup` to enter the values.",
+        "2 secrets not backed up. Run `fw store backup FILE` to create a backup.",
         "Not checked: plaintext copies, unused secrets, the rest of the store (see --verbose).",
     ]
     verbose = shop("status", "--verbose").err
