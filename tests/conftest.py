@@ -25,6 +25,7 @@ from harness.mocks.prompter import Prompter
 from harness.platforms.keychain import KeychainDouble, compile_double
 from harness.plugin import quick, repeats
 from harness.plugin.crashes import crashed_since, crashes, shared
+from harness.plugin.directories import make_directory
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -246,7 +247,7 @@ def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.Te
     for name in list(os.environ):
         if name.startswith(("FACTORYWAGER_", "SSH_", "PYTEST_XDIST_TEST")) or name in _SECRETS | _OF_THE_MACHINE:
             monkeypatch.delenv(name)
-    home = tmp_path_factory.mktemp("home")
+    home = make_directory(tmp_path_factory, "home")
     runtime = home / "run"
     runtime.mkdir(0o700)
     monkeypatch.setenv("HOME", str(home))
@@ -263,6 +264,11 @@ def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.Te
 def own_seed(request: pytest.FixtureRequest) -> None:
     """What a test draws depends on the run's seed and on its own name only."""
     repeats.seed(request.config, request.node.nodeid)
+
+
+@pytest.fixture
+def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return make_directory(tmp_path_factory, request.node.name)
 
 
 @pytest.fixture

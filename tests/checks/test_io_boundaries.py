@@ -19,6 +19,7 @@ MAY_OPEN = {
     "system/files/descriptor.py",
     "system/files/exchange.py",
     "system/files/hard_links.py",
+    "system/files/leftovers.py",
     "system/files/lock.py",
     "system/files/private.py",
     "system/files/reading.py",

@@ -203,7 +203,6 @@ def test_every_command_works_at_the_root(user):
 
 
 @pytest.mark.long
-@pytest.mark.smoke
 def test_every_command_of_a_project_works_in_an_app(user):
     user.directory /= well_used.MEMBER
     steps = [step for step in STEPS if not step.command.startswith(SAME_IN_ANY_FOLDER)]

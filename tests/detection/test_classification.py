@@ -23,6 +23,7 @@ HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 @pytest.mark.parametrize("token", TOKENS, ids=lambda token: token.name)
 @settings(max_examples=2)  # of each of some 200 kinds, others in each run: making one takes up to 0.1 s
 @given(data=st.data())
+@pytest.mark.external
 def test_every_shape_is_known_by_a_mark(token: TokenKind, data: st.DataObject) -> None:
     shape = st.from_regex(re.compile(token.pattern, re.ASCII), fullmatch=True)
     # a value is known without the space around it, and only if it is no word with a weak mark

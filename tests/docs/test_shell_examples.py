@@ -209,6 +209,7 @@ def _command_lines() -> list[object]:
 
 
 @pytest.mark.parametrize("span", _command_lines())
+@pytest.mark.external
 def test_a_command_line_in_the_prose_can_be_typed(span: str) -> None:
     """Its command and its options exist; what stands for something (NAME, …) is taken as it is."""
     words = [word for word in span.replace("…", "").split()[1:] if word not in ("|", ">")]

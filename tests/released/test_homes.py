@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import Done
+from released.sessions import RELEASES
 
 from .checks import Line, answers, differences, read_check
 from .place import MOUNT, Place, desktop
@@ -40,22 +41,11 @@ CORRECTED = {
     ("a41e125", "push record, skipped"): {1: {"status": 0}, 2: {"content": "made-up-minted-6Ju1tG82\n"}},
 }
 
-# The checks that are marked `long`, by release. For each format that a release introduced, one check must always run.
-_LONG = [pytest.mark.long]
-_MARKS = {
-    "a41e125": {
-        "vault, passphrase": _LONG,
-        "baseline": _LONG,
-        "sandbox record": _LONG,
-        "protected value, vault, passphrase": _LONG,
-        "protected value, keyring, identity": _LONG,
-        "rotation until deployed": _LONG,
-        "start hook, Node": [*_LONG, pytest.mark.smoke],  # it reads the record of checkouts that are set up
-        "restore, keyring": _LONG,
-        "sync, undone": _LONG,
-    },
-    "3d2db7e": dict.fromkeys(_RELEASES["3d2db7e"]["checks"], _LONG),  # it introduced no format
-}
+
+def _choose_marks(release: str, name: str) -> list[pytest.MarkDecorator]:
+    """CI runs each check on the oldest home that has it, and on R2's, which changed formats that R1 had."""
+    oldest = next(commit for commit in RELEASES if name in _RELEASES[commit]["checks"])
+    return [] if release in (oldest, "a3c7766") or (release, name) in CORRECTED else [pytest.mark.long]
 
 
 @pytest.fixture(scope="module")
@@ -73,7 +63,7 @@ def home(place: Place, release: str) -> Place:
 @pytest.mark.parametrize(
     ("release", "name"),
     [
-        pytest.param(release, name, id=f"{release}: {name}", marks=_MARKS.get(release, {}).get(name, ()))
+        pytest.param(release, name, id=f"{release}: {name}", marks=_choose_marks(release, name))
         for release, expected in _RELEASES.items()
         for name in expected["checks"]
     ],

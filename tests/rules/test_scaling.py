@@ -19,7 +19,7 @@ from harness.team_project import create_team_project, make_value
 
 from .user import User
 
-pytestmark = [pytest.mark.long, pytest.mark.smoke]
+pytestmark = pytest.mark.long
 
 SMALL, LARGE = 20, 200
 # Sorting, and a loop that skips its first items, exceed the factor of ten a little. A quadratic count has a hundred.

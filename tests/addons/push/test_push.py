@@ -179,7 +179,14 @@ def test_a_killed_push_can_be_repeated(shop, name, state):
 
 
 @pytest.mark.parametrize("fault", ["late", "unlisted"])
-@pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly", "command -- deploy {name}"])
+@pytest.mark.parametrize(
+    "host",
+    [
+        "cloudflare",
+        "command -- deploy {name}",
+        *(pytest.param(host, marks=pytest.mark.long) for host in ("github", "vercel", "fly")),
+    ],
+)
 def test_a_rollback_after_an_unconfirmed_write_is_sent(shop, host, fault):
     shop.fw(f"push --profile production --yes {host}")
     shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)

@@ -23,7 +23,6 @@ def env(tmp_path: Path) -> dict[str, str]:
     return {"HOME": str(tmp_path), "PATH": f"{tmp_path}/bin:{_FW.parent}:{os.defpath}"}
 
 
-@pytest.mark.smoke
 def test_it_passes_in_bash(env: dict[str, str]) -> None:
     done = run_journey("bash", env)
     assert done.returncode == 0, done.stdout

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.errors import LockedError
+from factorywager.errors import InteractionNotAllowedError
 from harness.servers.raw_service import bun_attributes
 
 from .verbs import SERVICE
@@ -24,7 +24,7 @@ def test_a_closed_wallet_matters_only_for_its_own_entries(wallet, secrets, comma
     assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
     assert b"api-token" in command("list").out
     assert secrets.get(SERVICE, "absent") is None
-    with pytest.raises(LockedError):
+    with pytest.raises(InteractionNotAllowedError, match="is locked"):
         secrets.get(SERVICE, "token")
-    with pytest.raises(LockedError):
+    with pytest.raises(InteractionNotAllowedError, match="is locked"):
         secrets.list(SERVICE)
