@@ -11,7 +11,7 @@ from ..model.settings import Settings, is_behind_broker
 from ..project.dotenv.loaders import PYTHON
 from ..project.hints import HintBuilder, format_project_command
 from ..project.location import MANIFEST_NAME
-from ..project.requirement import find_in_main_work_tree
+from ..project.main_worktree import find_in_main_worktree
 from ..project.start_hooks.checkouts import is_own_project
 from ..project.start_hooks.node_hook import has_node_package, is_node_hook_broken
 from ..project.start_hooks.python_hooks import (
@@ -102,5 +102,5 @@ def _uses_python_hook(project: Project) -> bool:
     """A new worktree is expected to work like the main one."""
     if list_python_hooks(project.root) or find_unrecorded_environment(project.directory):
         return True
-    main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
+    main = find_in_main_worktree(os.path.join(project.root, MANIFEST_NAME))
     return main is not None and bool(list_python_hooks(os.path.dirname(identify_path(main))))

@@ -88,7 +88,7 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
             paths += _list_dotenv_files(
                 *([main_worktree + each[len(top) :] for each in group] for group in (folders, parents))
             )
-    return next(filter(_is_imported, paths), None)
+    return next(filter(is_imported_file, paths), None)
 
 
 def _list_dotenv_files(folders: list[str], parents: list[str]) -> list[str]:
@@ -112,7 +112,8 @@ def _list_paths(folder: str) -> list[str]:
         return []
 
 
-def _is_imported(path: str) -> bool:
+def is_imported_file(path: str) -> bool:
+    """Whether a file has one of the lines that `import` leaves."""
     from ..system.files.reading import decode_file_text, read_regular_file
 
     try:

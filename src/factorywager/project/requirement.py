@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, format_trust_hint, warn
-from ..model.paths import format_path, identify_path, make_relative_path
+from ..model.paths import format_path
 from ..model.ref import describe_store
 from .location import get_current_directory
 from .manifest.compiled import DEFAULT_PROFILE
@@ -82,15 +82,7 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
             hint = f"run `{command}` to move the values to the store"
             break
     else:
-        if (
-            names
-            and not os.path.lexists(_DOTENV_FILE)
-            and (other := find_in_main_work_tree(_DOTENV_FILE))
-            and _find_in_dotenv(other, names)
-        ):
-            from ..model.shell import format_file_copy_command
-
-            hint = f"run `{format_file_copy_command(other, _DOTENV_FILE)}` to copy the values from the main worktree"
+        hint = _advise_missing_file(resolver, names) or hint
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
         error = _copy_with_message(cause, text)
@@ -102,6 +94,22 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
         explain = format_project_command(resolver, "project explain", "NAME")
         raise NotFoundError(text, hint=hint or f"run `{explain}` to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
+
+
+def _advise_missing_file(resolver: Resolver, names: Sequence[str]) -> str | None:
+    """The hint if the values, or the lines that build them, may be in a dotenv file that this checkout lacks."""
+    from ..model.shell import format_file_copy_command
+    from .dotenv.missing_files import can_supply_file
+    from .hints import format_project_command
+    from .main_worktree import find_in_main_worktree
+
+    if names and any(map(can_supply_file, resolver.dotenv.layouts)):
+        return f"run `{format_project_command(resolver, 'setup')}` to set up this checkout"
+    original = None if os.path.lexists(_DOTENV_FILE) else find_in_main_worktree(_DOTENV_FILE)
+    if original is None or not _find_in_dotenv(original, names):
+        return None
+    command = format_file_copy_command(format_path(original), _DOTENV_FILE)
+    return f"run `{command}` to copy the values from the main worktree"
 
 
 def warn_of_expiry(name: str, token: str) -> None:
@@ -128,22 +136,6 @@ def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
         for name in names
         if is_literal_value(name, values.get(name) or "")
     }
-
-
-def find_in_main_work_tree(path: str) -> str | None:
-    """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
-    from ..system.repositories import find_worktree_root, resolve_git_file
-
-    folder = identify_path(os.path.dirname(path) or os.curdir)
-    top = find_worktree_root(folder)
-    try:
-        repository = None if top is None else resolve_git_file(os.path.join(top, ".git"))
-    except OSError:  # it is a directory
-        return None
-    if top is None or repository is None or os.path.basename(repository) != ".git":
-        return None
-    main = os.path.join(os.path.dirname(repository), make_relative_path(folder, top), os.path.basename(path))
-    return format_path(main)
 
 
 def _summarize_counts(

@@ -91,7 +91,8 @@ class Resolver:
         leases: obtains short-lived credentials for a program; ``None`` if no program will be started.
 
     Attributes:
-        differing_from_team: the variables resolved so far whose value in the selected store is not the team's.
+        differing_from_team: the variables resolved so far whose value in the selected store is not the team's, each
+            with whether it is only an outdated copy, which gets no warning.
         lost_entries: the variables resolved so far that inherit a value only because the profile's own is gone.
         warns_of_lost_entries: false if the caller reports those itself, or asks for them.
         is_nested: whether an outer `fw run` or the shell hook may have set variables in the environment.
@@ -115,7 +116,7 @@ class Resolver:
         self.manifest = project.manifest
         self.operations = operations
         self.is_allowed = allowed
-        self.differing_from_team: list[str] = []
+        self.differing_from_team: dict[str, bool] = {}
         self.lost_entries: set[str] = set()
         self.warns_of_lost_entries = True
         self._environment = environment
@@ -177,8 +178,8 @@ class Resolver:
                 That is right for starting a program, but not for showing or changing stored values.
             unlock: whether to unlock protected secrets, if `operations` has a key or may prompt for one.
             files_first: whether a typed or commented-out line in a dotenv file wins, as it does for a program.
-            is_start: whether a program or a shell gets the values now. There is then no warning about an outdated copy
-                of the team's value, or about a value that the user has chosen in its place.
+            is_start: whether a program or a shell gets the values now. There is then no warning about a value that the
+                user has chosen in place of the team's.
 
         Raises:
             ArgumentValueError: a name is not declared, or a profile requires a reason and the caller gave none.
@@ -312,7 +313,7 @@ class Resolver:
             differing_names = yield from self._sources.compare_with_team(
                 chain_search, lookups, deadline, is_start=is_start
             )
-            self.differing_from_team.extend(differing_names)
+            self.differing_from_team.update(differing_names)
 
         if self.manifest.dotenvs and self.manifest.has_selected_profile:
             from .dotenv.lost_entries import find_lost_entries, warn_of_lost_entries

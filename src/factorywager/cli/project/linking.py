@@ -28,6 +28,7 @@ def link_variables(
     *,
     named: Collection[str],
     is_setup: bool = False,
+    answers: Mapping[str, bool] = {},
 ) -> bool:
     """Give these variables the lines that `import` would have left, and return whether a file changed.
 
@@ -38,6 +39,7 @@ def link_variables(
         named: the variables that the user has named. Their empty and sample lines are replaced without a question.
         is_setup: whether it is `fw setup`, which also switches the named variables on, and replaces all samples in a
             fresh copy of the example.
+        answers: whether to replace a variable's line, if the user has been asked already.
     """
     has_linked = False
     for layout in resolver.dotenv.layouts:
@@ -48,9 +50,9 @@ def link_variables(
         files = session.run(list_editable_files(layout, resolver.manifest, session.start_deadline()))
         paths = {file.path for file in files}
         replaces_samples = is_setup and all(map(is_fresh, files))
-        replaced = set()
+        replaced = {name for name in answers if answers[name]}
         for line in hiding:
-            if line.kind == "sample" and replaces_samples:
+            if line.variable in answers or (line.kind == "sample" and replaces_samples):
                 continue
             is_wanted = line.variable in named and (line.kind == "sample" or (line.kind == "disabled" and is_setup))
             if line.file.path in paths and (is_wanted or _confirm_replacing(session, line)):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
@@ -21,9 +21,7 @@ if TYPE_CHECKING:
 def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:
     """Remove a variable's lines from the selected profile's files, and return those that had one, for a message."""
     files = layout.imported if every_profile else layout.list_profile_files()
-    edited = [
-        file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
-    ]
+    edited = [file for file in files if _remove_line(session, layout, file, variable)]
     if any(file.mode is None for file in edited):  # else a profile inherits the variable
         _warn_of_uses(session, layout.imported, variable)
     return [format_path(file.path) for file in edited]
@@ -35,21 +33,28 @@ def describe_removal(session: Session, variable: str, files: Sequence[str]) -> s
 
 
 def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str]) -> None:
-    """Rename a variable in the files of every profile but the kept ones, also where other lines are built from it."""
+    """Rename a variable in the files of every profile but the kept ones, and name the lines that are built from it.
+
+    Raises:
+        FactoryWagerError: a file cannot be changed.
+    """
     for file in layout.imported:
-        if file.mode not in kept:
-            _edit_file(session, layout, file, old, lambda raw: rename_uses(rename_link(raw, old, new, entry), old, new))
+        if file.mode in kept or old not in file.text or not is_within(file.real_path, layout.search_root):
+            continue
+        if change := plan_edit(file, lambda raw: rename_uses(rename_link(raw, old, new, entry), old, new)):
+            change.write(dry_run=session.dry_run)
+        for name in _list_built_lines(file, old):
+            verb = "would use" if session.dry_run else "now uses"
+            session.output.note(f"{name} in {file.format_location(name)} {verb} {new}.")
     _warn_of_uses(session, [file for file in layout.imported if file.mode in kept and old not in file.lines], old)
 
 
-def _edit_file(
-    session: Session, layout: DotenvLayout, file: DotenvFile, variable: str, edit: Callable[[bytes], bytes]
-) -> bool:
+def _remove_line(session: Session, layout: DotenvLayout, file: DotenvFile, variable: str) -> bool:
     """Take a variable's line out of a file, and return whether it had one."""
     if variable not in file.text or not is_within(file.real_path, layout.search_root):
         return False
     try:
-        change = plan_edit(file, edit)
+        change = plan_edit(file, lambda raw: remove_link(raw, variable))
         if change is None:
             return False
         change.write(dry_run=session.dry_run)
@@ -61,6 +66,9 @@ def _edit_file(
 
 def _warn_of_uses(session: Session, files: Sequence[DotenvFile], variable: str) -> None:
     for file in files:
-        for name, line in file.lines.items():
-            if line.form == "value" and variable in list_used_variables(line.text):
-                session.output.warning(f"{name} is still built from {variable}; update {file.format_location(name)}")
+        for name in _list_built_lines(file, variable):
+            session.output.warning(f"{name} is still built from {variable}; update {file.format_location(name)}")
+
+
+def _list_built_lines(file: DotenvFile, variable: str) -> list[str]:
+    return [name for name, line in file.lines.items() if variable in list_used_variables(line.text)]

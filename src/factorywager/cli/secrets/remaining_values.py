@@ -61,13 +61,18 @@ def find_used_place(session: Session, name: str) -> ValueLocation | None:
     return next((place for place in inventory.places if place.is_used and place.error is None), None)
 
 
-def is_only_value(session: Session, variable: str, ref: Ref) -> bool:
-    """Whether no other profile, source or app of the project has a value of a variable, or may have one."""
+def is_only_value(session: Session, variable: str, ref: Ref, *, in_team: bool = False) -> bool:
+    """Whether no other profile, source or app of the project has a value of a variable, or may have one.
+
+    Args:
+        in_team: whether the team's entry of the same name counts as this one.
+    """
     from ...project.inventory import take_inventory
 
     with closing(session.run(take_inventory(current.resolver(session), [variable]))) as inventory:
         places = [place for place in inventory.places if may_supply(place)]
-    return bool(places) and all(is_place_of(session, place, ref) for place in places)
+    entries = {(session.store, ref), ("team", ref)} if in_team else {(session.store, ref)}
+    return bool(places) and all(place.operations and (place.operations.name, place.ref) in entries for place in places)
 
 
 def may_supply(place: ValueLocation) -> bool:
@@ -114,4 +119,6 @@ def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
 
     session.get_cached(make_reported_entries).add((store, ref))
     command = "secret purge" if session.intent.purges else "delete"
+    if store == "team" and command == "delete" and session.can_prompt_at_terminal:
+        store = session.store  # the command asks about the team's value
     return f"run `{format_entry_command(session, command, ref, store=store)}` to delete it"

@@ -135,6 +135,16 @@ class TeamCopyUpdater:
         differences = self._session.run(copies.find_differences(copies.manifest.declarations.values()))
         return {difference.pair.own for difference in differences if difference.is_outdated}
 
+    def keep_personal(self, ref: Ref) -> None:
+        """Record that the user wants a new entry of any profile or app in place of the team's value."""
+        self.personal.add(ref)
+        copies = self.find_copies(ref.service)
+        pair = None if copies is None else copies.find_pair(ref, in_team=False)
+        if pair is not None:
+            mark_written(self.copies.own.name, [ref])
+            self._session.run(self.copies.record_overrides([pair]))
+            self._session.run(self.copies.record_overrides([pair], "choice"))
+
     def _record_choices(self, changed: Collection[EntryPair]) -> None:
         """A value that has come in any other way than by the answer ``mine`` may be a forgotten push."""
         for pair in changed:
@@ -200,7 +210,9 @@ class TeamCopyUpdater:
         known = reported | chosen
         unreported = {pair: pairs[pair] for pair in stale if (store_override.name, refs[pair][1]) not in known}
         if in_team:
-            self._warn_of_copies(unreported, {}, in_team=True)
+            sides = session.run(copies.find_changes(unreported))  # `run` skips a copy that is only outdated
+            used = {pair: is_deleted for pair, is_deleted in unreported.items() if is_deleted or sides[pair] != "team"}
+            self._warn_of_copies(used, {}, in_team=True)
         else:
             self._warn_of_team_values(unreported, errors)
 
@@ -210,6 +222,7 @@ class TeamCopyUpdater:
         is_imported = session.intent.is_import or session.intent.is_restore
         written = () if session.dry_run else pairs
         problems = {}
+        session.run(copies.find_protected(written))  # for the advice
         for pair in session.run(copies.find_replaced(written)) if is_imported else ():
             forget_copy(copies.own.name, pair.own)  # it is no change of the user's, but an outdated copy
             problems[pair] = copies.describe_replaced(pair)

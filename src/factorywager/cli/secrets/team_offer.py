@@ -1,4 +1,4 @@
-"""`TeamOffer`: the one question with which `set` and `secret edit` change the team's value, and the user's copy."""
+"""The one question with which `set`, `secret edit` and `delete` change the team's value, and the user's copy."""
 
 from __future__ import annotations
 
@@ -21,8 +21,10 @@ from ...stores.store import Options as StoreOptions
 from ...stores.team.file import STORE
 from .after_change import check_entries
 from .first_line import has_several_lines
+from .labels import label_secret
 from .moving import EntryLocation, find_entry_info
 from .naming import list_declarations
+from .remaining_values import make_reported_entries
 from .team_changes import get_team_copy_updater, get_team_session
 
 if TYPE_CHECKING:
@@ -151,12 +153,7 @@ class TeamOffer:
         if profile != DEFAULT_PROFILE:  # FACTORYWAGER_PROFILE may have selected it
             session.output.note(f"This value is for the profile {profile}.")
         action = f"Add {entry.pair.name}" if entry.value is None else "Change it"
-        question = f"{action} for the team ({join_first(entry.readers.members)})? [y/n/mine]"
-        with suppress(CanceledError):  # end-of-file
-            chosen = ""
-            while not chosen:  # no answer is right for everybody, so Enter asks again
-                chosen = session.prompts.choose_answer(question, tuple(_ANSWERS), default="")
-            self.answer = _ANSWERS[chosen]
+        self.answer = ask_team_question(session, f"{action} for the team ({join_first(entry.readers.members)})?")
         if self.answer is None:
             raise session.operations.error(CanceledError, "nothing was changed", self.ref)
         return True
@@ -228,16 +225,57 @@ def open_team_offer(session: Session, ref: Ref, keeps: KeptPart, *, in_team: boo
         session: uses the user's own store.
         in_team: whether ``ref`` is the team's entry.
     """
-    options = session.options
-    is_script = any(getattr(options, each, False) for each in ("yes", "dry_run", "json", "quiet"))
-    if is_script or not session.can_prompt_at_terminal or session.store_override is not None:
-        return None
-    if is_behind_broker():  # accepting would do what `fw team push` does
-        return None
-    updater = get_team_copy_updater(session)
-    if updater is None or updater.in_team:
+    updater = _find_asking_updater(session)
+    if updater is None:
         return None
     if not in_team:
         return TeamOffer(session, updater, ref, keeps, in_team=False)
     pair = updater.copies.find_pair(ref, in_team=True)
     return None if pair is None else TeamOffer(session, updater, pair.own, keeps, in_team=True)
+
+
+def _find_asking_updater(session: Session) -> TeamCopyUpdater | None:
+    """Return the updater if a command on the user's own store may ask to change the team's value too."""
+    is_script = any(getattr(session.options, option, False) for option in ("yes", "dry_run", "json", "quiet"))
+    if is_script or not session.can_prompt_at_terminal or session.store_override is not None:
+        return None
+    if is_behind_broker():  # accepting would do what `fw team push` does
+        return None
+    updater = get_team_copy_updater(session)
+    return None if updater is None or updater.in_team else updater
+
+
+def ask_team_question(session: Session, question: str) -> str | None:
+    """Return ``team`` for yes, ``mine``, or ``None`` for no."""
+    with suppress(CanceledError):  # end-of-file
+        chosen = ""
+        while not chosen:  # no answer is right for everybody, so Enter asks again
+            chosen = session.prompts.choose_answer(f"{question} [y/n/mine]", tuple(_ANSWERS), default="")
+        return _ANSWERS[chosen]
+    return None
+
+
+def ask_to_delete(session: Session, ref: Ref) -> str | None:
+    """Return ``team`` or ``mine``; ``None`` if the team has no such entry that the user may delete.
+
+    Raises:
+        CanceledError: the answer was no.
+    """
+    updater = _find_asking_updater(session)
+    pair = None if updater is None else updater.copies.find_pair(ref, in_team=False)
+    if updater is None or pair is None or pair.team != ref:
+        return None
+    try:
+        if not session.run(updater.copies.team.exists(ref)) or session.run(updater.find_obstacles([pair])):
+            return None
+        readers = session.run(find_readers(updater.copies.team, ref.service))
+    except FactoryWagerError:  # after the deletion, a warning says why the team keeps its value
+        return None
+    question = f"Delete {label_secret(session, ref)} for the team ({join_first(readers.members)})?"
+    if not session.run(session.operations.exists(ref)):
+        session.confirm(ref, question)
+        return "team"
+    if (answer := ask_team_question(session, question)) is None:
+        raise CanceledError("nothing was changed")
+    session.get_cached(make_reported_entries).add((STORE, ref))
+    return answer

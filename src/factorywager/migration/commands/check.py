@@ -111,7 +111,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     warnings += _check_start_hooks(session, offline=options.offline)
     for warning in group_warnings(warnings):
         session.output.warning(warning)
-    differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
+    differing = {} if outcomes is None else dict(current.resolver(session).differing_from_team)
     base = format_path(current.project(session).directory)
     is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
     inherited = {} if outcomes is None or is_restricted else _find_inherited(session, _list_present(outcomes))
@@ -281,7 +281,7 @@ class _CheckReport:
         groups: the rules of groups that do not hold.
         usage: ``None`` if the source code was not read.
         base: the directory from which its places are named.
-        differing: the variables whose value is not the team's; the resolver has warned of each.
+        differing: see `Resolver.differing_from_team`.
         warnings: about the dotenv files and the start hooks; they were printed already.
     """
 
@@ -293,7 +293,7 @@ class _CheckReport:
         groups: list[str],
         usage: UsageComparison | None,
         base: str,
-        differing: list[str],
+        differing: Mapping[str, bool],
         warnings: list[str],
     ) -> None:
         self._warnings = warnings
@@ -318,7 +318,8 @@ class _CheckReport:
         if failed:
             problems = len(self._find_problems()) + len(self._groups) + len(self._undeclared or ())
             return f"{head}, {format_count(problems, 'problem')} found"
-        warnings = len(self._find_overdue()) + len(self._unused or ()) + len(self._differing) + self._skipped
+        warnings = len(self._find_overdue()) + len(self._unused or ()) + self._skipped
+        warnings += sum(not is_outdated for is_outdated in self._differing.values())
         warnings += len(group_warnings(self._warnings))
         found = format_count(warnings, "warning") if warnings else "no problems found"
         if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
@@ -368,7 +369,7 @@ class _CheckReport:
             if self._outcomes is None
             else [self._describe_variable(*each) for each in self._outcomes.items()],
             "groups": self._groups,
-            "differs_from_team": self._differing,
+            "differs_from_team": list(self._differing),
             "inherited": list(inherited),
             "warnings": self._warnings,
             "undeclared": None

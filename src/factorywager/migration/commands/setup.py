@@ -7,8 +7,11 @@ With NAMES, prompts only for those variables, even if they are optional. Valid s
 replace one. With a single name and no terminal, the value is read from standard input.
 
 In a project set up by `fw import`, a missing `.env` is first created from `.env.example`, and only secrets are
-prompted for. Your app runs without a secret that you skip, unless `.env` refers to it. New variables in
-`.env.example` are listed.
+prompted for. A new git worktree gets the main worktree's dotenv files instead. Your app runs without a secret that you
+skip, unless `.env` refers to it. New variables in `.env.example` are listed.
+
+In a team, it updates the lines of secrets that a teammate has renamed or deleted. At a terminal, it also offers to
+replace plaintext values with the team's.
 
 In a new checkout of a Node or Python project, it offers `fw integrate node` or `fw integrate python`. It also puts the
 Python hook back into a virtual environment that was created again.
@@ -72,12 +75,18 @@ class Options(DryRunOptions, ReadingOptions):
 def run(session: Session, options: Options) -> Result[SetUp]:
     resolver = current.resolver(session)
     is_first = not is_in_own_checkout(resolver.project.directory)
-    setups = [_set_up(session, options, resolver)]
+    copies = {}
+    if resolver.manifest.dotenvs or resolver.manifest.members:
+        from .setup_worktree import fill_worktree
+
+        copies = fill_worktree(session, resolver)
+    planned = copies if options.dry_run else {}
+    setups = [_set_up(session, options, resolver, planned)]
     with ExitStack() as stack:
         for member in () if options.names else resolver.open_members():
             stack.callback(member.close)
             session.output.note(f"In {format_path(member.project.directory)}:")
-            setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
+            setups.append(_set_up(session, options, member, planned, only=member.dotenv.layouts[-1].table.variables))
         failures = [setup.find_failure() for setup in setups]
     stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
     skipped = [name for setup in setups for name in setup.skipped]
@@ -111,10 +120,17 @@ def _summarize(setups: Sequence[_Setup], names: Sequence[str]) -> str:
     return "No required values are missing."
 
 
-def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequence[str] | None = None) -> _Setup:
+def _set_up(
+    session: Session,
+    options: Options,
+    resolver: Resolver,
+    planned: Mapping[str, bytes],
+    only: Sequence[str] | None = None,
+) -> _Setup:
     """Ask for the values of one project.
 
     Args:
+        planned: the files that a dry run would have copied from the main worktree.
         only: a member's own variables; the project above it has asked for the others.
     """
     has_files = bool(resolver.manifest.dotenvs)
@@ -125,13 +141,16 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
             add_blank_lines,
             apply_dotenv_lines,
             copy_examples,
+            link_other_profiles,
             link_stored_secrets,
             mark_checkout_imported,
             report_new_keys,
             report_placeholders,
         )
+        from .setup_team import update_retired_lines
 
-        has_copied = copy_examples(session, resolver)
+        has_copied = copy_examples(session, resolver, planned)
+        update_retired_lines(session, resolver, is_member=only is not None)
     names = resolver.list_inputs(options.names) or only
     outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False, is_start=True))
     wipe_outcomes(outcomes)
@@ -169,6 +188,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         if may_edit:
             has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
     if is_done:
+        link_other_profiles(session, resolver)
         mark_checkout_imported(session, resolver)
         report_placeholders(session, resolver, [name for name in outcomes if has_copied and name not in setup.skipped])
     _record_checkout(session, resolver, dry_run=options.dry_run)
@@ -361,6 +381,8 @@ class _Setup:
         outcomes = self._session.run(
             self._resolver.resolve_all(self._names, files_first=not self._options.names, is_start=True)
         )
+        if not self._options.names:  # as `run` does, leave a line to the loader that only it can read
+            outcomes = {name: self._resolver.dotenv.prefer_file(outcome) for name, outcome in outcomes.items()}
         wipe_outcomes(outcomes)
         try:
             self._resolver.require(outcomes, is_for_run=False)

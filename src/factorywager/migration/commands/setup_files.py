@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ...cli.project import current
@@ -14,12 +15,17 @@ from ...model.settings import is_behind_broker
 from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
+from ...project.dotenv.missing_files import describe_missing_profiles
+from ...project.dotenv.profiles import list_missing_files
+from ...project.dotenv.team_lines import select_shared
 from ...project.dotenv.values import is_sample, list_used_variables
 from ...project.folder_services import find_folder_service, plan_service_record
 from ...project.hints import format_project_command
+from ...project.inventory import take_inventory
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from ..importing.cautions import join_names
+from .setup_team import ask_about_typed_lines
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -28,17 +34,30 @@ if TYPE_CHECKING:
     from ...project.resolver import Resolver
 
 
-def copy_examples(session: Session, resolver: Resolver) -> bool:
-    """Create the missing dotenv files from their examples; returns whether there were any."""
+def copy_examples(session: Session, resolver: Resolver, planned: Mapping[str, bytes]) -> bool:
+    """Create the missing dotenv files from their examples; returns whether there were any.
+
+    Args:
+        planned: the contents of files that a dry run takes as present.
+    """
     has_copied = False
     for layout in resolver.dotenv.layouts:
-        for example, change in plan_copies(layout):
+        layout.reload(planned)
+        copies = plan_copies(layout)
+        if not copies and (path := layout.find_missing_file()) and layout.examples:
+            examples = " or ".join(format_path(example.path) for example in layout.examples)
+            session.output.warning(f"{format_path(path)} has no example of its own; take its settings from {examples}")
+        for example, change in copies:
             change.write(dry_run=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
             advice = _advise_settings_check(layout.read_file(change.path), resolver)
             session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}; {advice}.")
             has_copied = True
     del resolver.dotenv
+    for layout in resolver.dotenv.layouts:
+        layout.reload(planned)
+        for warning in describe_missing_profiles(layout):
+            session.output.warning(warning)
     return has_copied
 
 
@@ -83,19 +102,47 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
     return kept
 
 
-def link_stored_secrets(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
+def link_stored_secrets(
+    session: Session, resolver: Resolver, wanted: Collection[str], *, is_selected: bool = True
+) -> bool:
     """Give every stored secret its line in the dotenv files; returns whether a file changed.
 
     Args:
         wanted: the variables that the user has just named or entered, which switches them on.
+        is_selected: whether the user has selected the profile. If not, only the team's secrets get a line.
     """
     dotenv = resolver.dotenv
     for layout in dotenv.layouts:
         layout.entry_profiles.clear()  # a prompt may have given the profile a value of its own
-    outcomes = session.run(resolver.resolve_all(list(dotenv.layout_by_variable), is_start=True))
+    layouts = dotenv.layout_by_variable
+    names = list(layouts) if is_selected else select_shared(resolver, layouts)
+    if resolver.manifest.has_selected_profile:
+        session.run(take_inventory(resolver, names, everywhere=False, callers_first=False))  # for `entry_profiles`
+        names = [name for name in names if _belongs_in_profile_file(layouts[name], name, is_selected=is_selected)]
+    answers = {}
+    for layout in dotenv.layouts if session.can_prompt_at_terminal else ():
+        answers |= ask_about_typed_lines(session, resolver, layout)
+    outcomes = session.run(resolver.resolve_all(names, is_start=True))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
     stored = {name: value for name, value in reveal_and_wipe(outcomes).items() if name in is_stored}
-    return link_variables(session, resolver, stored, named=wanted, is_setup=True)
+    return link_variables(session, resolver, stored, named=wanted, is_setup=True, answers=answers)
+
+
+def _belongs_in_profile_file(layout: DotenvLayout, name: str, *, is_selected: bool) -> bool:
+    """An inherited value needs no line, and a new file with only references would hide the lack of settings."""
+    if is_selected and any(loader.ignores_environment for loader in layout.loaders):  # it gets nothing otherwise
+        return True
+    return layout.is_set_by_profile(name) if layout.list_profile_files() else not any(list_missing_files(layout))
+
+
+def link_other_profiles(session: Session, resolver: Resolver) -> None:
+    """Give the team's secrets their lines in the files of the other profiles, which a program may load too."""
+    profiles = {file.mode or DEFAULT_PROFILE for file in resolver.dotenv.layouts[-1].imported}
+    profiles &= {DEFAULT_PROFILE, *resolver.project.profiles}
+    for profile in sorted(profiles - {resolver.manifest.profiles[-1]}):
+        with closing(resolver.open_profiles(resolver.project.directory, [profile])) as other:
+            if other.manifest.reads_team and not other.manifest.needs_reason:
+                link_stored_secrets(session, other, (), is_selected=profile == DEFAULT_PROFILE)
 
 
 def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -47,8 +47,12 @@ _OTHER_SECRET_FILES: Final = (
 )
 
 
-def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
-    """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
+def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[str] = ()) -> Flow[list[str]]:
+    """One warning for each group of values that may be secrets.  It judges lines as `import` does.
+
+    Args:
+        reported: the variables whose deciding line has a warning already.
+    """
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
     imported.update(layout.resolve_path(name) for name in COMMON_DOTENV_NAMES)
@@ -60,6 +64,8 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     settings = find_kept_variables(load_project(layout.table.directory), layout.table)
     candidates = apply_settings(classify_files(files, layout), settings)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
+    reported_lines = {(file.path, name) for name in reported if (file := layout.find_primary_file(name))}
+    secrets = [secret for secret in secrets if (secret.file.path, secret.name) not in reported_lines]
     warnings = [
         f"{file.display_path} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
         for file, names in _group_names(secrets)

@@ -34,6 +34,7 @@ from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.rewriting import replace_lines
 from ...project.dotenv.values import DotenvExpander, collect_dependencies, unquote_template
 from ...project.location import is_within
+from ...project.team.file import select_retired
 from ..plan import read_value_to_store
 from .choosing import ImportCandidate, ImportSelection, list_candidates, list_waiting_lines
 from .entry_names import UNREAD_VALUE, EntryNamer
@@ -237,8 +238,12 @@ class _FolderPlanner:
                 self._plan_value(candidate, dotenv_file, service)
 
         already_imported = yield from self._namer.list_already_imported(profile, dotenv_file)
+        project = self._target.project
+        unnamed = dotenv_file.lines.keys() - {*(self._context.selection.only or ())}
+        retired = () if project is None else select_retired(project, unnamed)
         for secret, entry in already_imported:
-            self._plan_already_imported(file, dotenv_file, secret, entry, service)
+            if secret.key not in retired:
+                self._plan_already_imported(file, dotenv_file, secret, entry, service)
 
         changes = [move for move in self._moves.values() if move.file is file and move.replacement]
         replaced_values = [(move.found, move.replacement) for move in changes if move.is_new]

@@ -17,6 +17,8 @@
     settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
     hiding.py     the line, or the lack of one, that keeps a stored value from the program
+    team_lines.py the lines that a team's changes do not reach
+    missing_files.py  the warnings for a checkout that lacks a file
     compose.py    whether a command involves make, a shell script or Compose
     grouping.py   one warning for each cause
     linking.py    plans the edits that give a stored secret its line; rewriting.py makes their text

@@ -51,7 +51,7 @@ from .preload import add_preloads
 from .resolving import describe_absent
 from .routing import VariableRouter
 from .settings import describe_own_settings, expand_settings, is_left_to_loader, is_restricted
-from .values import read_caller_value
+from .values import list_used_variables, read_caller_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -260,6 +260,8 @@ class DotenvDelivery:
         layout_by_variable = resolver.dotenv.layout_by_variable
 
         yield from self._turn_comments_into_references(resolver, values)
+        for own_layout in resolver.dotenv.layouts:
+            yield from self._report_team_lines(resolver, own_layout)
 
         # The plain variables stay apart from `self.variables` for now, because a folder or a member may remove some.
         plain: dict[str, str] = {}
@@ -304,6 +306,14 @@ class DotenvDelivery:
                 from .relinking import relink_comments
 
                 yield from relink_comments(layout, contested, self._request.warn)
+
+    def _report_team_lines(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
+        """Warn of the lines that the team's changes do not reach. A quick check spares most runs the full one."""
+        if resolver.manifest.reads_team and _may_lag_team(resolver, layout):
+            from .team_lines import report_team_lines
+
+            names = yield from report_team_lines(resolver, layout, self._request)
+            self.router.reported.update(names)
 
     def _should_set_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Return whether the program gets one of the project's declared variables as a plain variable."""
@@ -375,7 +385,7 @@ class DotenvDelivery:
             return {}
         from .undeclared import read_undeclared
 
-        values = yield from read_undeclared(resolver, layout, lines, self._request)
+        values = yield from read_undeclared(resolver, layout, lines, self._request, self.router.reported)
         self._secrets_to_mask.extend(values.items())
         is_member = resolver is not self._resolver
         for name, value in values.items():
@@ -594,6 +604,9 @@ class DotenvDelivery:
         """Set the variables of one member's references, and return the plain variables that the member needs."""
         layout = member.dotenv.layouts[-1]
         yield from self._turn_comments_into_references(member, values)
+        yield from self._report_team_lines(member, layout)
+        if not all(self._request.is_set_by_caller(member, name) for name in values):
+            self.router.warn_if_files_missing(layout)
 
         plain: dict[str, str] = {}
         for name, value in values.items():
@@ -725,6 +738,22 @@ def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
         elif line.form == "value" and "${" not in line.text:
             names.append(name)
     return names
+
+
+def _may_lag_team(resolver: Resolver, layout: DotenvLayout) -> bool:
+    """Return whether a line has a secret's value, stands for an undeclared one, or uses an unknown one."""
+    declarations = resolver.manifest.declarations
+    for file in layout.imported:
+        for name, line in file.lines.items():
+            if line.form != "value":
+                if name not in declarations:
+                    return True
+            elif "${" in line.text:
+                if not all(part in declarations or layout.find_line(part) for part in list_used_variables(line.text)):
+                    return True
+            elif name in declarations and line.text and declarations[name].secret:
+                return True
+    return False
 
 
 def _has_base_secret(layout: DotenvLayout, name: str) -> bool:

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Final
 
 LOCAL_SUFFIX: Final = ".local"
 
 _USUAL_NAMES: Final = (".env", ".env.local")
-_SAMPLE_WORDS: Final = frozenset({"example", "sample", "template"})
-# These count only as a whole part of a name: schema-registry.env is not an example.
-_EXAMPLE_WORDS: Final = _SAMPLE_WORDS | {"dist", "tmpl", "tpl", "defaults", "schema"}
+_SAMPLE_WORDS: Final = ("example", "sample", "template")
+# The further ones count only as a whole part of a name: schema-registry.env is not an example.
+_COPIED_WORDS: Final = (*_SAMPLE_WORDS, "dist", "tmpl", "tpl")
+_EXAMPLE_WORDS: Final = frozenset({*_COPIED_WORDS, "defaults", "schema"})  # loaders read these two beside .env
 _OTHER_FORMATS: Final = (
     ".json", ".yaml", ".yml", ".toml", ".ini", ".cfg", ".csv", ".tsv", ".sh", ".js", ".cjs", ".mjs", ".ts", ".mts",
     ".py", ".php", ".rb", ".go", ".md", ".txt", ".enc", ".age", ".gpg", ".vault", ".keys", ".me",
@@ -37,16 +39,33 @@ def is_example(file: str) -> bool:
     """Whether a file of this name is an example of another one."""
     name = file.replace("\\", "/").rpartition("/")[2].lower()
     words = name.replace("-", ".").replace("_", ".").split(".")
-    if "env" in words[:2] and not _SAMPLE_WORDS.isdisjoint(words[1:]):  # .env.dev-sample, env_example
+    if "env" in words[:2] and not {*words[1:]}.isdisjoint(_SAMPLE_WORDS):  # .env.dev-sample, env_example
         return True
     return not _EXAMPLE_WORDS.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 
 def is_dotenv_example(file: str) -> bool:
     """Whether a path names the example of a dotenv file: ``.env.example``, ``example.env``, ``env.sample``."""
+    name = _normalize_prefix(file)
+    return is_example(name) and is_dotenv_name(name)
+
+
+def list_examples_of(file: str, examples: Iterable[str]) -> list[str]:
+    """Return the examples that are meant to be copied to a file, the one with the most usual name first."""
+    words_by_example = {example: _split_name(example) for example in examples}
+    wanted = [_split_name(file) | {word} for word in _COPIED_WORDS]
+    matches = [example for words in wanted for example in words_by_example if words_by_example[example] == words]
+    return sorted(matches, key=lambda example: not example.startswith(f"{file}."))
+
+
+def _split_name(file: str) -> set[str]:
+    return set(re.findall(r"[^._-]+", _normalize_prefix(file)))
+
+
+def _normalize_prefix(file: str) -> str:
     name = file.replace("\\", "/").rpartition("/")[2].lower()
-    dotted = re.sub(r"\A[._]?(?:dot)?env[._-]", ".env.", name)
-    return is_example(dotted) and is_dotenv_name(dotted)
+    is_unusual = "env" in name and not name.startswith(".env.")
+    return re.sub(r"\A[._]?(?:dot)?env[._-]", ".env.", name) if is_unusual else name
 
 
 def is_backup_copy(file: str) -> bool:

@@ -70,7 +70,16 @@ def find_hidden_values(
     inventory = yield from take_inventory(resolver, candidates, everywhere=False)
     stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
     # Look again: the inventory has told the layouts which variables have an entry in the selected profile.
-    return _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds, argv)
+    lines = _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds, argv)
+    if not resolver.manifest.reads_team or all(line.kind != "typed" for line in lines):
+        return lines
+    from .team_lines import describe_typed_line, find_typed_lines
+
+    shared = {name for layout in resolver.dotenv.layouts for name in find_typed_lines(resolver, layout)}
+    return [
+        line._replace(warning=describe_typed_line(line.variable, line.file)) if line.variable in shared else line
+        for line in lines
+    ]
 
 
 def describe_broken_uses(layout: DotenvLayout, variable: str) -> str | None:

@@ -46,6 +46,10 @@ class StartHookDelivery(DotenvDelivery):
                 self._request.warn(state_fact(name, "different in different apps; start the app in its own folder"))
         self.unset = [name for name in self.unset if name not in self.variables]
 
+    def _report_team_lines(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
+        if layout.is_set_up:  # and not after `fw import --undo`
+            yield from super()._report_team_lines(resolver, layout)
+
     def _choose_settings(
         self, candidates: Mapping[str, DotenvLayout], secrets: Mapping[str, str], kept: Mapping[str, str]
     ) -> dict[str, str]:

@@ -14,7 +14,7 @@ from ...model.paths import format_path, identify_path
 from ...system.files.reading import decode_file_text, read_regular_file
 from ..location import is_within
 from ..manifest.compiled import DEFAULT_PROFILE
-from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_name, is_example, parse_mode
+from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_example, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
 from .loaders import ANY_MODE, LOADERS, DotenvLoader
 from .source_files import (
@@ -146,7 +146,7 @@ class DotenvLayout:
         paths = [
             path for folder in folders for path in _select_files(read_folder(folder)) if path not in imported_paths
         ]
-        paths = [path for path in paths if is_dotenv_name(os.path.basename(path)) and is_example(path)]
+        paths = [path for path in paths if is_dotenv_example(path)]
         return list(filter(None, map(self.read_file, paths)))
 
     @cached_property
@@ -182,8 +182,9 @@ class DotenvLayout:
         ]
         return list(dict.fromkeys([*imported_paths, *(file.path for file in self.files), *siblings]))
 
-    def reload(self) -> None:
-        """Read the dotenv files again when they are next needed."""
+    def reload(self, contents: Mapping[str, bytes] | None = None) -> None:
+        """Read the dotenv files again when they are next needed; see the class for ``contents``."""
+        self._contents = contents or self._contents
         for name in ("imported", "files", "selected", "_base_files", "_primary_files", "_files_by_name"):
             vars(self).pop(name, None)
         self._is_unread.clear()
@@ -208,8 +209,8 @@ class DotenvLayout:
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
     def find_missing_file(self) -> str | None:
-        """Return the path of the file with the settings, if this checkout has none but those of other profiles."""
-        if not self.table.files or any(file.mode is None or file.mode in self.profiles for file in self.imported):
+        """Return the path of the file with the settings, if this checkout has none but those of profiles."""
+        if not self.table.files or any(file.mode is None for file in self.imported):
             return None
         base = [path for path in self.table.files if parse_mode(os.path.basename(path)) is None]
         if self.imported and not base:

@@ -63,7 +63,7 @@ class LineReader:
             report = self._request.warn if is_needed else self._request.mention or self._request.warn
             declared = source.manifest.declarations
             for line in lines:
-                if line.name not in declared:
+                if line.name not in declared and line.name not in self._router.reported:
                     fact = f"in {format_path(file.path)}, but not declared in the manifest"
                     report(state_fact(line.name, fact))
             lines = [

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...errors import ArgumentValueError
 from ...model import Ref
@@ -15,7 +15,7 @@ from ...system.git import read_committed_file
 from ..location import is_within
 from ..manifest_file import ManifestChange
 from ..value_files import CREDENTIALS_FILE
-from .file_names import LOCAL_SUFFIX, parse_mode
+from .file_names import LOCAL_SUFFIX, list_examples_of, parse_mode
 from .forms import choose_form
 from .guards import find_names_to_guard
 from .header import HEADER
@@ -23,6 +23,7 @@ from .layout import DotenvFile
 from .lines import make_reference
 from .loaders import TURBO
 from .rewriting import replace_lines
+from .source_files import read_folder
 from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
@@ -30,14 +31,13 @@ if TYPE_CHECKING:
     from ..manifest.compiled import Manifest
     from .layout import DotenvLayout
 
-_EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
-
 
 def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
     """The missing files that have an example, each after the example's path."""
     copies = []
     for path, example in _find_examples(layout).items():
-        raw = None if os.path.lexists(path) else read_if_exists(identify_path(example), CREDENTIALS_FILE)
+        is_present = os.path.lexists(path) or layout.read_file(path) is not None  # in a dry run, as a planned copy
+        raw = None if is_present else read_if_exists(identify_path(example), CREDENTIALS_FILE)
         if raw is not None:
             copies.append((example, ManifestChange(path, None, raw)))
     return copies
@@ -178,14 +178,17 @@ def _read_editable(path: str) -> bytes | None:
 
 def _find_examples(layout: DotenvLayout) -> dict[str, str]:
     """The example of each file that every mode loads, if it has one."""
-    paths, found = _list_paths(layout, None), {}
+    paths = _list_paths(layout, None)
+    example_by_path = {}
     for path in paths:
         twin = path.removesuffix(LOCAL_SUFFIX)
         stems = [path] if twin in paths or os.path.lexists(twin) else [path, twin]
-        examples = (stem + suffix for stem in stems for suffix in _EXAMPLES)
-        if example := next((each for each in examples if os.path.isfile(each) and _is_own(layout, each)), None):
-            found[path] = example
-    return found
+        folder = os.path.dirname(path)
+        beside = [os.path.join(folder, name) for name in read_folder(folder, None).files]
+        examples = [example for stem in stems for example in list_examples_of(stem, beside)]
+        if usable := [example for example in examples if os.path.isfile(example) and _is_own(layout, example)]:
+            example_by_path[path] = usable[0]
+    return example_by_path
 
 
 def _has_only_samples(

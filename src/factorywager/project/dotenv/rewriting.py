@@ -70,11 +70,17 @@ def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
 
 
 def rename_uses(raw: bytes, old: str, new: str) -> bytes:
-    """The file in which the lines that are built from a variable use its new name."""
+    """The file in which the lines that are built from a variable use its new name, below that name's link."""
     text = _decode(raw)
     spans = sorted(line.span for line in index_lines(text).values() if old in list_used_variables(line.text))
     for begin, end in reversed(spans):
         text = text[:begin] + re.sub(rf"(?<!\\)(\$\{{?){old}\b", rf"\g<1>{new}", text[begin:end]) + text[end:]
+    link = index_lines(text).get(new)
+    if spans and link is not None and link.refers_to_store and link.span > spans[0]:  # most loaders read top down
+        row = text[slice(*link.span)] + ("\r\n" if "\r\n" in text else "\n")
+        text = _decode(remove_link(_encode(text, like=raw), new))
+        begin = _find_row_start(text, spans[0][0])
+        text = text[:begin] + row + text[begin:]
     return _encode(text, like=raw)
 
 

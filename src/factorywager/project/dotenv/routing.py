@@ -32,6 +32,9 @@ class VariableRouter:
         warn: shows a warning to the user.
         advise: shows a suggestion about the files.
         mention: shows a fact that needs no action, once.
+
+    Attributes:
+        reported: the variables that `team_lines` has dealt with, whose lines need no other message.
     """
 
     def __init__(
@@ -49,6 +52,7 @@ class VariableRouter:
         self._warn = warn
         self._advise = advise
         self._mention = mention
+        self.reported: set[str] = set()
 
     @cached_property
     def modes(self) -> set[str]:
@@ -168,16 +172,11 @@ class VariableRouter:
 
     def warn_if_files_missing(self, layout: DotenvLayout) -> None:
         """Say how to get the settings in a clone or work tree that lacks the imported files, or a profile's."""
-        if len(self._profiles) > 1:
-            self._warn_if_profile_missing(layout)
-        path = layout.find_missing_file()
-        if path is None:
-            return
-        missing = f"{format_path(path)} not found, so the command gets your secrets but not your other settings"
-        if advice := _advise_copy(path):
-            self._advise(f"{missing}; {advice}")
-        elif layout.examples:
-            self._advise(f"{missing}; run `fw setup` to create it from {_format_path(layout.examples[0])}")
+        has_profile = len(self._profiles) > 1
+        if len(layout.imported) < len(layout.table.files) and (has_profile or layout.find_missing_file()):
+            from .missing_files import report_missing_files
+
+            report_missing_files(layout, self._environment, self._warn, self._advise)
 
     def warn_of_op_references(self, layout: DotenvLayout, plain: Collection[str]) -> None:
         """Warn of 1Password references that are still in the imported files, where a loader takes them for values.
@@ -208,17 +207,6 @@ class VariableRouter:
                 continue
             if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
                 self._warn(f"{_format_path(competitors[0])} sets {part}, but that value is not used to build {name}")
-
-    def _warn_if_profile_missing(self, layout: DotenvLayout) -> None:
-        from .profiles import list_missing_files
-
-        for path, base in list_missing_files(layout):
-            if self._is_development(layout):
-                advice = _advise_copy(path) or "create it with the profile's settings, or empty if it has none"
-                self._advise(
-                    f"{format_path(path)} not found, so the command gets the profile's secrets with the settings of "
-                    f"{_format_path(base)}; {advice}"
-                )
 
     def _find_rivals(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         return [file for file in layout.find_other_files(name, primary) if self.may_load(layout, file)]
@@ -301,9 +289,9 @@ class VariableRouter:
 
     def _is_development(self, layout: DotenvLayout) -> bool:
         """Whether this is a developer's checkout.  A CI job has stored values in order to give them to its tests."""
-        from ..requirement import find_in_main_work_tree
+        from ..main_worktree import find_in_main_worktree
 
-        return layout.is_set_up or find_in_main_work_tree(layout.resolve_path(".env")) is not None
+        return layout.is_set_up or find_in_main_worktree(layout.resolve_path(".env")) is not None
 
     def _can_set_from_line(self, layout: DotenvLayout, line: DotenvLine) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
@@ -330,6 +318,8 @@ class VariableRouter:
         )
 
     def _mention_plaintext(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> None:
+        if line.name in self.reported:
+            return
         if _is_built(line) or is_sample(layout, line) or choose_form(layout, primary, line.name, value).form == "value":
             return
         path = _format_path(primary)
@@ -341,17 +331,6 @@ class VariableRouter:
             )
 
         self._mention(VariableWarning(line.name, describe))
-
-
-def _advise_copy(path: str) -> str | None:
-    """How to get a missing file from the main work tree; ``None`` if that does not have it."""
-    from ...model.shell import format_file_copy_command
-    from ..requirement import find_in_main_work_tree
-
-    other = find_in_main_work_tree(path)
-    if other is None or not os.path.isfile(other):
-        return None
-    return f"run `{format_file_copy_command(other, format_path(path))}` to copy it from the main worktree"
 
 
 def _is_setting(layout: DotenvLayout, name: str, value: str) -> bool:

@@ -16,7 +16,7 @@ from .line_reader import read_first
 from .settings import is_restricted
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
     from ...flow import Flow
     from ..resolver import Resolver
@@ -26,9 +26,17 @@ if TYPE_CHECKING:
 
 
 def read_undeclared(
-    resolver: Resolver, layout: DotenvLayout, lines: Iterable[DotenvLine], request: DeliveryRequest
+    resolver: Resolver,
+    layout: DotenvLayout,
+    lines: Iterable[DotenvLine],
+    request: DeliveryRequest,
+    reported: Collection[str],
 ) -> Flow[dict[str, str]]:
-    """Return the stored values behind these lines, as far as the program may get them."""
+    """Return the stored values behind these lines, as far as the program may get them.
+
+    Args:
+        reported: the variables that have a warning already.
+    """
     declared_entries = set(resolver.list_entries(resolver.manifest.declarations))
     values = {}
     for line in lines:
@@ -44,14 +52,14 @@ def read_undeclared(
                 continue
             entries = list(filter(line.names_entry, entries))
         if entries and request.may_deliver(name):
-            value = yield from _read_line(resolver, line, entries, request)
+            value = yield from _read_line(resolver, line, entries, request, is_reported=name in reported)
             if value is not None:
                 values[name] = value
     return values
 
 
 def _read_line(
-    resolver: Resolver, line: DotenvLine, entries: Sequence[Ref], request: DeliveryRequest
+    resolver: Resolver, line: DotenvLine, entries: Sequence[Ref], request: DeliveryRequest, *, is_reported: bool
 ) -> Flow[str | None]:
     """Return the value of the first entry that exists, or tell the user how to fix the line and return ``None``.
 
@@ -65,6 +73,6 @@ def _read_line(
         except FactoryWagerError as error:
             problem += f", and could not be read: {error.message}"
     # `LineReader.read_lines` reports an undeclared reference later.
-    if value is None and line.form != "reference":
+    if value is None and line.form != "reference" and not is_reported:
         request.advise(state_fact(line.name, f"{problem}; run `fw import` to declare it, or remove the line"))
     return value

@@ -150,13 +150,13 @@ class ProjectSources:
 
     def compare_with_team(
         self, search: ChainSearch, lookups: Mapping[str, ChainLookup], deadline: Deadline, *, is_start: bool
-    ) -> Flow[list[str]]:
-        """Warn of values from the store in use that differ from the team file's; returns their variables.
+    ) -> Flow[dict[str, bool]]:
+        """Warn of values from the store in use that differ from the team file's; see `Resolver.differing_from_team`.
 
         The team's value replaces an outdated copy, and a value that the profile only inherits.
 
         Args:
-            is_start: whether to say nothing of a difference that `TeamDifference.is_harmless`.
+            is_start: whether to say nothing of a value that the user has chosen in place of the team's.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
         yield from self._advise_on_conflicts(lookups.values())
@@ -166,7 +166,7 @@ class ProjectSources:
             if each.source and kinds[each.source.name] == "store" and (not each.failure or each.failure.is_protected)
         ]
         if not declarations or self._operations.name == "team":
-            return []
+            return {}
         from ..team.copies import TeamCopies, describe_unchecked
         from .team_precedence import ProfileEntries, replace_with_team_values
 
@@ -189,13 +189,13 @@ class ProjectSources:
                 warn(describe_unchecked(copied, self._operations.name, error), BestPracticeWarning)
         warned = [each for each in found if not (each.is_outdated and each.is_unreadable)]
         for each in warned:  # the others fail below
-            if not (is_start and each.is_harmless):
+            if not (each.is_harmless and (is_start or each.is_outdated)):
                 warn(each.detail, BestPracticeWarning)
         reasons = dict.fromkeys(inherited, ONLY_INHERITED)
         reasons |= {each.pair.name: "has an outdated copy of the team's value" for each in found if each.is_outdated}
         yield from replace_with_team_values(self._manifest, search, lookups, reasons)
         yield from self._advise_on_conflicts(lookups[name] for name in reasons)
-        return [each.pair.name for each in warned]
+        return {difference.pair.name: difference.is_outdated and difference.is_harmless for difference in warned}
 
     def _advise_on_conflicts(self, lookups: Iterable[ChainLookup]) -> Flow[None]:
         failed = {

@@ -80,6 +80,7 @@ class TeamCopies:
     def __init__(self, manifest: Manifest, own: Operations, team: Operations, own_store: str | None) -> None:
         self.manifest = manifest
         self._own_store = own_store
+        self._unprotected: set[Ref] = set()  # as far as `find_protected` has looked
         self.own, self.team = (each.declared().unprompted().internally(_REASON) for each in (own, team))
         self.own.interactive = self.team.interactive = False
 
@@ -140,7 +141,8 @@ class TeamCopies:
             elif pair in unreadable:
                 detail = unreadable[pair]
             elif pair in outdated:
-                advice = older.get(pair) or f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"
+                pull = self._format_transfer(pair, "team pull") or self.format_copy_command(pair, to_team=False)
+                advice = older.get(pair) or f"to update your copy, run {pull}"
                 detail = f"{own_copy} is outdated, so `fw run` uses the value in {file}; {advice}"
                 is_harmless = pair not in older
             elif pair in exposed:
@@ -317,6 +319,7 @@ class TeamCopies:
         protected: set[Ref] = set()
         for service, names in _group_by_service(pair.own for pair in pairs):
             protected.update(Ref(service, name) for name in (yield from self.own.find_protected(service, names)))
+        self._unprotected |= {pair.own for pair in pairs} - protected
         return {pair for pair in pairs if pair.own in protected}
 
     def advise_pull(self, pair: EntryPair) -> str:
@@ -325,12 +328,21 @@ class TeamCopies:
 
     def format_copy_command(self, pair: EntryPair, *, to_team: bool, is_protected: bool = False) -> str:
         """The commands that give one entry the value of the other; a team file takes no protected value."""
+        if transfer := self._format_transfer(pair, "team push" if to_team else "team pull", "--force"):
+            return transfer
         if not to_team:
             return self._format_copy(pair.team, pair.own, STORE, self._own_store or self.own.name)
         copy = self._format_copy(pair.own, pair.team, None, STORE)
         if is_protected:
             return f"`{self._hints.format_entry_command('protect', pair.own, '--undo')}`, then {copy}"
         return copy
+
+    def _format_transfer(self, pair: EntryPair, command: str, *options: str) -> str | None:
+        """Return a push or pull; ``None`` if that might skip the secret, or mean another entry."""
+        name = self._hints.find_name(pair.own) if pair.own in self._unprotected and pair.own == pair.team else None
+        if name is None or name.project is None:
+            return None
+        return f"`{self._hints.format_command(command, name.name, *options, project=name.project)}`"
 
     def _format_copy(self, source: Ref, target: Ref, source_store: str | None, target_store: str) -> str:
         renamed = () if source == target else (format_reference(target),)

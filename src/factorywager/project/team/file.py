@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError, FactoryWagerError
 from ...formats.toml_writing import format_toml_value
 from ...model import Ref
+from ...model.ref import variable_to_entry_name
 from ...stores.team import storage
 from ...stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
 from ...stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
@@ -16,6 +17,9 @@ from ..manifest.compiled import Manifest
 from ..manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
 from ..manifest.writing import UneditableManifestError
 from ..manifest_file import find_manifest_in
+
+if TYPE_CHECKING:
+    from ..project import Project
 
 MANUAL_SETUP_HINT: Final = (
     f'add [sources.{TEAM_SOURCE}] with `kind = "{STORE}"` to the manifest, '
@@ -67,6 +71,11 @@ class TeamFileIndex:
         found = (names for file in files for names in file.lines if is_entry(names) and file.current_lines(names, ""))
         return [Ref(*names) for names in dict.fromkeys(found)]
 
+    def list_deleted(self) -> set[Ref]:
+        """Return the entries that the team once had, and has no longer."""
+        lines = (names for file in self._files.values() if file is not None for names in file.lines)
+        return {Ref(*names) for names in lines if is_entry(names)}.difference(self.list_entries())
+
 
 def _read_contents(path: str) -> TeamFileContents | None:
     try:
@@ -89,3 +98,15 @@ def find_in_team_file(manifest: Manifest, names: Iterable[str]) -> list[str]:
         for name in names
         if any((service, declared[name].entry) in entries for service in manifest.services_of(name))
     ]
+
+
+def select_retired(project: Project, names: Iterable[str]) -> list[str]:
+    """Return those of the variables that the team has renamed or deleted, unlike one that only another branch has."""
+    manifest = project.manifest
+    undeclared = [name for name in names if name not in manifest.declarations]
+    if not undeclared or not manifest.reads_team:
+        return []
+    bases = manifest.document["services"]
+    services = {*bases, *(f"{base}/{profile}" for base in bases for profile in project.profiles)}
+    deleted = {ref.name for ref in TeamFileIndex(project.locate_team_file()).list_deleted() if ref.service in services}
+    return [name for name in undeclared if name in deleted or variable_to_entry_name(name) in deleted]

@@ -88,6 +88,9 @@ class ReplacedValues:
             wipe_entries(values)
         replaced = {name: found[ref] for ref in found if compared[ref] is not None for name in owners[ref]}
         absent = {name: found[ref] for ref in found if compared[ref] is None for name in owners[ref]}
+        own = [name for name in replaced if _is_in_store(places[name], self._copies.own)]
+        pairs = [pair for name in own for pair in self._copies.list_pairs(self._manifest.declarations[name])]
+        yield from self._copies.find_protected(pairs)  # for the advice
         return replaced, absent
 
     def _list_team_refs(self, name: str) -> list[Ref]:

@@ -48,6 +48,7 @@ from .export_file import write_output
 
 if TYPE_CHECKING:
     from ...project.dotenv.delivery import DotenvDelivery
+    from ...project.dotenv.layout import DotenvLayout
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
     from ...project.resolver import Resolver
@@ -295,20 +296,38 @@ def _resolve_declared(
     """
     resolver, unlock = selection.resolver, _may_print_secrets(options)
     layouts = resolver.dotenv.layouts if resolver.manifest.dotenvs and delivery is None and not options.only else ()
-    if names := [line.name for layout in layouts for line in resolver.dotenv.list_undeclared(layout)]:
-        session.output.warning(f"skipped {', '.join(names)}: not declared in the manifest; run `fw import`")
     found = session.run(resolver.resolve_all(selection.declared, unlock=unlock, files_first=True))
     locked = {} if unlock else {name: each for name, each in found.items() if each.is_protected}
     if settings := [name for name, each in locked.items() if not each.declaration.secret]:
         found |= session.run(resolver.resolve_all(settings, files_first=True))
     locked = {name: each for name, each in locked.items() if name not in settings}
     found = {name: each for name, each in found.items() if name not in locked}
+    for layout in layouts:
+        _warn_of_files(session, selection, layout)
     resolver.require(found if delivery is None else delivery.relax_requirements(found))
     if layouts:
         from ...project.dotenv.resolving import describe_absent
 
         selection.warnings += describe_absent(resolver, found.values())
     return {name: each for name, each in found.items() if each.value is not None} | locked
+
+
+def _warn_of_files(session: Session, selection: VariableSelection, layout: DotenvLayout) -> None:
+    """Give an export that needs no delivery the warnings of a start about the checkout's dotenv files."""
+    from ...project.dotenv.missing_files import report_missing_files
+
+    resolver = selection.resolver
+    warn = selection.warnings.append
+    report_missing_files(layout, resolver.environment, warn, advise=lambda _: None)
+    reported = []
+    if resolver.manifest.reads_team:
+        from ...project.dotenv.delivery import DeliveryRequest
+        from ...project.dotenv.team_lines import report_team_lines
+
+        request = DeliveryRequest({}, warn, may_deliver=lambda name: name in selection.declared, callers_first=False)
+        reported = session.run(report_team_lines(resolver, layout, request))
+    if names := [line.name for line in resolver.dotenv.list_undeclared(layout) if line.name not in reported]:
+        warn(f"skipped {', '.join(names)}: not declared in the manifest; run `fw import`")
 
 
 def _unset(session: Session, options: Options, selection: VariableSelection) -> tuple[dict[str, str], str, list[str]]:

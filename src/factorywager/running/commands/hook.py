@@ -298,13 +298,13 @@ def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tup
 def _mention_new_worktree(session: Session, project: Project) -> None:
     """Say once why nothing is loaded here, if the hook loads the project in its main worktree."""
     from ...project.location import MANIFEST_NAME
-    from ...project.requirement import find_in_main_work_tree
+    from ...project.main_worktree import find_in_main_worktree
     from ...project.trust import Trust
     from ..run_notes import print_warnings
 
     if Trust().has_record(project) or is_behind_broker():
         return
-    main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
+    main = find_in_main_worktree(os.path.join(project.root, MANIFEST_NAME))
     if main and Trust().is_shell_allowed(project._replace(root=identify_path(os.path.dirname(main)))):
         text = "the hook loads nothing in this worktree until you run `fw allow --shell` in it"
         print_warnings(session.output, notices=[text])

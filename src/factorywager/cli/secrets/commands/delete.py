@@ -13,6 +13,9 @@ still find a value, for example in the service shared by all projects, a warning
 `fw run` no longer requires it. At a terminal, that also happens when you delete the last value of a required variable,
 and the question names those files.
 
+At a terminal, you are asked whether to delete a shared secret for the team; `mine` deletes only your own value. A
+script or `--yes` deletes only yours, unless you add `--store team`.
+
 `fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
 `--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
 """
@@ -62,14 +65,17 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     removal = _plan_declaration_removal(session, options.name) if options.undeclare else None
     warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
+    answer = _ask_about_team(session, ref)
+    is_for_team = answer == "team"
     is_asked = session.may_confirm(ref) and not options.yes and session.run(session.operations.exists(ref))
-    if is_asked and removal is None:
-        removal = _plan_removal_with_last_value(session, options.name, ref)
+    if (is_asked or is_for_team) and removal is None:
+        removal = _plan_removal_with_last_value(session, options.name, ref, is_for_team=is_for_team)
         options.undeclare = removal is not None
     places = join_with_and([describe_store(session.store), *(() if removal is None else removal.list_files())])
-    if is_asked:
+    if is_asked and answer is None:
         session.confirm(ref, escape_text(f"Delete {label} from {places}?"))
-    deleted = session.run(session.operations.delete(ref))
+    team_file = _delete_team_entry(session, ref) if is_for_team else None
+    deleted = session.run(session.operations.delete(ref)) or is_for_team
     if not (deleted or options.missing_ok or options.undeclare):
         session.changes.entries.clear()  # the error says where the value is
         raise session.operations.missing(ref, "; nothing was deleted")
@@ -96,12 +102,35 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
             return result
-    if is_asked and not options.dry_run:  # the question has named the places
-        result.notes = (f"Deleted {label}.",)
+    if is_for_team:
+        manifest = "" if removal is None else f" and {removal.list_files()[0]}"
+        result.notes = (f"Deleted {label} for the team. Commit {team_file}{manifest}.",)
+    elif is_asked and not options.dry_run:  # the question has named the places
+        result.notes = (f"Deleted {label}{' for you only' if answer else ''}.",)
     return result
 
 
-def _plan_removal_with_last_value(session: Session, name: str, ref: Ref) -> DeclarationRemoval | None:
+def _ask_about_team(session: Session, ref: Ref) -> str | None:
+    if not (session.can_prompt_at_terminal and session.in_project):
+        return None
+    from ..team_offer import ask_to_delete
+
+    return ask_to_delete(session, ref)
+
+
+def _delete_team_entry(session: Session, ref: Ref) -> str:
+    """Return the name of the file that had it."""
+    from ..team_changes import get_team_copy_updater
+
+    updater = get_team_copy_updater(session)
+    assert updater is not None  # it has asked
+    session.run(updater.writer.declared().delete(ref))
+    return updater.name_other_place(ref)
+
+
+def _plan_removal_with_last_value(
+    session: Session, name: str, ref: Ref, *, is_for_team: bool
+) -> DeclarationRemoval | None:
     """Prepare the removal of a required variable whose only value is in this entry, or `run` would fail."""
     declaration = find_named_declaration(session, name)
     if declaration is None or session.store_override is not None:  # the usual store may have a value
@@ -110,7 +139,8 @@ def _plan_removal_with_last_value(session: Session, name: str, ref: Ref) -> Decl
     from ...project.declaration_removal import plan_removal
     from ..remaining_values import is_only_value
 
-    if current.project(session).manifest.requires(declaration) and is_only_value(session, declaration.variable, ref):
+    is_needed = is_for_team or current.project(session).manifest.requires(declaration)  # teammates may have copies
+    if is_needed and is_only_value(session, declaration.variable, ref, in_team=is_for_team):
         with suppress(ConflictError):  # a warning gives the command that explains it
             return plan_removal(session, declaration.variable, hint="")
     return None

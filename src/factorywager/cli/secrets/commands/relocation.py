@@ -45,7 +45,7 @@ from ..naming import (
 from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import make_reported_entries, make_reported_variables
 from .declaring import PendingDeclaration
-from .renaming import RenamePlan, describe_copies, list_locations, plan_rename, rename_variable
+from .renaming import RenamePlan, describe_copies, introduce_variable, move_choices, plan_rename, retire_variable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -111,38 +111,60 @@ def relocate_secret(
             _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True) if variable else None
         )
         new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
-        moves, kept = RenamePlan()
+        moves, kept, outdated = RenamePlan()
         is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
         if is_move and is_in_place and variable is None:
             _reject_variable_of_other_folder(session, source)
         if variable and new_variable and variable != new_variable and is_in_place:
-            moves, kept = plan_rename(session, (variable, source), (new_variable, new.ref))
-        pairs = list_locations(session, old.operations, moves) if moves else [(old, new)]
+            moves, kept, outdated = plan_rename(session, (variable, source), (new_variable, new.ref))
+        pairs = moves or [(old, new)]
         transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
         if variable is None:
             pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
         moved = [each for each in transfers if not kept or each.old.ref.service == source.service]
-        _carry_out(session, transfers, moved if is_move else [])
+        named = next(transfer for transfer in reversed(moved) if transfer.old.ref == source)
+        _write_targets(session, transfers)
+        move_choices(session, pairs if is_move else ())
+        # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
+        if moves and variable and new_variable:
+            notes = introduce_variable(session, variable, (new_variable, new.ref), kept, pending)
+            for ref in outdated:
+                session.run(old.operations.delete(ref))
+            _remove_sources(session, [transfer for transfer in moved if transfer is not named])
+            notes = [*retire_variable(session, variable, kept), *notes]
+        _remove_sources(session, [named] if is_move else [])
     reported = session.get_cached(make_reported_entries)
     reported.update((each.operations.name, each.ref) for transfer in moved for each in (transfer.old, transfer.new))
-    what = _describe_move(session, old, new)
+    what = _describe_move(session, named.old, named.new)
     if is_move:
         _warn_of_references(session, old, new, is_renamed=bool(moves))
     if moves and variable and new_variable:
-        notes = rename_variable(session, variable, (new_variable, new.ref), kept, pending)
-        notes += describe_copies(session, new_variable, moves)
-        profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in moves})
+        refs = [transfer.old.ref for transfer in transfers]
+        notes += describe_copies(session, new_variable, refs)
+        profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in refs})
         what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
         what += ", keeping the old name outside the selected profile" if len(moved) < len(transfers) else ""
     else:
         notes = [] if pending is None else pending.apply(session)
+    return _build_result(options, named, transfers, what, notes, is_move=is_move)
+
+
+def _build_result(
+    options: RelocationOptions,
+    named: _Transfer,
+    transfers: Sequence[_Transfer],
+    what: str,
+    notes: Sequence[str],
+    *,
+    is_move: bool,
+) -> Result[RelocationResult]:
     verb = ("renamed", "rename") if is_move else ("copied", "copy")
     lost = list(dict.fromkeys(text for transfer in transfers for text in transfer.lost))
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
         lambda: {
-            "source": _describe_location(old),
-            "target": _describe_location(new),
+            "source": _describe_location(named.old),
+            "target": _describe_location(named.new),
             "lost": lost,
             "dry_run": options.dry_run,
         },
@@ -182,7 +204,8 @@ def _plan_transfer(
         from ..purging import count_undoable_runs
 
         session.run(count_undoable_runs(session.operations, old.ref))  # raises if one of them is not finished
-    _warn_if_outdated(session, old.ref)
+    if old.operations.name != "team":
+        _warn_if_outdated(session, old.ref)
     protection_plan = _plan_target(session, new) if source_entry.is_protected else None
     _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
     return _Transfer(old, new, source_entry, kept, lost, protection_plan)
@@ -199,8 +222,7 @@ def _warn_if_outdated(session: Session, ref: Ref) -> None:
             )
 
 
-def _carry_out(session: Session, transfers: Sequence[_Transfer], moved: Sequence[_Transfer]) -> None:
-    """Write every target, and only then delete the sources of those that move."""
+def _write_targets(session: Session, transfers: Sequence[_Transfer]) -> None:
     for old, new, source_entry, kept, _, protection_plan in transfers:
         if session.dry_run:
             session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
@@ -209,7 +231,10 @@ def _carry_out(session: Session, transfers: Sequence[_Transfer], moved: Sequence
             _prepare_target(session, old, new, protection_plan)
         session.run(write_entry_copy(kept, new))
         session.run(copy_leak_records(old, new))
-    for old, new, source_entry, *_ in moved:
+
+
+def _remove_sources(session: Session, transfers: Sequence[_Transfer]) -> None:
+    for old, new, source_entry, *_ in transfers:
         session.run(old.operations.delete(old.ref) if session.dry_run else remove_source(old, source_entry, new))
 
 

@@ -6,10 +6,10 @@ The new secret is written and verified before the old one is deleted. If the com
 run it again to finish.
 
 In a project, a TARGET such as NEW_TOKEN renames the variable in every profile, in factorywager.toml and in the dotenv
-files. At a terminal, it does so in the team file too. In a script, the other profiles keep the old name as well, until
-the command is repeated for them. If a profile's value cannot move, such as one that only the team file has, nothing
-changes. If TARGET has a value already, only the selected profile's is replaced. For any other TARGET, you get a warning
-if the manifest, or a file edited by `fw secret migrate`, still uses the old name.
+files. At a terminal, it asks to do so for the team too. In a script, the other profiles keep the old name as well,
+until the command is repeated for them. If a profile's value cannot move, nothing changes. If TARGET has a value
+already, only the selected profile's is replaced. For any other TARGET, you get a warning if the manifest, or a file
+edited by `fw secret migrate`, still uses the old name.
 """
 
 from __future__ import annotations

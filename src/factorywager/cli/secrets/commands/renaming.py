@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Ref
 from ....model.paths import format_path
+from ....model.plurals import join_first
 from ....project.dotenv.lines import get_shadowed_entry_name
-from ....project.inventory import take_inventory
+from ....project.inventory import ValueLocation, take_inventory
 from ....project.manifest.compiled import DEFAULT_PROFILE
+from ....project.team.checkout import find_readers
+from ....project.team.copies import read_entries, wipe_entries
 from ....project.team.file import list_team_entries
+from ....project.team.overrides import has_choice
 from ...project import current
 from ...project.declaration_removal import plan_removal, require_only_in
 from ...project.unlinking import rename_links
@@ -19,27 +23,32 @@ from ..hints import get_hint_builder
 from ..labels import label_secret
 from ..moving import EntryLocation
 from ..remaining_values import is_place_of, make_reported_entries
+from ..team_changes import find_outdated_copies, get_team_copy_updater
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Sequence
 
     from ....operations import Operations
     from ....project.manifest.compiled import Manifest
     from ...session import Session
     from .declaring import PendingDeclaration
 
+_Move: TypeAlias = tuple[EntryLocation, EntryLocation]
+
 
 class RenamePlan(NamedTuple):
     """What becomes of a variable's entries.
 
     Attributes:
-        moves: the new entry for each old one, with the selected profile's last.
+        moves: each old entry with its new one. The selected profile's is the last.
         kept: the profiles that keep the old variable too. A script for an earlier release relies on that: it goes on to
             the next profile, or has only set a spare aside.
+        outdated: the user's outdated copies of the team's values. Under the new name, they would count as their own.
     """
 
-    moves: Mapping[Ref, Ref] = {}
+    moves: Sequence[_Move] = ()
     kept: Sequence[str] = ()
+    outdated: Sequence[Ref] = ()
 
 
 def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) -> RenamePlan:
@@ -50,111 +59,200 @@ def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) ->
 
     Raises:
         ConflictError: a profile's value cannot move.
+        CanceledError: the user does not want to rename the team's entries.
     """
-    (variable, source), (new_variable, target) = old, new
+    variable, source = old
+    new_variable, target = new
+    manifests, places = _find_places(session, variable, new_variable)
+    old_places = [place for place in places if place.variable == variable]
+    other_places = [place for place in old_places if not is_place_of(session, place, source)]
+    kept = _list_kept_profiles(session, other_places, source)
+
+    # At a terminal the team's entries move too, or its profiles could inherit the new name.
+    own_store = session.operations.declared()
+    team_store = _open_team_store(session)
+    team_moves = [] if team_store is None else _list_moves(session, team_store, old_places, source, target)
+    own_moves = _list_moves(session, own_store, old_places, source, target)
+    selected_move = (EntryLocation(own_store, source), EntryLocation(own_store, target))
+    if all(origin.ref != source for origin, _ in (*team_moves, *own_moves)):
+        own_moves.append(selected_move)  # reading it fails with the usual error
+    moves = [*team_moves, *own_moves]
+
+    taken_services = {place.ref.service for place in places if place.variable == new_variable and place.ref}
+    if other_places and taken_services:
+        if kept:
+            return RenamePlan([selected_move], kept)
+        if not _was_interrupted(session, moves):
+            return RenamePlan()
+
+    outdated = []
+    if session.store == "team" or current.team_manifest(session) is not None:
+        services = {origin.ref.service for origin, _ in moves if session.run(origin.operations.exists(origin.ref))}
+        _require_all_profiles(session, variable, manifests, services | taken_services)
+        outdated = _find_outdated(session, variable, manifests, moves_team=bool(team_moves))
+    _require_movable(variable, other_places, moves)
+    if team_store is not None and team_moves:
+        readers = session.run(find_readers(team_store, source.service))
+        session.confirm(source, f"Rename {variable} for the team ({join_first(readers.members)})?")
+    current_moves = [move for move in own_moves if move[0].ref not in outdated]
+    return RenamePlan([*team_moves, *current_moves], kept, outdated)
+
+
+def _find_places(session: Session, variable: str, new_variable: str) -> tuple[list[Manifest], list[ValueLocation]]:
+    """Return the manifests of all profiles and apps that share the variable, and both variables' places in them."""
     resolver = current.resolver(session)
+    home = resolver.manifest.document["homes"][variable]  # an app may declare its own variable of this name
     with closing(session.run(take_inventory(resolver, [variable, new_variable], callers_first=False))) as inventory:
-        home = resolver.manifest.document["homes"][variable]  # an app may declare its own variable of this name
-        manifests = [each for each in inventory.distinct if each.document["homes"].get(variable) == home]
-        places = [each for each in inventory.places if each.kind != "env" and each.resolver.manifest in manifests]
-    apps = [each.resolver.project for each in inventory.list_places(variable) if each.ref and each not in places]
+        manifests = [manifest for manifest in inventory.distinct if manifest.document["homes"].get(variable) == home]
+    places = [place for place in inventory.places if place.kind != "env" and place.resolver.manifest in manifests]
+    apps = [place.resolver.project for place in inventory.list_places(variable) if place.ref and place not in places]
     for folder in sorted({format_path(project.directory) for project in apps}):
         session.output.warning(f"{folder} has its own {variable}, which keeps its name; rename it there too")
-    others = [each for each in places if each.variable == variable and not is_place_of(session, each, source)]
+    return manifests, places
+
+
+def _list_kept_profiles(session: Session, other_places: Sequence[ValueLocation], source: Ref) -> list[str]:
+    if session.can_prompt_at_terminal:
+        return []
     shadowed = Ref(source.service, get_shadowed_entry_name(source.name))
-    left = [each for each in others if not is_place_of(session, each, shadowed)]
-    profiles = {DEFAULT_PROFILE if each.is_selected else each.resolver.manifest.profiles[-1] for each in left}
-    kept = () if session.can_prompt_at_terminal else sorted(profiles)
-    renamed = {each.ref.service for each in places if each.variable == new_variable and each.ref}
-    if others and renamed:
-        return RenamePlan({source: target}, kept) if kept else RenamePlan()
-    sources: dict[Ref, Ref] = {}
-    for place in others:
-        ref = place.ref
-        if ref and is_place_of(session, place, ref) and f"{ref.service}/".startswith(f"{resolver.manifest.service}/"):
-            suffix = get_shadowed_entry_name("")
-            sources.setdefault(Ref(ref.service, target.name + (suffix if ref.name.endswith(suffix) else "")), ref)
-    moves = {ref: each for each, ref in (sources | {target: source}).items() if ref != source} | {source: target}
-    stored = {ref.service for ref in moves if session.run(session.operations.exists(ref))}
-    if session.store == "team" or resolver.manifest.reads_team:
-        _check_copies(session, variable, manifests, stored | renamed)
-    for place in others:
-        if (place.is_used or place.kind == "dotenv") and not any(is_place_of(session, place, ref) for ref in moves):
+    places = [place for place in other_places if not is_place_of(session, place, shadowed)]
+    return sorted({DEFAULT_PROFILE if place.is_selected else place.resolver.manifest.profiles[-1] for place in places})
+
+
+def _open_team_store(session: Session) -> Operations | None:
+    updater = get_team_copy_updater(session) if session.can_prompt_at_terminal else None
+    return None if updater is None or updater.in_team else updater.writer.declared()
+
+
+def _list_moves(
+    session: Session, store: Operations, places: Sequence[ValueLocation], source: Ref, target: Ref
+) -> list[_Move]:
+    """Return the moves of the project's entries in one store, with the source's last."""
+    service = current.project(session).manifest.service
+    suffix = get_shadowed_entry_name("")
+    refs = [place.ref for place in places if place.ref and place.operations and place.operations.name == store.name]
+    old_by_new = {target: source} if source in refs else {}
+    for ref in refs:
+        name = target.name + suffix if ref.name.endswith(suffix) else target.name
+        if f"{ref.service}/".startswith(f"{service}/"):
+            old_by_new.setdefault(Ref(ref.service, name), ref)
+    return [(EntryLocation(store, old), EntryLocation(store, new)) for new, old in reversed(old_by_new.items())]
+
+
+def _was_interrupted(session: Session, moves: Sequence[_Move]) -> bool:
+    """Whether every new entry has the old one's value already, apart from outdated copies, which do not move."""
+    refs = [location.ref for move in moves for location in move]
+    session.allow_protected(refs)
+    outdated = find_outdated_copies(session, refs)
+    for old, new in moves:
+        values = session.run(read_entries(old.operations, [old.ref, new.ref]))
+        is_copied = values.get(old.ref) is not None and values[old.ref] == values.get(new.ref)
+        wipe_entries(values)
+        if not is_copied and (old.operations.name == "team" or old.ref not in outdated):
+            return False
+    return True
+
+
+def _require_all_profiles(
+    session: Session, variable: str, manifests: Collection[Manifest], moved_services: Collection[str]
+) -> None:
+    """Reject a rename that would leave a profile's value behind, in the team file or in the user's store."""
+    updater = get_team_copy_updater(session)
+    shared = {*list_team_entries()}
+    refs = [ref for manifest in manifests for ref in manifest.list_refs(manifest.declarations[variable], "store")]
+    for ref in refs:
+        if ref.service in moved_services:
+            continue
+        if ref in shared or (updater and session.run(updater.copies.own.exists(ref))):
+            hint = "a restricted profile's secrets can be renamed only by its members"
+            if session.store == "team":
+                hint = f"share it first; {hint}"
+            elif not session.can_prompt_at_terminal:
+                hint = f"if only the team has it, run the command at a terminal, or add `--store team`; {hint}"
+            raise ConflictError(
+                f"{variable} was not renamed: the store in use has no readable {label_secret(session, ref)}", hint=hint
+            )
+
+
+def _find_outdated(session: Session, variable: str, manifests: Collection[Manifest], *, moves_team: bool) -> list[Ref]:
+    """Return the user's outdated copies.
+
+    Raises:
+        ConflictError: the two stores differ, and the rename would change which value wins.
+    """
+    updater = get_team_copy_updater(session)
+    outdated = []
+    for manifest in manifests:
+        copies = updater and updater.find_copies(manifest.services[0])
+        for difference in session.run(copies.find_differences([manifest.declarations[variable]])) if copies else ():
+            if not (moves_team and difference.is_harmless):
+                raise ConflictError(f"{variable} was not renamed: {difference.detail}")
+            if difference.is_outdated:
+                outdated.append(difference.pair.own)
+    return outdated
+
+
+def _require_movable(variable: str, places: Sequence[ValueLocation], moves: Sequence[_Move]) -> None:
+    moved = {(old.operations.name, old.ref) for old, _ in moves}
+    for place in places:
+        is_moved = place.operations is not None and (place.operations.name, place.ref) in moved
+        if (place.is_used or place.kind == "dotenv") and not is_moved:
             where = format_path(place.description) if place.kind == "dotenv" else place.description
             raise ConflictError(
                 f"{variable} was not renamed: {where} has a value too", hint="move it to your store first"
             )
-    return RenamePlan(moves, kept)
 
 
-def _check_copies(session: Session, variable: str, manifests: Collection[Manifest], stored: Collection[str]) -> None:
-    """Require that the store in use, in these services, has the values of the other one: the team's, or the user's."""
-    from ..team_changes import get_team_copy_updater
-
-    updater = get_team_copy_updater(session)
-    shared = {*list_team_entries()}
-    for manifest in manifests:
-        declaration = manifest.declarations[variable]
-        for ref in manifest.list_refs(declaration, "store"):
-            if ref.service not in stored and (
-                ref in shared or (updater and session.run(updater.copies.own.exists(ref)))
-            ):
-                pull = get_hint_builder(session).format_command("team pull", variable)
-                hint = f"if only the team has it, add `--store team`, or run `{pull}` with each profile first"
-                raise ConflictError(
-                    f"{variable} was not renamed: the store in use has no readable {label_secret(session, ref)}",
-                    hint=f"{'share it first' if session.store == 'team' else hint}; a restricted profile's secrets "
-                    "can be renamed only by its members",
-                )
-        copies = updater and updater.find_copies(manifest.services[0])
-        for each in session.run(copies.find_differences([declaration])) if copies else ():
-            raise ConflictError(f"{variable} was not renamed: {each.detail}")
-
-
-def list_locations(
-    session: Session, operations: Operations, moves: Mapping[Ref, Ref]
-) -> list[tuple[EntryLocation, EntryLocation]]:
-    """Return the entries to move. At a terminal the team's move too, or its profiles could inherit the new name."""
-    from ..team_changes import get_team_copy_updater
-
-    places = [(operations, ref) for ref in moves]
-    updater = get_team_copy_updater(session) if session.can_prompt_at_terminal else None
-    if updater is not None and not updater.in_team:
-        places = [*((updater.writer.declared(), ref) for ref in list_team_entries() if ref in moves), *places]
-    return [(EntryLocation(store, ref), EntryLocation(store, moves[ref])) for store, ref in places]
-
-
-def rename_variable(
+def introduce_variable(
     session: Session, old: str, new: tuple[str, Ref], kept: Sequence[str], pending: PendingDeclaration | None
 ) -> list[str]:
-    """Once the entries have moved, give the old variable's lines and rules to the new one, and return the notes.
+    """Once the new entries exist, give the new variable the old one's rules and lines, and return the notes.
 
     Args:
         kept: see `RenamePlan`.
         pending: the new variable's declaration, if it needs one.
+
+    Raises:
+        FactoryWagerError: the manifest or a dotenv file cannot be changed.
     """
     if DEFAULT_PROFILE in kept:  # `after_change` updates the lines, and says which value remains
         return [] if pending is None else pending.apply(session)
     notes = []
-    resolver = current.resolver(session)
-    if (layout := resolver.dotenv.layout_by_variable.get(old)) is not None:
+    if pending is not None:
+        with suppress(FactoryWagerError):
+            rules = {key: rule for key, rule in plan_removal(session, old, hint="").keys.items() if key != "name"}
+            pending = pending._replace(keys={**rules, **pending.keys})
+        notes = pending.apply(session)
+        if pending.project is not None and not notes:  # a warning has given the reason
+            raise ConflictError(f"{old} keeps its name", hint="run the command again once the manifest can be changed")
+    if (layout := current.resolver(session).dotenv.layout_by_variable.get(old)) is not None:
         rename_links(session, layout, old, new[0], new[1].name, kept)
-    with suppress(FactoryWagerError):  # `after_change` says that it is still required
+        layout.reload()
+    return [] if session.can_prompt_at_terminal else notes[:1]
+
+
+def retire_variable(session: Session, old: str, kept: Sequence[str]) -> list[str]:
+    """Stop requiring the old variable, and return the notes."""
+    if DEFAULT_PROFILE in kept:
+        return []
+    with suppress(ConflictError):  # `after_change` says that it is still required
         removal = plan_removal(session, old, hint="")
-        if session.can_prompt_at_terminal:
-            removal.apply(session)
-        else:  # a script for an earlier release goes on to remove the declaration itself
-            notes.append(require_only_in(session, old, kept))
-        rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
-        pending = pending and pending._replace(keys={**rules, **pending.keys})
-    declared = [] if pending is None else pending.apply(session)
-    return notes if session.can_prompt_at_terminal else [*notes, *declared[:1]]
+        if not session.can_prompt_at_terminal:  # a script for an earlier release goes on to remove the declaration
+            return [require_only_in(session, old, kept)]
+        removal.apply(session)
+    return []
+
+
+def move_choices(session: Session, moves: Sequence[_Move]) -> None:
+    """Let a value that the user has chosen in place of the team's stay their choice under its new name."""
+    updater = None if session.dry_run else get_team_copy_updater(session)
+    for old, new in moves:
+        if updater is not None and new.operations is old.operations and has_choice(old.operations.name, old.ref):
+            updater.keep_personal(new.ref)
 
 
 def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> list[str]:
     """In a team, say what is left to do for a renamed variable. The other store may still have its old entries."""
-    from ..team_changes import get_team_copy_updater
-
     updater = get_team_copy_updater(session)
     if updater is None:
         return []

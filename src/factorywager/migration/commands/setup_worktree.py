@@ -1,0 +1,138 @@
+"""The part of `fw setup` that gives a new git worktree the main one's dotenv files, which have no secrets."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ...detection.samples import has_issued_token, is_default_password
+from ...formats.classification import find_suspicion
+from ...model.paths import format_path, identify_path, make_relative_path
+from ...model.plurals import join_first
+from ...model.settings import is_sandboxed
+from ...project.dotenv.file_names import is_backup_copy, is_dotenv_name, parse_mode
+from ...project.dotenv.layout import DotenvLayout
+from ...project.dotenv.lines import index_lines
+from ...project.dotenv.values import is_sample
+from ...project.location import is_imported_file
+from ...project.main_worktree import find_main_worktree
+from ...project.manifest.compiled import DotenvTable
+from ...project.manifest_file import lock_project_files
+from ...project.value_files import CREDENTIALS_FILE
+from ...system.files.exchange import read_if_exists
+from ...system.files.writing import write_atomically
+from ...system.git import read_git
+from ...system.repositories import find_worktree_root
+
+if TYPE_CHECKING:
+    from ...cli.session import Session
+    from ...project.resolver import Resolver
+
+
+def fill_worktree(session: Session, resolver: Resolver) -> dict[str, bytes]:
+    """Copy the main worktree's ignored dotenv files if an imported one is missing, and return the copies by path."""
+    top = find_worktree_root(resolver.project.root)
+    if top is None or is_sandboxed() or (main := find_main_worktree(top)) is None:
+        return {}
+    missing = [make_relative_path(path, top) for path in _list_missing_paths(resolver)]
+    missing = [name for name in missing if is_imported_file(os.path.join(main, name))]  # a manifest may name any file
+    if not missing:
+        return {}
+    # The manifest lists no file that has only settings. Its own come last, so that starts warn until all are there.
+    others = [name for name in _list_ignored_files(session, main) if name not in missing]
+    names_by_folder: dict[str, list[str]] = {}
+    for name in dict.fromkeys([*others, *missing]):
+        folder = os.path.dirname(os.path.join(top, name))
+        if name in missing or os.path.isdir(folder):
+            names_by_folder.setdefault(folder, []).append(name)
+    copies: dict[str, bytes] = {}
+    with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
+        for names in names_by_folder.values():
+            present = [name for name in names if os.path.lexists(os.path.join(top, name))]
+            if not present:
+                copies |= _copy_folder(session, main, top, names)
+            elif needed := [name for name in names if name in missing and parse_mode(os.path.basename(name)) is None]:
+                session.output.warning(f"did not copy {needed[0]} from the main worktree, because {present[0]} exists")
+    if copies:
+        verb = "Would copy" if session.dry_run else "Copied"
+        files = join_first(sorted(map(format_path, copies)))
+        session.output.note(f"{verb} {files} from the main worktree ({format_path(main)}).")
+    return copies
+
+
+def _list_missing_paths(resolver: Resolver) -> list[str]:
+    layouts = list(resolver.dotenv.layouts)
+    for member in resolver.open_members():
+        with closing(member):
+            layouts += member.dotenv.layouts
+    paths = [layout.resolve_path(name) for layout in layouts for name in layout.table.files]
+    return [path for path in paths if not os.path.lexists(path)]
+
+
+def _list_ignored_files(session: Session, main: str) -> Iterator[str]:
+    arguments = ("ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
+    listing = session.run(read_git(main, session.start_deadline(), *arguments))
+    for path in os.fsdecode(listing or b"").split("\0"):
+        name = os.path.basename(path)
+        if is_dotenv_name(name) and not is_backup_copy(name) and os.path.isfile(os.path.join(main, path)):
+            yield os.path.normpath(path)
+
+
+def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) -> dict[str, bytes]:
+    """Copy all of a folder's files or none.
+
+    Without ``.env.test``, tests would use the database of ``.env``. A copy of ``.env.local`` would override a ``.env``
+    that was written for this worktree.
+    """
+    copies = {}
+    for name in names:
+        source = identify_path(os.path.join(main, name))
+        raw = read_if_exists(source, CREDENTIALS_FILE) or b""
+        obstacle = _find_obstacle(session, top, name, DotenvLayout(DotenvTable(main, [name]), main, (), {source: raw}))
+        origin = f"from the main worktree ({format_path(main)})"
+        if obstacle is None:
+            copies[os.path.join(top, name)] = (raw, os.stat(source).st_mode & 0o666)
+        elif _is_for_deployment(name):
+            session.output.warning(f"did not copy {name} {origin}: {obstacle}, then copy the file")
+        else:
+            session.output.warning(
+                f"did not copy {join_first(names)} {origin}, so you get at most the example's settings: {obstacle}, "
+                "then delete the new dotenv files here and run `fw setup` again"
+            )
+            return {}
+    for path, (raw, mode) in () if session.dry_run else copies.items():
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        write_atomically(path, raw, mode)
+    return {path: raw for path, (raw, _) in copies.items()}
+
+
+def _is_for_deployment(path: str) -> bool:
+    """A bare `import` leaves such a file in plaintext, and development does without it."""
+    mode = parse_mode(os.path.basename(path))
+    return mode is not None and not mode.startswith(("dev", "test"))
+
+
+def _find_obstacle(session: Session, top: str, name: str, original: DotenvLayout) -> str | None:
+    # git also rejects a path that is outside of the worktree, or behind a link
+    if session.run(read_git(top, session.start_deadline(), "check-ignore", "--quiet", "--", name)) is None:
+        return f"git does not ignore {name} here; add it to .gitignore"
+    if secrets := list(dict.fromkeys(_list_plaintext(original))):
+        return f"{name} has {join_first(secrets)} in plaintext; import or remove that there"
+    return None
+
+
+def _list_plaintext(layout: DotenvLayout) -> Iterator[str]:
+    """Yield the variables that seem to have a secret, even on a line that is repeated or commented out."""
+    (file,) = layout.imported
+    public_rows = {row for example in layout.examples for row in example.text.splitlines()}
+    rows = [row for row in file.text.splitlines() if row not in public_rows]
+    single_lines = [line for row in rows for line in index_lines(row.lstrip("# \t")).values()]
+    for line in (*file.lines.values(), *single_lines):
+        value = line.text.strip("'\"`")
+        is_public = line.refers_to_store or is_default_password(value) or is_sample(layout, line)
+        if not is_public and find_suspicion(line.name, value):
+            yield line.name
+    if any(has_issued_token(row.partition("#")[2]) for row in rows):
+        yield "a key in a comment"

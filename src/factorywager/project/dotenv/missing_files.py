@@ -1,0 +1,68 @@
+"""Say how to get the imported dotenv files that a clone, a worktree or a CI job lacks."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from ...model.paths import format_path
+from ...model.plurals import join_first
+from ..location import is_imported_file
+from .grouping import VariableWarning
+from .profiles import list_missing_files
+
+if TYPE_CHECKING:
+    from .layout import DotenvLayout
+
+
+def report_missing_files(
+    layout: DotenvLayout, environment: Mapping[str, str], warn: Callable[[str], None], advise: Callable[[str], None]
+) -> None:
+    """Name the files without which a command lacks settings; see `DeliveryRequest` for the arguments."""
+    for warning in describe_missing_profiles(layout):
+        warn(warning)
+    path = layout.find_missing_file()
+    if path is None:
+        return
+    effect = "so the command gets your secrets but not your other settings; run `fw setup`"
+    if _find_original(path):
+        warn(_describe_missing(path, f"{effect} to copy them from the main worktree"))
+    elif layout.examples:
+        known = {*environment, *layout.table.variables, *(name for file in layout.selected for name in file.lines)}
+        lacks_settings = not known.issuperset(layout.examples[0].lines)
+        show = warn if lacks_settings and not environment.get("CI") else advise  # a job may need none of them
+        if lacks_settings or not layout.selected:
+            example = os.path.basename(layout.examples[0].path)
+            show(_describe_missing(path, f"{effect} to create it from {example}"))
+
+
+def describe_missing_profiles(layout: DotenvLayout) -> Iterator[str]:
+    """Yield a warning for each selected profile that gets development's settings, for lack of its own file."""
+    for path, base in list_missing_files(layout):
+        advice = "get it from whoever imported it, or create it empty if the profile has no settings"
+        if original := _find_original(path):  # `setup` leaves a folder alone that has one of its files
+            from ...model.shell import format_file_copy_command
+
+            command = format_file_copy_command(format_path(original), format_path(path))
+            advice = f"run `{command}` to copy it from the main worktree"
+        effect = f"so the command gets the profile's secrets with the settings of {os.path.basename(base.path)}"
+        yield _describe_missing(path, f"{effect}; {advice}")
+
+
+def can_supply_file(layout: DotenvLayout) -> bool:
+    """Whether the file with the settings is missing, and `fw setup` has something to make it from."""
+    path = layout.find_missing_file()
+    return path is not None and bool(layout.examples or _find_original(path))
+
+
+def _find_original(path: str) -> str | None:
+    from ..main_worktree import find_in_main_worktree
+
+    original = find_in_main_worktree(path)
+    return original if original and is_imported_file(original) else None
+
+
+def _describe_missing(path: str, consequence: str) -> VariableWarning:
+    """The apps of a monorepo share one warning."""
+    return VariableWarning(format_path(path), lambda paths: f"{join_first(paths)} not found, {consequence}")

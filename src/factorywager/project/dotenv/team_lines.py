@@ -1,0 +1,90 @@
+"""Find the lines of a member's untracked dotenv files that the team's changes do not reach.
+
+A *typed* line has a plaintext value for a secret that the team shares. A *retired* variable is one that the team has
+renamed or deleted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...model.paths import format_path
+from ...model.plurals import join_first
+from ..outcome import reveal_and_wipe
+from ..team.entries import list_team_refs
+from ..team.file import TeamFileIndex, select_retired
+from .grouping import VariableWarning, state_fact
+from .settings import expand_settings
+from .values import is_sample, list_used_variables
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ..resolver import Resolver
+    from .delivery import DeliveryRequest
+    from .layout import DotenvFile, DotenvLayout
+
+
+def find_typed_lines(resolver: Resolver, layout: DotenvLayout) -> dict[str, DotenvFile]:
+    """Return the file of each typed line, by variable. It reads no value."""
+    files = {}
+    for name in layout.table.variables if resolver.manifest.reads_team else ():
+        file = resolver.dotenv.find_overriding_file(name)
+        if file is None or file not in layout.imported or resolver.dotenv.replaces_inherited_entry(name):
+            continue
+        if "${" not in file.lines[name].text and not is_sample(layout, file.lines[name]):
+            files[name] = file
+    return {name: files[name] for name in select_shared(resolver, files)}
+
+
+def select_shared(resolver: Resolver, names: Iterable[str]) -> list[str]:
+    """Return those of the declared variables that take a value from the team file."""
+    manifest = resolver.manifest
+    refs = {name: list_team_refs(manifest, manifest.declarations[name]) for name in names}
+    entries = set(TeamFileIndex(resolver.project.locate_team_file()).list_entries() if refs else ())
+    return [name for name in refs if entries.intersection(refs[name])]
+
+
+def read_hidden_values(resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, str]]:
+    """Return the stored values behind typed lines, as far as the user can read them. Protected ones stay locked."""
+    with suppress(FactoryWagerError):  # the program does not need them
+        outcomes = yield from resolver.resolve_all(names, unlock=False, is_start=True)
+        stored = [name for name in names if resolver.dotenv.is_stored(outcomes[name])]
+        values = reveal_and_wipe(outcomes)
+        return {name: values[name] for name in stored}
+    return {}
+
+
+def list_retired(resolver: Resolver, files: Iterable[DotenvFile]) -> list[str]:
+    """Return the retired variables for which these files have a comment or reference, or build a line from."""
+    lines = [line for file in files for line in file.lines.values()]
+    linked = [line.name for line in lines if line.refers_to_store]
+    parts = [part for line in lines for part in list_used_variables(line.text)]
+    return select_retired(resolver.project, dict.fromkeys([*linked, *parts]))
+
+
+def report_team_lines(resolver: Resolver, layout: DotenvLayout, request: DeliveryRequest) -> Flow[list[str]]:
+    """Warn of the lines that give a program other values than the team's, and return the variables dealt with."""
+    active = [file for file in layout.imported if file.mode in (None, *layout.profiles)]
+    for name in list_retired(resolver, active):
+        request.warn(VariableWarning(name, _describe_retired))
+    files = find_typed_lines(resolver, layout)
+    names = [name for name in files if request.may_deliver(name) and not request.is_set_by_caller(resolver, name)]
+    stored = yield from read_hidden_values(resolver, names)
+    typed = expand_settings(dict.fromkeys(stored, layout), {}, {})
+    for name, value in stored.items():
+        if typed.get(name) != value:
+            request.warn(describe_typed_line(name, files[name]))
+    return [*list_retired(resolver, layout.imported), *stored]
+
+
+def describe_typed_line(variable: str, file: DotenvFile) -> VariableWarning:
+    """Return the warning for a typed line."""
+    advice = "so your app does not follow the team's value; run `fw setup` at a terminal to choose"
+    return state_fact(variable, f"set in {format_path(file.path)}, {advice}")
+
+
+def _describe_retired(names: Sequence[str]) -> str:
+    return f"your dotenv files still use {join_first(names)}, which the team has renamed or deleted; run `fw setup`"
