@@ -270,9 +270,9 @@ IN_TEAM = {
     ),
 }
 MORE_IN_TEAM = {
-    "outdated copy": Case([MATE_SETS], "fw check", "is outdated", {"API_TOKEN": MATES}),
+    "outdated copy": Case([MATE_SETS], "fw status", "is outdated", {"API_TOKEN": MATES}),
     "outdated copy beside the shell's profile": Case(
-        [MATE_SETS, PRODUCTION], "fw check --profile default", "is outdated"
+        [MATE_SETS, PRODUCTION], "fw status --profile default", "is outdated"
     ),
     "changed here": Case([], set_value("API_TOKEN", NEW), "still has a different", {"API_TOKEN": NEW}),
     "changed and protected": Case(

@@ -115,10 +115,10 @@ def test_a_value_that_the_team_has_replaced_is_never_newer(tmp_path):
         done = alice.fw(line)
         said = " ".join(f"{done.out.decode()} {done.err}".split())
         assert "newer" not in said
-        assert "--to-store team" not in said, said
-        assert ("the team has replaced" if line.startswith("import") else "is outdated") in said, said
+        assert "fw team push" not in said, said
+        assert ("the team has replaced" in said, "is outdated" in said) == (line.startswith("import"), line == "status")
     assert "is outdated" not in alice.fw("setup").err
-    for command in re.findall("`fw (secret copy [^`]*)`", said):
+    for command in re.findall("`fw (team pull [^`]*)`", said):
         alice.do(command)
-    assert "is outdated" not in alice.fw("check").err
+    assert "is outdated" not in alice.do("status")
     assert [read_value(alice, ""), read_value(alice)] == list(NEW.values())

@@ -13,7 +13,7 @@ import pytest
 
 from harness.plugin.repeats import rarely
 
-from .twin import apps, walk
+from .twin import adoption, apps, walk
 
 pytestmark = pytest.mark.long
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.long
 def check_walk(folder, app, seed, plan=walk.draw_intentions):
     project = walk.take_walk(folder, app, seed, plan)
     if project.findings:
-        option = " --tour" if plan is walk.list_every_intention else ""
+        option = {walk.list_every_intention: " --tour", adoption.list_intentions: " --adoption"}.get(plan, "")
         repeat = f"To repeat it: PYTHONPATH=tests python -m rules.twin {app} {seed}{option}"
         pytest.fail(f"{walk.format_script(project)}\n\n{walk.format_findings(project)}\n{repeat}", pytrace=False)
     return project
@@ -44,6 +44,12 @@ def test_a_walk_that_starts_with_production(tmp_path):
 @pytest.mark.parametrize("app", ["python-hook", "node-hook"])
 def test_a_short_walk_through_each_start_hook(app, tmp_path):
     check_walk(tmp_path, app, 3, lambda project: islice(walk.draw_intentions(project), 3))
+
+
+@pytest.mark.parametrize("app", [pytest.param("python", marks=pytest.mark.smoke), *list(apps.APPS)[1:]])
+def test_setup_is_the_one_step_in_every_checkout_of_a_team(app, tmp_path):
+    project = check_walk(tmp_path, app, 1, adoption.list_intentions)
+    assert (project.steps[-1], project.warned) == ("leave", []), walk.format_script(project)
 
 
 @pytest.mark.release

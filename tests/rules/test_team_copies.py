@@ -95,7 +95,7 @@ def test_an_import_of_a_replaced_value_is_an_outdated_copy(load):
     team = load(import_token)
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
-    assert "--to-store team" not in team.alice.fw("import --yes --force .env").err
+    assert "fw team push" not in team.alice.fw("import --yes --force .env").err
     assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.do("get PAY_TOKEN")) == (NEW, OTHER)
 
 
@@ -221,7 +221,7 @@ def test_a_rename_of_the_copies_says_what_the_team_lacks(load):
 
 def test_a_rename_at_a_terminal_reaches_the_team_file_too(load):
     team = load()
-    assert team.alice.answer(RENAME).status == 0
+    assert team.alice.answer(RENAME, "y").status == 0
     for member in (team.alice, team.carol):
         assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
     assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.long
 OLD, LIVE, NEW, OTHER = map(make_value, ("old", "live", "new", "other"))
 REPLACE = "Change it for the team (alice, bob)? [y/n/mine]: "
 ADD = "for the team (alice, bob)? [y/n/mine]: "
-SHARE = "--to-store team"  # in the advice to share a value
+SHARE = "fw team push"  # in the advice to share a value
 PRODUCTION = "--profile production"
 
 

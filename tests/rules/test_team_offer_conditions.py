@@ -238,4 +238,4 @@ def test_a_script_s_value_is_no_choice(load):
 def test_a_start_is_silent_about_an_outdated_copy(load):
     alice = load(change_in_team).alice
     assert (alice.fw(START).err, alice.read("")) == ("", OTHER)
-    assert "is outdated" in alice.fw("check").err
+    assert "is outdated" in alice.do("status")

@@ -158,7 +158,7 @@ def test_an_outdated_copy_does_not_count_but_an_override_does(team: Offboarding)
     check_finished(alice)
     alice.do(f"team pull {PRODUCTION}")
     assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", LIVE).err
-    follow(alice, read_advice(alice), "secret copy")
+    follow(alice, read_advice(alice), "team pull")
     check_finished(alice)
 
 

@@ -96,7 +96,7 @@ def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
 @pytest.mark.smoke
 def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     bob("set API_TOKEN", "from-bob")
-    assert "`fw secret copy API_TOKEN --to-store team --yes`" in bob("run -- true").err
+    assert "`fw team push API_TOKEN --force`" in bob("run -- true").err
     assert bob.transfer("pull") == {"API_TOKEN": "behind", "DB_PASSWORD": "add"}
     assert "Commit factorywager.team" in bob("team push --yes").err
     alice("set DB_PASSWORD", "from-alice")

@@ -329,15 +329,17 @@ def _make_worktree(shop: Checkout, main: Path, *names: str) -> None:
     (shop.root / ".git").rmdir()
     shop.write({".git": f"gitdir: {own_directory}"})
     for name in names:
-        (main / name).touch()
+        (main / name).write_text("# KEY=fw://shop/key")
+    (main / ".git/index").touch()
 
 
 @pytest.mark.parametrize(
     ("example", "in_main", "command", "message"),
     [
-        (".env.example", [], "./app", "advice: .env not found*`fw setup`*.env.example"),
-        (".env.example", [".env"], "./app", "advice: .env not found*main*.env .env` to copy it"),
+        (".env.example", [], "./app", "warning: .env not found*`fw setup`*.env.example"),
+        (".env.example", [".env"], "./app", "warning: .env not found*`fw setup`*main worktree"),
         (".env.example", [], "KEY=mine ./app", None),
+        (".env.example", [], "PORT=1 ./app", "advice: .env not found"),
         ("README", [], "./app", None),
     ],
 )
@@ -359,12 +361,12 @@ def test_a_checkout_without_the_file_is_told_how_to_get_it(
 @pytest.mark.parametrize(
     ("checkout", "message"),
     [
-        ("own", "advice: .env.production not found*settings of .env; create it"),
-        ("worktree", "advice: .env.production not found*to copy it"),
-        ("ci", None),
+        ("own", "warning: .env.production not found*settings of .env;*create it"),
+        ("worktree", "warning: .env.production not found*to copy it"),
+        ("ci", "warning: .env.production not found"),
     ],
 )
-def test_a_developer_is_told_that_the_file_of_a_profile_is_missing(
+def test_every_checkout_is_told_that_the_file_of_a_profile_is_missing(
     shop: Checkout, tmp_path_factory: pytest.TempPathFactory, checkout: str, message: str | None
 ) -> None:
     shop.add({".env": "PORT=80", ".env.production": "KEY=live # comment"}, is_set_up=checkout == "own")

@@ -11,14 +11,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-from . import apps, walk
+from . import adoption, apps, walk
 
 
 def take_walks(options):
-    plan = walk.list_every_intention if options.tour else walk.draw_intentions
     for seed in range(options.first, (options.last or options.first) + 1):
         with tempfile.TemporaryDirectory() as folder:
-            project = walk.take_walk(Path(folder), options.app, seed, plan)
+            project = walk.take_walk(Path(folder), options.app, seed, options.plan or walk.draw_intentions)
         if options.scripts:
             (options.scripts / f"{options.app}-{seed}.txt").write_text("\n".join(project.script))
         if project.findings:
@@ -31,7 +30,16 @@ def main():
     parser.add_argument("app", choices=apps.APPS)
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("last", type=int, nargs="?", help="the last seed")
-    parser.add_argument("--tour", action="store_true", help="take every intention once, instead of drawing them")
+    parser.add_argument(
+        "--tour", dest="plan", action="store_const", const=walk.list_every_intention, help="take every intention once"
+    )
+    parser.add_argument(
+        "--adoption",
+        dest="plan",
+        action="store_const",
+        const=adoption.list_intentions,
+        help="take a team's first month",
+    )
     parser.add_argument("--scripts", type=Path, metavar="FOLDER", help="write each walk's commands and messages there")
     projects = list(take_walks(parser.parse_args()))
     print(walk.format_figures(projects))

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import difflib
+import os
 import re
 import shlex
+import sys
+
+from harness.terminal import Terminal
 
 from ..user import User
 from . import apps, files
@@ -85,6 +89,23 @@ class Checkout:
         if done.status and not any(mentions(done.err, word) for word in words if word in files.NAMES):
             raise CommandFailedError(f"`fw {shlex.join(words)}` exited with {done.status}")
         return done.out.decode()
+
+    def run_at_terminal(self, *words):
+        """Agree to a change for the team, decline a start hook, and press Enter at any other question."""
+        self.record(f"fw {shlex.join(words)}  # at a terminal")
+        env = self.user.env | {"NO_COLOR": "1", "PYTHONPATH": os.environ.get("PYTHONPATH", "")}
+        terminal = Terminal([sys.executable, "-m", "factorywager", *words], env=env, directory=self.folder)
+        while (output := terminal.read_until(re.compile(r"\]: \Z"))).endswith("]: "):
+            if "for the team (" in output:
+                terminal.type("y")
+            elif "fw run" in output.splitlines()[-1]:
+                terminal.type("n")
+            terminal.type("\n")
+            terminal.expect("\n")
+        status = terminal.end()
+        self.record_messages(terminal.screen)
+        if status:
+            raise CommandFailedError(f"`fw {shlex.join(words)}` exited with {status}")
 
     def start(self, words, variables):
         self.record(_format_variables(variables) + shlex.join(words))

@@ -122,7 +122,7 @@ def run_ci_job(project, person, environment):
     if project.shared is None:
         return
     with project.step("run a CI job"):
-        job = _prepare_job(project)
+        job = prepare_job(project)
         secrets = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(project.root / "ci-key")}
         for name in project.list_stored_keys(DEVELOPMENT):
             if not project.is_shared(DEVELOPMENT, name):
@@ -137,10 +137,11 @@ def run_ci_job(project, person, environment):
         if production and is_shared and not project.app.names_production:
             for name in production:
                 job.edit_twin(PRODUCTION, files.assign, name, project.shared[PRODUCTION, name])
+            job.edit_twin(PRODUCTION, files.assign, "LOG_LEVEL", "warning")  # git does not have that file
             project.compare(job, PRODUCTION, inherited=inherited)
 
 
-def _prepare_job(project):
+def prepare_job(project):
     founder = project.founder
     if not (project.root / "ci-key").exists():
         founder.shell("ssh-keygen -q -t ed25519 -N '' -C ci -f ../../ci-key")
@@ -177,23 +178,26 @@ def leave_for_good(project):
     """The founder leaves first, so her teammate, and sometimes her worktree, must go on working."""
     founder = project.founder
     if project.toss(0.3):
-        project.people.append(_add_worktree(project))
+        project.people.append(add_worktree(project, "worktree", [DEVELOPMENT]))
     _leave(project, founder)
     for mate in project.people:
         if mate.user is not founder.user:
             _leave(project, mate)
 
 
-def _add_worktree(project):
+def add_worktree(project, name, environments):
+    """It gets only `fw setup`, unless that refuses to copy a key that was typed into the file."""
     founder = project.founder
-    worktree = Checkout("worktree", project.root, project.app, project.script, founder.user)
+    worktree = Checkout(name, project.root, project.app, project.script, founder.user)
     worktree.known = set(founder.known)
+    worktree.environments = environments
     with project.step("add a worktree", worktree):
-        founder.shell("git worktree add -q ../../worktree/shop; cp .env ../../worktree/shop")
-        worktree.edit_twin(DEVELOPMENT, lambda _: founder.read_twin(DEVELOPMENT))
-        if project.app.hook is not None:
-            worktree.try_fw(["setup"])
-            worktree.choose_start()
+        founder.shell(f"git worktree add -qb {name} ../../{name}/shop")
+        for environment in environments:
+            (worktree.twin / environment.file).write_text(founder.read_twin(environment))
+        if "so you get at most the example's settings" in " ".join(worktree.try_fw(["setup"]).err.split()):
+            founder.shell(f"cp .env ../../{name}/shop")
+        worktree.choose_start()
     return worktree
 
 

@@ -17,10 +17,11 @@ NOT_STARTED = "(the app did not start)"
 # These repair nothing: they start the app, leave for good, change other people's values, or show something.
 _NO_REPAIR = ("run", "import --undo", "team push", "get", "list", "project explain", "help")
 
-# A script's `fw set` may be a forgotten push, so the twin's value need not be the right one. The choice of the store is
-# announced once, by whichever command comes first. So is what depends on whether the app loads a profile's file.
+# A script's `fw set` may be a forgotten push, and a typed value an old one of the team's, so the twin's value need not
+# be the right one. The choice of the store is announced once, by whichever command comes first. So is what depends on
+# whether the app loads a profile's file.
 _NOT_ABOUT_THE_TWIN = re.compile(
-    r"differs from factorywager\.team|no system keyring"
+    r"differs from factorywager\.team|does not follow the team's value|no system keyring"
     r"|if the command uses that file|only if it loads that file|in \.env\.production, but not declared"
 )
 
@@ -116,6 +117,8 @@ class Comparison:
         """What the first command that named the variable said about it."""
         for messages in self.checkout.messages:
             naming = [message for message in messages if mentions(message, name)]
+            if name in files.SETTINGS:
+                naming += [message for message in messages if f"{self.environment.file} not found" in message]
             if naming:
                 return naming
         return []

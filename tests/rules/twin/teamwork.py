@@ -40,9 +40,7 @@ def add_teammate(project, person, environment):
     project.people.append(mate)
     with project.step("add a teammate", *project.people):
         if project.shared is not None:
-            (project.root / "bob.pub").write_text(mate.fw("team", "key"))
-            project.founder.fw("team", "add", mate.name, "../../bob.pub")
-            project.publish(project.founder)
+            admit_member(project, mate)
         mate.try_fw(["setup"])  # without a terminal, it fails if values are missing
         mate.choose_start()
         for name in project.list_stored_keys(DEVELOPMENT):
@@ -51,6 +49,12 @@ def add_teammate(project, person, environment):
             else:
                 mate.messages.clear()  # he answers these by entering the keys
                 _enter_own_key(project, mate, name)
+
+
+def admit_member(project, mate):
+    (project.root / "bob.pub").write_text(mate.fw("team", "key"))
+    project.founder.fw("team", "add", mate.name, "../../bob.pub")
+    project.publish(project.founder)
 
 
 def _enter_own_key(project, person, name):

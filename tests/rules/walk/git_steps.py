@@ -228,7 +228,7 @@ def restore_on_new_laptop(week, _person):
     restored = week.require(person, "store", "restore", str(backup), "--key", str(key))
     week.reached["restore"] += 1
     said = restored.text + start_app(week, person, DEVELOPMENT).text
-    if "--to-store team" in said and not _has_own_values(week, person):
+    if "fw team push" in said and not _has_own_values(week, person):
         week.report(NO_LOSS, f"{person.name} is told to push a value that the team has replaced")
     _work_on_main(week, person, entry)
 

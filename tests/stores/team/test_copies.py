@@ -42,6 +42,11 @@ def _follow_advice(command: CommandLine, said: str) -> None:
     _succeed(command, *shlex.split(re.findall(r"run `fw ([^`]+)`", said)[0]))
 
 
+def _update_copy(command: CommandLine) -> None:
+    _follow_advice(command, _succeed(command, "status").out.decode().partition("to update")[2])
+    assert b"is outdated" not in _succeed(command, "status").out
+
+
 @pytest.fixture
 def shared(command: CommandLine) -> CommandLine:
     """Only the team file has the value."""
@@ -60,14 +65,12 @@ def synced(command: CommandLine) -> CommandLine:
     return command
 
 
-@pytest.mark.parametrize(("project", "store"), [("shared", ()), ("synced", ()), ("synced", TEAM)])
-def test_set_names_the_command_for_the_other_copy(
-    project: str, store: tuple[str, ...], request: pytest.FixtureRequest
-) -> None:
+@pytest.mark.parametrize("project", ["shared", "synced"])
+def test_set_names_the_command_for_the_other_copy(project: str, request: pytest.FixtureRequest) -> None:
     command = request.getfixturevalue(project)
-    said = _succeed(command, "set", "API_TOKEN", *store, stdin=NEW).err
+    said = _succeed(command, "set", "API_TOKEN", stdin=NEW).err
     assert "still has a different value of API_TOKEN" in said
-    assert _read_values(command) == (NEW, NEW if store else OLD)
+    assert _read_values(command) == (NEW, OLD)
     _follow_advice(command, said)
     assert _read_values(command) == (NEW, NEW)
     assert _succeed(command, "run", "--", "true").err == ""
@@ -98,10 +101,10 @@ def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: 
     _pull(command, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(command, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, words[0] != "run")
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, False)
     assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
     assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
-    _follow_advice(command, done.err.partition("to update")[2])
+    _update_copy(command)
     assert _succeed(command, "get", "API_TOKEN").err == ""
 
 
@@ -314,7 +317,7 @@ def _plan(command: CommandLine) -> list[str]:
 def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> None:
     _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
     _pull(synced, value)
-    assert "is outdated" in _succeed(synced, "get", "API_TOKEN").err
+    assert b"is outdated" in _succeed(synced, "status").out
     _succeed(synced, "sync", "apply")
     assert _succeed(synced, "get", "API_TOKEN").err == ""
     assert _read_values(synced) == (value, value)
@@ -372,10 +375,10 @@ def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: C
     _pull(protected, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
         done = _succeed(protected, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, words[0] != "run")
-    assert "is outdated" in _succeed(protected, "check").err
+        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, False)
+    assert "no problems found" in _succeed(protected, "check").err
     assert b"is outdated" in _succeed(protected, "status").out
-    _follow_advice(protected, done.err.partition("to update")[2])
+    _update_copy(protected)
     assert "no problems found" in _succeed(protected, "check").err
     assert protected("get", "API_TOKEN").status == 5
     assert NEW in _unlock(protected, "get", "API_TOKEN")
@@ -415,5 +418,5 @@ def test_a_copy_under_the_variable_s_name_is_compared_too(shared: CommandLine) -
     assert _succeed(shared, "run", "--", "true").err == ""
     _pull(shared, NEW)
     assert _succeed(shared, "run", "--", "printenv", "API_TOKEN").out.decode().strip() == NEW
-    _follow_advice(shared, _succeed(shared, "get", "API_TOKEN").err.partition("to update")[2])
+    _update_copy(shared)
     assert _succeed(shared, "get", "API_TOKEN").err == ""

@@ -109,7 +109,7 @@ def link_stored_secrets(
 
     Args:
         wanted: the variables that the user has just named or entered, which switches them on.
-        is_selected: whether the user has selected the profile. If not, only the team's secrets get a line.
+        is_selected: whether the profile is selected, or the default one. If not, only the team's secrets get a line.
     """
     dotenv = resolver.dotenv
     for layout in dotenv.layouts:

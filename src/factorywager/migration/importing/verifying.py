@@ -12,6 +12,7 @@ from ...model.dangerous_variables import is_dangerous
 from ...project.delivery import list_deliverable
 from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery
 from ...project.dotenv.forms import encode_value
+from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.loaders import LOADERS
 from ...project.inheritance import InheritedEnvironment
@@ -141,7 +142,8 @@ def _simulate_delivery(
         parent_variables = {
             name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables
         }
-        request = DeliveryRequest({}, warn, may_deliver=lambda name: name not in parent_variables)
+        warnings: list[str] = []
+        request = DeliveryRequest({}, warnings.append, may_deliver=lambda name: name not in parent_variables)
         delivery = DotenvDelivery(resolver, request._replace(includes_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
@@ -162,6 +164,8 @@ def _simulate_delivery(
         )
     finally:
         resolver.close()
+    for warning in group_warnings(warnings):
+        warn(warning)
     return delivery.variables, manifest.declarations.keys() - set(names), missing
 
 

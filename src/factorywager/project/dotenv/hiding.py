@@ -199,22 +199,28 @@ def _find_missing_reference(
     lines = [file.lines[variable] for file in files if variable in file.lines]
     if not files or any(line.form == "reference" or list_used_variables(line.text) for line in lines):
         return None
-    has_sample = any(not line.refers_to_store for line in lines)
-    readers = [
-        loader.title
-        for loader in list_involved_loaders(layout, argv)
-        if loader.ignores_environment or (loader.overrides and has_sample)
-        if loader.expands or loader.preloadable
-    ]
-    if TURBO in layout.table.loaders:
-        readers.append("Turborepo")
-    if not readers or not resolver.manifest.declarations[variable].allows_delivery("run"):
+
+    def list_readers(names: Sequence[str]) -> list[str]:
+        """The readers that get none of these variables, so that all of them share one warning."""
+        samples = {
+            name for name in names for file in files if name in file.lines and not file.lines[name].refers_to_store
+        }
+        readers = [
+            loader.title
+            for loader in list_involved_loaders(layout, argv)
+            if loader.ignores_environment or (loader.overrides and samples.issuperset(names))
+            if loader.expands or loader.preloadable
+        ]
+        return [*readers, "Turborepo"] if TURBO in layout.table.loaders else readers
+
+    if not list_readers([variable]) or not resolver.manifest.declarations[variable].allows_delivery("run"):
         return None
     has_comment = any(line.refers_to_store for line in lines)  # the loader came after the comment
     file = layout.find_primary_file(variable) or files[0]
-    subject = f"{join_with_and(readers)} {'does' if len(readers) == 1 else 'do'}"
 
     def describe(names: Sequence[str]) -> str:
+        readers = list_readers(names)
+        subject = f"{join_with_and(readers)} {'does' if len(readers) == 1 else 'do'}"
         fix = _advise_command(resolver, layout, "import") if has_comment else _advise_setup(resolver, layout, names)
         return f"{subject} not get {join_first(names)} from {format_path(file.path)}; {fix}"
 

@@ -1,0 +1,201 @@
+"""A member's dotenv files follow the team, and `rename` and `delete` change the team's secrets."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from functools import partial
+from itertools import count
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.errors import StorageFullError
+from factorywager.operations import Operations
+from factorywager.project.manifest_file import ManifestChange
+from harness.colleagues import DEVELOPMENT, LIVE
+from rules.local_team import NEW, OTHER, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+PASSWORD = "dev3Hd8Wn5Zc1Ty"
+URL = "postgres://app:{}@db/x"
+ENV = f"PORT=3000\nAPI_KEY={DEVELOPMENT}\nDB_PASSWORD={PASSWORD}\nDB_URL={URL.format('${DB_PASSWORD}')}\n"
+RETIRED = "which the team has renamed or deleted"
+
+
+def import_dotenv_files(team):
+    (team.directory / "requirements.txt").write_text("python-dotenv\n")
+    (team.directory / "app.py").write_text(
+        "import dotenv\ndotenv.load_dotenv()\ndotenv.load_dotenv('.env.production')\n"
+    )
+    (team.directory / ".env").write_text(ENV)
+    (team.directory / ".env.production").write_text(f"PORT=80\nAPI_KEY={LIVE}\n")
+    team.manifest.write_text(team.manifest.read_text().replace("[secrets.API_KEY]\n", ""))
+    team.alice.do("import --yes .env .env.production")
+    team.alice.do("team push DB_PASSWORD")
+    shutil.rmtree(next(team.alice.home.rglob("pushes")))
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, import_dotenv_files)
+
+
+def read_values(member, options=""):
+    return json.loads(member.do(f"export --secrets --format json {options}"))
+
+
+def list_warnings(member, line="export --secrets"):
+    return [row for row in member.fw(line, COLUMNS="1000").err.splitlines() if row.startswith("warning")]
+
+
+def read_files(team):
+    return {path: path.read_text() for path in team.directory.glob(".env*")}
+
+
+def change_elsewhere(team, line):
+    """Carol runs a command in a clone of her own, so the dotenv files here stay as they are."""
+    files = read_files(team)
+    assert team.carol.answer(line, "y").status == 0
+    for path, text in files.items():
+        path.write_text(text)
+
+
+def test_enter_replaces_the_team_s_values_in_every_profile(team):
+    (team.directory / ".env").write_text(ENV)
+    (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
+    assert list_warnings(team.carol) == []
+    team.carol.do("setup")
+    assert (team.directory / ".env").read_text() == ENV
+    team.carol.answer("setup", "", "")
+    files = read_files(team)
+    assert not any(value in str(files) for value in (DEVELOPMENT, LIVE, PASSWORD))
+    team.carol.answer("setup")
+    assert read_files(team) == files
+
+
+@pytest.mark.parametrize(("answer", "value", "warnings"), [("y", DEVELOPMENT, 0), ("mine", OTHER, 0), ("n", OTHER, 1)])
+def test_a_different_value_warns_until_its_owner_has_chosen(team, answer, value, warnings):
+    (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
+    for line in ("export --secrets", "export --secrets --format dotenv", "check"):
+        (warning,) = list_warnings(team.carol, line)
+        assert "`fw setup`" in warning
+    team.carol.answer("setup", "", "", answer)  # Enter discards nothing, and asks again
+    assert read_values(team.carol)["API_KEY"] == value
+    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol)) == warnings
+    assert "differs" not in team.carol.fw("setup").err
+    assert team.carol.read("--store team") == DEVELOPMENT
+
+
+def test_a_profile_without_its_file_warns_also_after_setup(team):
+    (team.directory / ".env.production").unlink()
+    for line in ("setup", "export --secrets", "export --secrets --format dotenv", "check"):
+        assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", CI="true").err
+
+
+def test_setup_with_a_profile_links_the_base_file_and_leaves_the_committed_one(team):
+    (team.directory / ".env").unlink()
+    (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
+    committed = read_files(team)
+    team.carol.do(f"setup {PRODUCTION}")
+    assert committed.items() < read_files(team).items()
+    assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
+
+
+def test_setup_follows_a_rename_in_every_profile_and_import_does_not_undo_it(team):
+    change_elsewhere(team, "rename API_KEY SHOP_KEY")
+    for member in (team.alice, team.carol):
+        (warning,) = list_warnings(member)
+        assert f"API_KEY, {RETIRED}; run `fw setup`" in warning
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"NEW_TOKEN={NEW}\n")
+    team.alice.do("import --yes")
+    assert "API_KEY" not in team.manifest.read_text()
+    team.alice.do("setup")
+    assert all("SHOP_KEY" in text and "API_KEY" not in text for text in read_files(team).values())
+    assert list_warnings(team.alice) == []
+
+
+def test_the_new_name_of_a_part_is_not_guessed(team):
+    team.carol.do("set DB_PASSWORD --store team", NEW)
+    change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
+    assert "DB_URL is built from DB_PASSWORD" in team.alice.fw("setup").err
+    assert RETIRED in list_warnings(team.alice)[0]
+    team.alice.answer("setup", "TYPO", "PG_PASSWORD")
+    assert read_values(team.alice)["DB_URL"] == URL.format(NEW)
+
+
+def test_a_personal_value_does_not_silently_give_way_after_a_rename(team):
+    team.alice.answer("set DB_PASSWORD", OTHER, "mine")
+    change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
+    assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice, "setup")[0]
+    team.alice.answer("rename DB_PASSWORD PG_PASSWORD")
+    assert any(RETIRED in warning for warning in list_warnings(team.alice))
+    assert "warning" not in team.alice.answer("setup", "PG_PASSWORD").err
+    assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
+
+
+def test_the_line_of_another_branch_s_secret_stays(team):
+    with team.on_branch():
+        team.alice.share(NEW, "", "NEW_TOKEN")
+    files = read_files(team)
+    assert RETIRED not in team.carol.fw("setup").err
+    assert read_files(team) == files
+
+
+@pytest.mark.parametrize(("copy", "value"), [("outdated", NEW), ("personal", OTHER)])
+def test_a_rename_keeps_the_value_that_wins(team, copy, value):
+    team.carol.do("set DB_PASSWORD --store team", NEW)
+    if copy == "personal":
+        team.alice.answer("set DB_PASSWORD", OTHER, "mine")
+    assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
+    assert [read_values(member)["PG_PASSWORD"] for member in (team.alice, team.carol)] == [value, NEW]
+    assert list_warnings(team.alice, "setup") == []
+
+
+@pytest.mark.parametrize(
+    ("line", "answers"),
+    [
+        ("rename DB_PASSWORD PG_PASSWORD", ["n"]),
+        ("delete DB_PASSWORD", ["n"]),
+        ("delete DB_PASSWORD", ["mine"]),
+        ("delete DB_PASSWORD --yes", []),
+    ],
+)
+def test_only_the_answer_yes_changes_the_team(team, line, answers):
+    before = (team.file.read_text(), team.manifest.read_text())
+    team.alice.answer(line, *answers)
+    assert (team.file.read_text(), team.manifest.read_text()) == before
+
+
+@pytest.mark.parametrize("name", ["alice", "carol"])
+def test_a_deletion_covers_one_profile_and_undeclares_with_the_last(team, name):
+    member = getattr(team, name)
+    assert member.answer("delete API_KEY", "n").status
+    assert member.answer(f"delete API_KEY {PRODUCTION}", "y").status == 0
+    assert read_values(member, PRODUCTION)["API_KEY"] == DEVELOPMENT
+    assert member.answer("delete API_KEY", "y").status == 0
+    assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
+    assert member.fw("get API_KEY --store team").status == 3
+
+
+def fail_at_step(step, steps, original, *arguments, **options):
+    if not options.get("dry_run") and next(steps) == step:
+        raise StorageFullError("the disk is full")
+    return original(*arguments, **options)
+
+
+@pytest.mark.parametrize("step", range(8))  # two edits of the manifest, two of dotenv files, and four deletions
+def test_an_interrupted_rename_can_be_repeated(team, step):
+    fail = partial(fail_at_step, step, count())
+    write, delete = ManifestChange.write, Operations.delete
+    with (
+        patch.object(ManifestChange, "write", lambda change, **options: fail(write, change, **options)),
+        patch.object(Operations, "delete", lambda operations, ref: fail(delete, operations, ref)),
+    ):
+        assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status
+    assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status == 0
+    assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
+    assert "api-key" not in team.alice.do("list --all --json") + team.alice.do("list --all --json --store team")
+    assert [read_values(team.carol, options)["SHOP_KEY"] for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]

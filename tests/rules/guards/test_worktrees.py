@@ -1,0 +1,117 @@
+"""`fw setup` gives a new worktree the main one's dotenv files, and a clone its example."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+pytestmark = pytest.mark.external
+
+PASSWORD, TOKEN = "dev3Hd8Wn5Zc1Ty", "dev6Bv4Js7Fe2XuQ9"
+ENV = f"PORT=4100\nDB_PASSWORD={PASSWORD}\nDB_URL=postgres://app:${{DB_PASSWORD}}@db/x\n"
+
+
+def import_shop(ada, texts):
+    ada.directory = shop = ada.home / "shop"
+    for name, text in ({".gitignore": ".env*\n!.env.example\n*.key\n", ".env": ENV} | texts).items():
+        (shop / name).parent.mkdir(parents=True, exist_ok=True)
+        (shop / name).write_text(text)
+    ada.shell("git init -qb main; git add -A; git commit -qm Start")
+    ada.do("import --yes")
+    ada.shell("git add -A; git commit -qm Import; git worktree add -q ../fix")
+    ada.directory = ada.home / "fix"
+    return shop
+
+
+@pytest.fixture
+def main(ada):
+    return import_shop(ada, {".env.example": "PORT=1\n", ".env.test": "PORT=4199\n"})
+
+
+def read_files(folder):
+    paths = [path for path in folder.rglob(".env*") if path.name != ".env.example"]
+    return {str(path.relative_to(folder)): (path.read_text(), path.stat().st_mode) for path in paths}
+
+
+def test_only_setup_copies_and_only_once(ada, main):
+    (main / ".env").chmod(0o600)
+    assert "run `fw setup` to" in ada.fw("export --secrets").err
+    assert json.loads(ada.do("setup --dry-run --json"))["left_out"] == []
+    assert read_files(ada.directory) == {}
+    assert "warning" not in ada.fw("setup").err
+    copies = read_files(ada.directory)
+    assert copies == read_files(main)
+    (main / ".env.test").write_text("PORT=5\n")
+    ada.do("setup")
+    assert read_files(ada.directory) == copies
+
+
+def test_the_apps_of_a_monorepo_share_one_warning_and_one_setup(ada):
+    texts = {".env": f"PORT=2\nAPI_TOKEN={TOKEN}\n", "package.json": '{"workspaces": ["apps/*"]}'}
+    main = import_shop(
+        ada, texts | {"apps/web/.env": f"PORT=3\nWEB_SECRET={PASSWORD}\n", "apps/web/package.json": "{}"}
+    )
+    assert "warning: .env, apps/web/.env not found" in ada.fw("export --secrets").err
+    ada.do("setup")
+    assert read_files(ada.directory) == read_files(main)
+
+
+def test_a_bare_repository_takes_its_first_worktree(ada, main):
+    ada.shell("git clone -q --bare ../shop ../bare; cd ../bare; git worktree add -q ../a; git worktree add -q ../b")
+    ada.shell("cp ../shop/.env ../a")
+    for name in "ab":
+        ada.directory = ada.home / name
+        ada.do("allow")
+        ada.do("setup")
+    assert (ada.directory / ".env").read_text() == (main / ".env").read_text()
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [
+        (f"echo MAIL_TOKEN={TOKEN} >> ../shop/.env", "MAIL_TOKEN in plaintext"),
+        (f"echo '# MAIL_TOKEN={TOKEN}' >> ../shop/.env.test", "MAIL_TOKEN in plaintext"),
+        ("echo '# was glpat-Wk3vQ9xLm2Rt7YwB4nHd' >> ../shop/.env", "a key in a comment"),
+        ("echo .env > .gitignore", "git does not ignore .env.test"),
+        ("echo PORT=7 > .env.test", "because .env.test exists"),
+    ],
+)
+def test_a_folder_that_cannot_be_copied_gets_the_example(ada, main, script, reason):
+    ada.shell(script)
+    assert reason in ada.fw("setup").err
+    assert "PORT=41" not in str(read_files(ada.directory))
+    assert "PORT=1\n" in (ada.directory / ".env").read_text()
+
+
+def test_a_deployment_s_plaintext_stays_behind_alone(ada, main):
+    (main / ".env.production").write_text(f"DB_PASSWORD={TOKEN}\n")
+    assert "did not copy .env.production" in ada.fw("setup").err
+    assert read_files(ada.directory).keys() == {".env", ".env.test"}
+
+
+def test_a_manifest_cannot_ask_for_another_file(ada, main):
+    (main / "master.key").write_text(TOKEN)
+    manifest = ada.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace('".env"', '".env", "master.key"'))
+    assert "Copied .env" in ada.fw("setup").err
+    assert not (ada.directory / "master.key").exists()
+
+
+def test_nothing_is_copied_in_a_sandbox(ada, main, monkeypatch):
+    monkeypatch.setattr("factorywager.migration.commands.setup_worktree.is_sandboxed", lambda: True)
+    assert "main worktree" not in ada.fw("setup").err
+
+
+def test_a_linked_file_supplies_its_built_url(ada, main):
+    (ada.directory / ".env").symlink_to(main / ".env")
+    ada.do("setup")
+
+
+@pytest.mark.parametrize("name", ["env.example", "example.env", ".example.env", "env.docker.example"])
+def test_an_example_with_another_name_is_copied_or_named(ada, name):
+    main = import_shop(ada, {name: "PORT=1\n", ".env": f"API_TOKEN={TOKEN}\n"})
+    (main / ".env").unlink()
+    assert "run `fw setup`" in ada.fw("export --secrets --format dotenv").err
+    assert name in ada.fw("setup").err
+    assert ("PORT=1" in str(read_files(ada.directory))) == ("docker" not in name)
