@@ -72,7 +72,7 @@ def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, 
     warning = ".env.production not found, so the command gets the profile's secrets with the settings of .env;"
     assert warning in command("run", *PRODUCTION, "--", "true").err
     assert warning in command("check", *PRODUCTION).err
-    assert command("run", *PRODUCTION, "--", "true").err == ""  # only a terminal gets it every time
+    assert warning in command("run", *PRODUCTION, "--", "true").err
     assert "warning" not in command("check").err
     write(command, {".env.production": ""})
     assert "warning" not in command("check", *PRODUCTION).err

@@ -180,6 +180,30 @@ def test_a_deletion_covers_one_profile_and_undeclares_with_the_last(team, name):
     assert member.fw("get API_KEY --store team").status == 3
 
 
+def test_an_outsider_leaves_a_restricted_profile_its_variable(team):
+    team.alice.do("team restrict production")
+    assert "warning" not in team.carol.answer("setup").err
+    assert "only by its members" in " ".join(team.carol.answer("rename API_KEY SHOP_KEY").err.split())
+    team.carol.answer("delete API_KEY", "y")
+    assert read_values(team.alice, PRODUCTION)["API_KEY"] == LIVE
+
+
+def test_a_deleted_secret_may_live_on_as_a_setting(team):
+    team.alice.answer("delete DB_PASSWORD", "y")
+    path = team.directory / ".env"
+    path.write_text(f"DB_PASSWORD=postgres\n{path.read_text()}")
+    assert list_warnings(team.alice, "setup") == []
+
+
+def test_a_copy_of_the_example_gets_one_warning_for_all_readers(team):
+    manifest = team.manifest.read_text()
+    team.manifest.write_text(manifest.replace('"python-dotenv"', '"make", "compose-env-file"'))
+    (team.directory / ".env.production").unlink()
+    for name in (".env", ".env.example"):
+        (team.directory / name).write_text("API_KEY=\nDB_URL=unused\n")
+    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol, "check")) == 1
+
+
 def fail_at_step(step, steps, original, *arguments, **options):
     if not options.get("dry_run") and next(steps) == step:
         raise StorageFullError("the disk is full")

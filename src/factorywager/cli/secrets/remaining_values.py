@@ -68,7 +68,12 @@ def is_only_value(session: Session, variable: str, ref: Ref, *, in_team: bool = 
         in_team: whether the team's entry of the same name counts as this one.
     """
     from ...project.inventory import take_inventory
+    from ...project.team.file import list_team_entries
 
+    # The inventory omits the restricted profiles of which the user is no member.
+    namesakes = [entry for entry in list_team_entries() if entry.name == ref.name] if in_team else []
+    if any(entry.service.startswith(f"{ref.service}/") for entry in namesakes):
+        return False
     with closing(session.run(take_inventory(current.resolver(session), [variable]))) as inventory:
         places = [place for place in inventory.places if may_supply(place)]
     entries = {(session.store, ref), ("team", ref)} if in_team else {(session.store, ref)}

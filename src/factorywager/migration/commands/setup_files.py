@@ -118,7 +118,7 @@ def link_stored_secrets(
     names = list(layouts) if is_selected else select_shared(resolver, layouts)
     if resolver.manifest.has_selected_profile:
         session.run(take_inventory(resolver, names, everywhere=False, callers_first=False))  # for `entry_profiles`
-        names = [name for name in names if _belongs_in_profile_file(layouts[name], name, is_selected=is_selected)]
+        names = [name for name in names if _belongs_in_profile_file(layouts[name], name)]
     answers = {}
     for layout in dotenv.layouts if session.can_prompt_at_terminal else ():
         answers |= ask_about_typed_lines(session, resolver, layout)
@@ -128,11 +128,11 @@ def link_stored_secrets(
     return link_variables(session, resolver, stored, named=wanted, is_setup=True, answers=answers)
 
 
-def _belongs_in_profile_file(layout: DotenvLayout, name: str, *, is_selected: bool) -> bool:
+def _belongs_in_profile_file(layout: DotenvLayout, name: str) -> bool:
     """An inherited value needs no line, and a new file with only references would hide the lack of settings."""
-    if is_selected and any(loader.ignores_environment for loader in layout.loaders):  # it gets nothing otherwise
-        return True
-    return layout.is_set_by_profile(name) if layout.list_profile_files() else not any(list_missing_files(layout))
+    if any(list_missing_files(layout)):  # but Compose does not start without the file
+        return layout.is_set_by_profile(name) and any(loader.ignores_environment for loader in layout.loaders)
+    return layout.is_set_by_profile(name) or not layout.list_profile_files()
 
 
 def link_other_profiles(session: Session, resolver: Resolver) -> None:

@@ -17,6 +17,7 @@ from ..outcome import reveal_and_wipe
 from ..team.entries import list_team_refs
 from ..team.file import TeamFileIndex, select_retired
 from .grouping import VariableWarning, state_fact
+from .linking import is_fresh
 from .settings import expand_settings
 from .values import is_sample, list_used_variables
 
@@ -57,11 +58,12 @@ def read_hidden_values(resolver: Resolver, names: Sequence[str]) -> Flow[dict[st
     return {}
 
 
-def list_retired(resolver: Resolver, files: Iterable[DotenvFile]) -> list[str]:
+def list_retired(resolver: Resolver, files: Sequence[DotenvFile]) -> list[str]:
     """Return the retired variables for which these files have a comment or reference, or build a line from."""
     lines = [line for file in files for line in file.lines.values()]
     linked = [line.name for line in lines if line.refers_to_store]
-    parts = [part for line in lines for part in list_used_variables(line.text)]
+    settings = {name for file in files if not is_fresh(file) for name in file.lines}  # a former secret may be one
+    parts = [part for line in lines for part in list_used_variables(line.text) if part not in settings]
     return select_retired(resolver.project, dict.fromkeys([*linked, *parts]))
 
 
