@@ -84,6 +84,8 @@ def _deploy_from_ci(project, founder, _environment):
         _expect_warning(project, job, PRODUCTION, ".env.production not found")
         founder.shell("git add -f .env.production")
         project.publish(founder)
+        for mate in project.list_others(founder):  # if the app loads the new file, this start says that it edits .env
+            mate.start_app(mate, DEVELOPMENT, {})
         job.shell("git pull -q; git clean -qfx")
         job.fw("setup")
         for name, value in founder.list_keys(DEVELOPMENT).items():

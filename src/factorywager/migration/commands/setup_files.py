@@ -119,7 +119,7 @@ def link_stored_secrets(
     if resolver.manifest.has_selected_profile:
         session.run(take_inventory(resolver, names, everywhere=False, callers_first=False))  # for `entry_profiles`
         names = [name for name in names if _belongs_in_profile_file(layouts[name], name)]
-    answers = {}
+    answers: dict[str, bool] = {}
     for layout in dotenv.layouts if session.can_prompt_at_terminal else ():
         answers |= ask_about_typed_lines(session, resolver, layout)
     outcomes = session.run(resolver.resolve_all(names, is_start=True))

@@ -64,7 +64,7 @@ def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[str] = ()
     settings = find_kept_variables(load_project(layout.table.directory), layout.table)
     candidates = apply_settings(classify_files(files, layout), settings)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
-    reported_lines = {(file.path, name) for name in reported if (file := layout.find_primary_file(name))}
+    reported_lines = {(primary.path, name) for name in reported if (primary := layout.find_primary_file(name))}
     secrets = [secret for secret in secrets if (secret.file.path, secret.name) not in reported_lines]
     warnings = [
         f"{file.display_path} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
