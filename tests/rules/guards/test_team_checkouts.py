@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
+from contextlib import chdir, closing
 from functools import partial
 from itertools import count
 from unittest.mock import patch
@@ -11,8 +13,13 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.errors import StorageFullError
+from factorywager.flow.blocking import run
+from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
+from factorywager.project.dotenv.delivery import DeliveryRequest
+from factorywager.project.dotenv.hook_delivery import StartHookDelivery
 from factorywager.project.manifest_file import ManifestChange
+from factorywager.stores.registry import open_store
 from harness.colleagues import DEVELOPMENT, LIVE
 from rules.local_team import NEW, OTHER, PRODUCTION, load_team
 
@@ -86,6 +93,23 @@ def test_a_different_value_warns_until_its_owner_has_chosen(team, answer, value,
     assert sum("`fw setup`" in warning for warning in list_warnings(team.carol)) == warnings
     assert "differs" not in team.carol.fw("setup").err
     assert team.carol.read("--store team") == DEVELOPMENT
+
+
+@pytest.mark.parametrize(("has_left", "warning_count"), [(False, 1), (True, 0)])
+def test_a_start_hook_warns_only_until_the_import_is_undone(team, has_left, warning_count):
+    if has_left:
+        team.manifest.write_text(f"{team.manifest.read_text()}# edited, so it stays\n")
+        team.alice.do("import --undo --all --yes")
+    (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
+    warnings = []
+    with (
+        patch.dict(os.environ, team.alice.env, clear=True),
+        chdir(team.directory),
+        closing(Operations(open_store())) as operations,
+        closing(open_resolver(operations, load_project(str(team.directory)))) as resolver,
+    ):
+        run(StartHookDelivery(resolver, DeliveryRequest({}, warnings.append)).compute_variables({}))
+    assert len(warnings) == warning_count
 
 
 def test_a_profile_without_its_file_warns_also_after_setup(team):
