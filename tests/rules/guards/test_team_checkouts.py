@@ -99,7 +99,7 @@ def test_a_different_value_warns_until_its_owner_has_chosen(team, answer, value,
 def test_a_start_hook_warns_only_until_the_import_is_undone(team, has_left, warning_count):
     if has_left:
         team.manifest.write_text(f"{team.manifest.read_text()}# edited, so it stays\n")
-        team.alice.do("import --undo --all --yes")
+        team.alice.do("import --undo --all")
     (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
     warnings = []
     with (

@@ -44,8 +44,10 @@ def _type(shell: Shell, *lines: str) -> None:
 @pytest.mark.long
 def test_the_page_s_commands(shells: list[Shell]) -> None:
     alice, bob = shells
-    _, creating, restricting, changing, _, differing, deleting, removing = re.split(
-        r"^## (?:Create a|Restrict a|Change a|Get your|When your|Delete a|Remove a)", PAGE.read_text(), flags=re.M
+    _, creating, joining, restricting, changing, _, differing, deleting, removing = re.split(
+        r"^## (?:Create a|If you already|Restrict a|Change a|Get your|When your|Delete a|Remove a)",
+        PAGE.read_text(),
+        flags=re.M,
     )
     _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo .env > .gitignore")
     _type(alice, r"printf 'STRIPE_KEY=Vx8Rm2Kq9TzLw4aa\nDB_PASSWORD=Zq81mmTTa0291kkP\n' > .env", "fw import --yes")
@@ -54,7 +56,10 @@ def test_the_page_s_commands(shells: list[Shell]) -> None:
     follow(changing, alice, secret="second")
     _type(alice, _COMMIT)
 
-    _type(bob, "git clone ../shop.git", "cd shop", "printf bobs | fw set DB_PASSWORD")
+    _type(bob, "git clone ../shop.git", "cd shop")
+    _type(bob, r"printf 'PORT=1\nSTRIPE_KEY=second\nDB_PASSWORD=Bo81mmTTa0291kkP\n' > .env")
+    follow(joining, bob)
+    _type(bob, "printf bobs | fw set DB_PASSWORD")
     _type(bob, "fw team push DB_PASSWORD --yes", _COMMIT)
     _type(alice, "git pull", "fw team pull DB_PASSWORD --yes")
 
