@@ -141,7 +141,7 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     report = bob.report("push --yes", SKIPPED)
     assert (OLDER in report, "--to-store team" in report or "team push" in report) == (False, False)
     assert bob.read_host() == NEW
-    bob.follow(advice, "fw team pull")  # going back writes a new line
+    bob.follow(advice, "fw team push")  # going back writes a new line
     bob.do("push --yes")
     assert bob.read_host() == OLD
 
