@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 
 import pytest
 
@@ -39,3 +40,12 @@ def test_productions_value_of_that_name_is_named_and_can_be_moved(command, tmp_p
     assert LOCAL in (tmp_path / ".env").read_text()
     for profile, value in {"default": LOCAL, "production": LIVE}.items():
         assert command("run", "--profile", profile, "--", "printenv", "DATABASE_URL") == (0, f"{value}\n".encode(), "")
+
+
+def test_it_is_masked_also_where_only_the_apps_loader_reads_it(command, tmp_path):
+    (tmp_path / ".env.production").write_text(f'DATABASE_URL="{LIVE}" # live\nAPI_TOKEN=live-9Sd4cX15kLm4\n')
+    (tmp_path / ".env").write_text((tmp_path / ".env").read_text().replace(LOCAL, f"{LOCAL} # mine"))
+    assert command("import", ".env.production").status == 0
+    assert command("run", "--mask", "--", "echo", LOCAL, LIVE).out == b"[masked:DATABASE_URL] [masked:DATABASE_URL]\n"
+    code = f"import logging; from factorywager.contrib.logging import guard; guard(); logging.warning({LOCAL!r})"
+    assert "[masked:DATABASE_URL]" in command.shell(f'{sys.executable} -c "{code}"').err

@@ -82,6 +82,7 @@ def test_one_command_restores_both_profiles_and_the_team(ada, keyring):
     records = read_records(ada)
     reset(keyring)
 
+    assert "run `fw store restore FILE`" in ada.fw(f"run {PRINT}").err
     screen = converse(ada, "store restore ../saved.age", ("assphrase", PASSPHRASE))
     assert "warning" not in screen
     assert_right_and_quiet(ada)
@@ -113,6 +114,7 @@ def test_without_a_backup_every_lost_value_is_named_and_asked_for(ada, keyring):
     for line in ("check", "setup", "export --secrets", "run"):
         done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}")
         assert (done.status, done.err.count(LOST), "have a value" in done.err) == (0, 1, False), done.err
+        assert "no problems" not in done.err
     assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
     for report in (ada.fw("push --yes"), ada.fw("status")):
         assert "fw set API_TOKEN --profile production" in report.out.decode() + report.err
@@ -145,3 +147,34 @@ def test_a_locked_or_unreachable_keyring_is_not_a_reset(ada, keyring):
     keyring.kill()
     assert "keyring" in ada.fw("import --undo").err
     assert read_records(ada) == records
+
+
+def test_a_restore_does_not_call_the_hosts_newer_value_old(ada, keyring):
+    ada.do("push command --profile production --yes -- tee ../{name}")
+    ada.shell("fw store backup ../saved/ --sheet > ../sheet")
+    assert "the old value" in ada.fw("set API_TOKEN --profile production", "newer-2Vx5eZ37mQa9").err
+    ada.do("push --yes")
+    reset(keyring)
+    for line in ("store restore ../saved --key ../sheet", "status"):
+        assert "another value of API_TOKEN; if you have restored" in ada.fw(line).err
+
+
+def test_a_team_key_that_was_created_too_early_can_be_replaced(ada, keyring):
+    ada.shell("fw team push API_TOKEN --yes; fw store backup ../saved/ --sheet > ../sheet")
+    reset(keyring)
+    ada.do("team key")
+    restore = "store restore ../saved --key ../sheet"
+    ada.do(re.search(r"`fw (delete .*?)`", ada.fw(restore).err)[1])
+    ada.do(restore)
+    assert ada.do("get API_TOKEN --store team").strip() == DEVELOPMENT["API_TOKEN"]
+
+
+def test_a_sole_member_without_a_backup_starts_a_new_team(ada, keyring):
+    ada.shell("fw team push API_TOKEN --yes; git add -A; git commit -qm Share")
+    reset(keyring)
+    start = ada.fw(f"run {PRINT}")
+    assert (start.status, [name in start.err for name in DEVELOPMENT]) == (3, [True, True]), start.err
+    ada.shell("git rm -q factorywager.team; git commit -qm Delete; fw team init ada --force")
+    enter_values(ada, ada.fw(f"run {PRINT}").err, DEVELOPMENT)
+    enter_values(ada, ada.fw(f"run --profile production {PRINT}").err, PRODUCTION)
+    assert_right_and_quiet(ada)

@@ -155,6 +155,10 @@ def resolve_variables(
     Only a test's fake value wins over the caller's variable, which has the real one under ``fw run -- pytest``.
     """
     settings = yield from resolver.read_settings(names, callers_first=True)
+    if settings and resolver.manifest.has_selected_profile:
+        from ..project.dotenv.loading import warn_of_missing_profiles
+
+        warn_of_missing_profiles(resolver)
     declared = [name for name in names if name not in settings]
     mint = options.get("mint", False)
     if options.get("secrets") is None:

@@ -229,11 +229,30 @@ def _compare_record(
             text = "may still have the value of {} that you have just replaced"
         elif (text := _describe_difference(resolver, record, name, local)) is None:
             continue
+        elif pushed.fingerprint != UNKNOWN and (yield from _may_be_restored(resolver, local)):
+            text = (
+                "has another value of {}; if you have restored a backup, the host's may be newer, so store it with "
+                "`fw set` before you run `fw push`"
+            )
         found.setdefault(text, []).append(name)
     return [
         *(f"{record.label} {text.replace('{}', ', '.join(names), 1)}" for text, names in found.items()),
         *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
     ]
+
+
+def _may_be_restored(resolver: Resolver, local: LocalValue) -> Flow[bool]:
+    """Whether a value is from before the last backup, and there has been a push since."""
+    from ..records.last_backup import find_last_backup
+
+    backup = find_last_backup(resolver.operations.name)
+    if backup is None or not _is_from_store(local, resolver.operations):
+        return False
+    dates = [
+        place.info.modified for places in local.places.values() for place in places if place.is_used and place.info
+    ]
+    records = yield from locate_records(resolver)
+    return all(date and date <= backup for date in dates) and records.has_changed_since(backup.timestamp())
 
 
 def _describe_difference(resolver: Resolver, record: PushRecord, name: str, local: LocalValue) -> str | None:

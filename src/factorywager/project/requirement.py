@@ -89,11 +89,26 @@ def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, 
         if error.needs_trust:  # each app and profile is trusted separately
             error.hint = format_trust_hint(format_project_command(resolver, "allow"))
             error.needs_trust = False
+        elif isinstance(error, NotFoundError) and error.hint:  # such as the team key
+            error.hint += _advise_restoring(resolver, outcomes)
         raise error from cause
     if missing or groups:
+        hint = hint and hint + _advise_restoring(resolver, outcomes)
         explain = format_project_command(resolver, "project explain", "NAME")
         raise NotFoundError(text, hint=hint or f"run `{explain}` to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
+
+
+def _advise_restoring(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> str:
+    """A clause for a hint, if a keyring that has been backed up has none of the values."""
+    from ..records.last_backup import find_last_backup
+    from ..stores.provider import is_system_keyring
+
+    store = resolver.operations.name
+    has_secret = any(outcome.is_present and outcome.declaration.secret for outcome in outcomes.values())
+    if has_secret or not is_system_keyring(store) or find_last_backup(store) is None:
+        return ""
+    return "; but if your keyring was reset, run `fw store restore FILE` instead"
 
 
 def _advise_missing_file(resolver: Resolver, names: Sequence[str]) -> str | None:

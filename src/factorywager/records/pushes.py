@@ -145,6 +145,10 @@ class PushRecords:
         self._is_own = is_own
         self._saved: dict[str, list[PushRecord]] = {}  # by path; nobody else writes while the lock is held
 
+    def has_changed_since(self, timestamp: float) -> bool:
+        """Whether any of the records was written after this time, in seconds since 1970."""
+        return os.path.exists(self._path) and os.path.getmtime(self._path) > timestamp
+
     @classmethod
     def locate(cls, store: str, service: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> PushRecords:
         """Return those of the project with this service; in a monorepo, that is the root's."""

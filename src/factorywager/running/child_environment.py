@@ -44,6 +44,7 @@ class ChildEnvironment(NamedTuple):
     Attributes:
         environment: all variables.
         secret_values: the values that are secrets, by the variables that hold them.
+        kept_secrets: those that stay in dotenv files, if the output is masked; see `list_kept_secrets`.
         file_literals: the variables that were set from a dotenv file.
         unresolved: the variables whose references were not followed (`EnvironmentRequest.resolvable`).
         spellings: the names in their original case, for Windows; see `respell_names`.
@@ -54,6 +55,7 @@ class ChildEnvironment(NamedTuple):
     file_literals: Mapping[bytes, bytes]
     unresolved: Sequence[bytes] = ()
     spellings: Sequence[str] = ()
+    kept_secrets: Sequence[tuple[str, str]] = ()
 
     def __repr__(self) -> str:
         return f"ChildEnvironment({len(self.environment)} variables, {len(self.secret_values)} of them secret)"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -37,6 +38,7 @@ class OutputMasking:
         }
         named = respell_names(values, prepared.spellings)
         self._values = {name.decode(errors="backslashreplace"): value for name, value in named.items()}
+        self._kept = [(name, os.fsencode(value)) for name, value in prepared.kept_secrets]
         self._mask: Callable[[str], bytes] = format_mask
         if mask is not None:
             text = mask.encode("utf-8", "surrogateescape")
@@ -50,7 +52,11 @@ class OutputMasking:
 
     def create_masker(self, stream: str) -> Masker:
         """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
-        masker = Masker(list_forms(self._values), choose_finder(), self._mask, keeps_utf_16=True)
+        forms = list_forms(self._values)
+        for name, value in self._kept:
+            if value not in self._values.values():
+                forms += list_forms({name: value})
+        masker = Masker(forms, choose_finder(), self._mask, keeps_utf_16=True)
         self._maskers.append((stream, masker))
         return masker
 

@@ -145,6 +145,9 @@ def build_plan(resources: RunResources) -> RunPlan:
         resources, command.argv, parent, selection, declared, warn=warnings.append
     )
     child_env = _add_agent_variables(resources, command, child_env)
+    masks_output = request.masks_output or command.masks_output
+    if masks_output and command.project is not None and command.project.manifest.dotenvs:
+        child_env = child_env._replace(kept_secrets=_find_kept_secrets(command.project))
     warnings += _check_op_references(child_env, command.argv, request.env_file, declared)
 
     origins = {}
@@ -175,7 +178,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         command_input=CommandInput(
             command.argv, child_env, files=files, npmrc=npmrc, origins=origins, overridden=overridden
         ),
-        masks_output=request.masks_output or command.masks_output,
+        masks_output=masks_output,
         project=command.project,
         is_empty=not needs_no_explanation,
         dotenv_overrides=dotenv_overrides,
@@ -184,6 +187,13 @@ def build_plan(resources: RunResources) -> RunPlan:
         one_time_notices=notices,
         declared=declared,
     )
+
+
+def _find_kept_secrets(project: Project) -> list[tuple[str, str]]:
+    from ..project.dotenv.resolving import DotenvSources
+    from ..project.dotenv.settings import list_kept_secrets
+
+    return list(list_kept_secrets(DotenvSources(project, {}).layouts, project.manifest.declarations))
 
 
 def _find_command(resources: RunResources) -> _ResolvedCommand:

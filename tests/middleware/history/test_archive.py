@@ -17,13 +17,16 @@ from factorywager.addons.scan.scan import Scope, scan
 from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
 from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, PlatformError
+from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.middleware.history.archive import HistoryArchive
+from factorywager.middleware.history.store import HistoryStore
 from factorywager.model import Ref, Secret
 from factorywager.model.ref import SCAN_SERVICE, VAULT_KEYS_SERVICE
 from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.secret_service.store import SecretServiceStore
+from factorywager.stores.store import Options, Terms
 from harness.command_line import CommandLine
 from harness.stores import enter_bus
 
@@ -295,3 +298,14 @@ def test_a_new_keyring_starts_a_new_history(secrets: Secrets, store: SecretServi
     assert command("set", *entry, stdin=b"three").err.count("warning") == 0
     assert command("vault", "repair", "--start-anew").status == 14  # it moves only the old files
     assert command("history", *entry).out.count(b"\n") == 3
+
+
+def test_storing_a_vaults_key_starts_no_new_history(home: Path) -> None:
+    """A restore writes those keys first, and one of them may open the old history."""
+    terms = Terms(Deadline(60), False)
+    before = HistoryStore(MemoryStore(), keeps_versions=True)
+    run(before.set(Ref(SERVICE, "token"), Secret("one"), terms, Options(datetime.now(UTC) + timedelta(1))))
+    before.close()
+    after_reset = HistoryStore(MemoryStore(), keeps_versions=True)
+    run(after_reset.set(Ref(VAULT_KEYS_SERVICE, "other"), Secret("key"), terms, Options()))
+    assert [path.name for path in home.iterdir()] == ["memory"]

@@ -25,6 +25,10 @@ def read_secret_values() -> Flow[list[tuple[str, str]]]:
         outcomes = yield from resolver.resolve_all(names, unlock=False)
         stored = reveal_and_wipe(outcomes)
         others = [(name, text) for name in names for text in _list_other_values(resolver, name, stored)]
+        if resolver.manifest.dotenvs:
+            from ...project.dotenv.settings import list_kept_secrets
+
+            others += list_kept_secrets(resolver.dotenv.layouts, declared)
     return [*stored.items(), *((name, text) for name, text in others if text and not is_reference(text))]
 
 

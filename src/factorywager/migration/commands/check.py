@@ -109,8 +109,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
         warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
     warnings += _check_start_hooks(session, offline=options.offline)
-    for warning in group_warnings(warnings):
-        session.output.warning(warning)
+    warnings = _report_warnings(session, warnings, has_resolved=outcomes is not None)
     differing = {} if outcomes is None else dict(current.resolver(session).differing_from_team)
     base = format_path(current.project(session).directory)
     is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
@@ -129,6 +128,15 @@ def run(session: Session, options: Options) -> Result[Checked]:
         note=[*_describe_inherited(inherited), *(() if failure is not None else (f"{summary}.",))],
         failure=failure,
     )
+
+
+def _report_warnings(session: Session, warnings: list[str], *, has_resolved: bool) -> list[str]:
+    """Print the warnings, and return them with the one that the resolver has printed."""
+    for warning in group_warnings(warnings):
+        session.output.warning(warning)
+    if has_resolved and (lost := current.resolver(session).lost_entries):
+        return [*warnings, f"the profile's own value of {', '.join(sorted(lost))} is not stored"]
+    return warnings
 
 
 def _check_start_hooks(session: Session, *, offline: bool) -> list[str]:

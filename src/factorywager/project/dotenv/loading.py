@@ -91,6 +91,8 @@ def read_imported(resolver: Resolver, path: str, commented: Sequence[str], *, ov
     if layout is None or not resolver.manifest.has_selected_profile:
         return values
 
+    warn_of_missing_profiles(resolver)
+
     # The profile may have a secret for which this file has a plain value, or no line.
     others = yield from delivery.read_variables([name for name in layout.table.variables if name not in values])
     values |= {name: value for name, value in others.items() if layout.is_set_by_profile(name)}
@@ -98,6 +100,16 @@ def read_imported(resolver: Resolver, path: str, commented: Sequence[str], *, ov
     if override:
         environment = {name: value for name, value in environment.items() if layout.find_line(name) is None}
     return values | _read_profile_settings(resolver, environment, others | values)
+
+
+def warn_of_missing_profiles(resolver: Resolver) -> None:
+    """Warn if a profile gets development's settings, unless an outer `fw run` or a hook has said so."""
+    from .missing_files import describe_missing_profiles
+
+    if not resolver.inheritance.reusable:
+        for layout in resolver.dotenv.layouts:
+            for warning in describe_missing_profiles(layout):
+                warn(str(warning), BestPracticeWarning)
 
 
 def find_base_layout(resolver: Resolver, path: str) -> DotenvLayout | None:

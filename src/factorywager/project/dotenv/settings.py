@@ -17,7 +17,7 @@ from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from .layout import MAX_DOTENV_BYTES
 from .loaders import is_expanded_again
-from .values import DotenvExpander, collect_dependencies, has_1password_reference
+from .values import DotenvExpander, collect_dependencies, has_1password_reference, is_sample
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -141,6 +141,23 @@ def _read_inherited(layout: DotenvLayout, file: DotenvFile, expander: DotenvExpa
     """The values in other files from which the lines of a profile's file are built."""
     parts = collect_dependencies(layout, file.lines) - file.lines.keys() if file.mode is not None else ()
     return {name: value for name in parts if (value := expander.read(name)) is not None}
+
+
+def list_kept_secrets(layouts: Iterable[DotenvLayout], declared: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the undeclared values that look like secrets, such as those of `import --except`, in every imported file.
+
+    A program's own loader reads them, also where `run` does not pass them.
+    """
+    from ...formats.classification import find_suspicion
+
+    for layout in layouts:
+        for file in layout.imported:
+            for name, line in file.lines.items():
+                if name in declared or line.refers_to_store or is_sample(layout, line):
+                    continue
+                value = line.text.strip("'\"`")
+                if find_suspicion(name, value):
+                    yield name, value
 
 
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:

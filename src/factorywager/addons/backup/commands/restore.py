@@ -27,6 +27,7 @@ from ....errors import ArgumentValueError
 from ....model.plurals import format_count
 from ....model.ref import describe_store
 from ....model.shell import join_arguments
+from ....stores.team.identity import IDENTITY_REF
 from ....system.files.descriptor import FileErrors
 from ..file import open_backup
 from ..local_backups import find_newest_of_each
@@ -114,6 +115,12 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
     notes += _describe_protection(session, restorer)
+    if restorer.outcomes.get(IDENTITY_REF) in (RestoreOutcome.NEWER, RestoreOutcome.CONFLICT):
+        notes.append(
+            "Kept your current team key. If no team has added it yet, run "
+            f"`fw delete identity --service {IDENTITY_REF.service} --internal --yes{session.store_option}`, "
+            "and restore again."
+        )
     total = format_count(len(entries), "secret")
     return Result(
         lambda: document,

@@ -1,0 +1,24 @@
+"""Like `fw run`, the library says so when a profile gets development's settings for lack of its own file."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+CALLS = {
+    "resolve": "from factorywager.blocking import resolve; print(resolve('REGION'))",
+    "dotenv": "from factorywager.contrib.dotenv import dotenv_values; print(dotenv_values('.env')['REGION'])",
+}
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_the_missing_file_is_named_once(command, tmp_path, call):
+    (tmp_path / ".env").write_text("API_TOKEN=dev-5Hd1cV82nPq6\nREGION=dev\n")
+    (tmp_path / ".env.production").write_text("API_TOKEN=live-9Sd4cX15kLm4\nREGION=live\n")
+    assert command("import", ".env", ".env.production").status == 0
+    program = f'{sys.executable} -c "{CALLS[call]}"'
+    assert command.shell(f"FACTORYWAGER_PROFILE=production {program}") == (0, b"live\n", "")
+    (tmp_path / ".env.production").unlink()
+    for prefix in ("FACTORYWAGER_PROFILE=production", "factorywager run --profile production --"):
+        assert command.shell(f"{prefix} {program}").err.count(".env.production not found") == 1
