@@ -162,7 +162,7 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
     assert shell.type("fw secret migrate --forget").status == 0
     with (home / "shop" / ".env").open("a") as file:
         file.write("# later\n")
-    follow(page["After 30 days"], shell)
+    follow(page[""], shell)
     assert (home / "shop" / ".env").read_text() == f"{before}# later\n"
     assert shell.type("fw allow").status == 0
     follow(page["Take everything with you"], shell)
