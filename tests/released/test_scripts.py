@@ -46,6 +46,10 @@ LATER: Final[dict[str, tuple[str, ...]]] = {
     "mixed: database names in a project": ("get db-password", ENTRIES),
 }
 
+# Results that were wrong in every release, each with today's. README.md gives the reasons.
+_RESOLVE: Final = """API_TOKEN=caller python 'from factorywager.blocking import resolve; print(resolve("API_TOKEN"))'"""
+CORRECTED: Final = {rf"{_RESOLVE} => 0 'tok8d7f6g5h4j3k2l1ZxQ\n'": rf"{_RESOLVE} => 0 'caller\n'"}
+
 # The scripts that CI runs; the others are `long`.
 ALWAYS: Final = (
     "names: with a project's service",
@@ -104,7 +108,7 @@ def _play(name: str, command: CommandLine) -> list[str]:
 
 
 def _check_results(results: Sequence[str], expected: Sequence[str]) -> None:
-    pairs = zip(results, expected, strict=True)
+    pairs = zip(results, [CORRECTED.get(result, result) for result in expected], strict=True)
     differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
     assert not differences, "\n".join(differences)
 

@@ -17,6 +17,7 @@ EXCLUDED_BLOCKS: Final = {
     r"\| ssh shop\.example\.com ": _SERVER,
     r"docs/reference/leases\.md\n(aws iam |#!/bin/sh -e)": _SERVER,
     r"docs/performance\.md": "measures speed",
+    r"inspect\.getsource": "counts the lines of the source",
     r"docs/reference/library\.md": "a fragment in a docstring",
     r"^jq -r '\.ways": "needs files that the user saves with the keyring's own tool",
 }
