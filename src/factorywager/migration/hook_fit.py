@@ -59,7 +59,7 @@ def find_unloadable(resolver: Resolver) -> Flow[dict[str, str]]:
 
 def _resolve_deliverable(resolver: Resolver) -> Flow[list[ValueOutcome]]:
     outcomes = yield from resolver.resolve_all(
-        list_deliverable(resolver.manifest, "run"), unlock=False, files_first=True
+        list_deliverable(resolver.manifest, "run"), unlock=False, files_first=True, is_start=True
     )
     wipe_outcomes(outcomes)
     return list(outcomes.values())

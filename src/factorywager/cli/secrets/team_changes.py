@@ -185,12 +185,13 @@ class TeamCopyUpdater:
             old = session.run(read_entries(store_override, (other for _, other in refs.values()), errors))
             if not session.dry_run:
                 new = session.run(read_entries(changed_store, (ref for ref, other in refs.values() if other in old)))
-            # A pair that `copy` has reported counts as equal, because a protected target cannot be read.
+            # A pair that `copy` has reported counts as equal, because a protected target cannot be read. A rename
+            # reports both entries too, but moves a personal value beside the team's.
+            copied = {pair for pair in refs if {(copies.own.name, pair.own), (STORE, pair.team)} <= reported}
             same = {
                 pair
                 for pair, (ref, other) in refs.items()
-                if ref in new
-                and (new[ref] == old[other] or {(changed_store.name, ref), (store_override.name, other)} <= reported)
+                if ref in new and (new[ref] == old[other] or (pair in copied and pair.own not in self.personal))
             }
             stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
         except FactoryWagerError as error:

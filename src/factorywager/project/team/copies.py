@@ -444,7 +444,8 @@ class TeamCopies:
         """Say how to resolve a difference. It never advises sharing the older value."""
         own, team = dates
         if own and team and own <= team:
-            return f"the team's is newer; {self.advise_pull(pair)}"
+            reason = "you chose your own" if self._is_personal(pair, dates) else "the team's is newer"
+            return f"{reason}; {self.advise_pull(pair)}"
         push = self.format_copy_command(pair, to_team=True, is_protected=is_protected)
         return f"to share yours, run {push}; {self.advise_pull(pair)}"
 
