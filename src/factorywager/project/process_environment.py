@@ -6,7 +6,7 @@ import os
 import sys
 from collections.abc import Mapping, MutableMapping, Sequence
 
-from ..errors import FallbackWarning, warn
+from ..errors import BestPracticeWarning, FallbackWarning, warn
 from ..flow import Flow
 from ..model import Secret
 from ..model.reference import is_reference
@@ -23,10 +23,12 @@ def set_variables(
     """Set the variables, and return whether there are any. With ``override``, those that are set are replaced."""
     names = [name for name in list_deliverable(resolver.manifest, "run") if not resolver.is_inherited(name)]
     caller_environment, delivery = resolver.environment, None
+    warnings: list[str] = []
     if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
+        from .dotenv.grouping import group_warnings
         from .dotenv.loading import begin_delivery, load_variables
 
-        delivery = begin_delivery(resolver, caller_environment, override=override)
+        delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
     governed = resolver.dotenv.layout_by_variable if delivery is not None else ()
     already_set = (
         {}
@@ -45,6 +47,8 @@ def set_variables(
         variables = reveal_and_wipe({name: outcome for name, outcome in deliverable.items() if name not in files})
         if delivery is not None:
             variables = yield from load_variables(resolver, delivery, variables, caller_environment, override=override)
+            for warning in group_warnings(warnings):
+                warn(warning, BestPracticeWarning)
         for name, outcome in files.items():
             variables |= _write_file(name, outcome)
         record = build_record_variables(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import BestPracticeWarning, warn
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from ..resolver import Resolver
 
 
-def begin_delivery(resolver: Resolver, environment: Mapping[str, str], *, override: bool) -> DotenvDelivery:
-    """Create the delivery for the current process."""
+def begin_delivery(
+    resolver: Resolver, environment: Mapping[str, str], report: Callable[[str], None], *, override: bool
+) -> DotenvDelivery:
+    """Create the delivery for the current process, which passes its warnings to ``report``."""
     words = ["pytest"] if "pytest" in sys.modules else sys.argv
-    request = DeliveryRequest(
-        environment, lambda text: warn(text, BestPracticeWarning), words, callers_first=not override
-    )
+    request = DeliveryRequest(environment, report, words, callers_first=not override)
     return DotenvDelivery(resolver, request._replace(may_deliver=lambda name: not resolver.is_inherited(name)))
 
 
@@ -85,7 +85,9 @@ def read_imported(resolver: Resolver, path: str, commented: Sequence[str], *, ov
         resolver.require(outcomes)
         return reveal_and_wipe(outcomes)
 
-    delivery = begin_delivery(resolver, resolver.environment, override=True)
+    delivery = begin_delivery(
+        resolver, resolver.environment, lambda text: warn(text, BestPracticeWarning), override=True
+    )
     values = yield from delivery.read_file(path)
     layout = find_base_layout(resolver, path)
     if layout is None or not resolver.manifest.has_selected_profile:
