@@ -10,7 +10,7 @@ from ...model.paths import format_path
 from ...model.plurals import join_with_and
 from ...project.dotenv.linking import plan_edit
 from ...project.dotenv.rewriting import remove_link, rename_link, rename_uses
-from ...project.dotenv.values import list_used_variables
+from ...project.dotenv.values import list_built_lines
 from ...project.location import is_within
 
 if TYPE_CHECKING:
@@ -22,6 +22,7 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
     """Remove a variable's lines from the selected profile's files, and return those that had one, for a message."""
     files = layout.imported if every_profile else layout.list_profile_files()
     edited = [file for file in files if _remove_line(session, layout, file, variable)]
+    layout.reload()
     if any(file.mode is None for file in edited):  # else a profile inherits the variable
         _warn_of_uses(session, layout.imported, variable)
     return [format_path(file.path) for file in edited]
@@ -32,7 +33,9 @@ def describe_removal(session: Session, variable: str, files: Sequence[str]) -> s
     return f"{'Would remove' if session.dry_run else 'Removed'} {variable} from {join_with_and(files)}."
 
 
-def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str]) -> None:
+def rename_links(
+    session: Session, layout: DotenvLayout, old: str, new: str, entry: str, kept: Collection[str | None]
+) -> None:
     """Rename a variable in the files of every profile but the kept ones, and name the lines that are built from it.
 
     Raises:
@@ -43,9 +46,11 @@ def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, ent
             continue
         if change := plan_edit(file, lambda raw: rename_uses(rename_link(raw, old, new, entry), old, new)):
             change.write(dry_run=session.dry_run)
-        for name in _list_built_lines(file, old):
+        edited = layout.read_file(file.path) or file
+        for line in list_built_lines([file], old):
             verb = "would use" if session.dry_run else "now uses"
-            session.output.note(f"{name} in {file.format_location(name)} {verb} {new}.")
+            session.output.note(f"{line.name} in {edited.format_location(line.name)} {verb} {new}.")
+    layout.reload()
     _warn_of_uses(session, [file for file in layout.imported if file.mode in kept and old not in file.lines], old)
 
 
@@ -66,9 +71,6 @@ def _remove_line(session: Session, layout: DotenvLayout, file: DotenvFile, varia
 
 def _warn_of_uses(session: Session, files: Sequence[DotenvFile], variable: str) -> None:
     for file in files:
-        for name in _list_built_lines(file, variable):
-            session.output.warning(f"{name} is still built from {variable}; update {file.format_location(name)}")
-
-
-def _list_built_lines(file: DotenvFile, variable: str) -> list[str]:
-    return [name for name, line in file.lines.items() if variable in list_used_variables(line.text)]
+        for line in list_built_lines([file], variable):
+            location = file.format_location(line.name)
+            session.output.warning(f"{line.name} is still built from {variable}; update {location}")

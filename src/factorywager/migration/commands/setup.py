@@ -150,7 +150,8 @@ def _set_up(
         from .setup_team import update_retired_lines
 
         has_copied = copy_examples(session, resolver, planned)
-        update_retired_lines(session, resolver, is_member=only is not None)
+        layouts = resolver.dotenv.layouts[-1 if only is not None else 0 :]
+        retired = [name for layout in layouts for name in update_retired_lines(session, resolver, layout)]
     names = resolver.list_inputs(options.names) or only
     outcomes = session.run(resolver.resolve_all(names, mint=False, ask=False, is_start=True))
     wipe_outcomes(outcomes)
@@ -188,7 +189,7 @@ def _set_up(
         if may_edit:
             has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
     if is_done:
-        link_other_profiles(session, resolver)
+        link_other_profiles(session, resolver, has_retired=bool(retired))
         mark_checkout_imported(session, resolver)
         report_placeholders(session, resolver, [name for name in outcomes if has_copied and name not in setup.skipped])
     _record_checkout(session, resolver, dry_run=options.dry_run)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
@@ -12,6 +13,7 @@ from ...detection.placeholders import is_setting_placeholder
 from ...flow import Deadline
 from ...model.paths import format_path
 from ...model.settings import is_behind_broker
+from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
@@ -132,16 +134,22 @@ def _belongs_in_profile_file(layout: DotenvLayout, name: str) -> bool:
     """An inherited value needs no line, and a new file with only references would hide the lack of settings."""
     if any(list_missing_files(layout)):  # but Compose does not start without the file
         return layout.is_set_by_profile(name) and any(loader.ignores_environment for loader in layout.loaders)
-    return layout.is_set_by_profile(name) or not layout.list_profile_files()
+    has_own_file = any(parse_mode(os.path.basename(path)) in layout.profiles for path in layout.table.files)
+    return layout.is_set_by_profile(name) or not has_own_file
 
 
-def link_other_profiles(session: Session, resolver: Resolver) -> None:
-    """Give the team's secrets their lines in the files of the other profiles, which a program may load too."""
+def link_other_profiles(session: Session, resolver: Resolver, *, has_retired: bool) -> None:
+    """Link the default profile's files, whose samples would hide inherited values, and in a team those of the others.
+
+    Args:
+        has_retired: whether a line had a name that the team has renamed or deleted. If not, a script leaves the others.
+    """
+    links_all = resolver.manifest.reads_team and (has_retired or session.can_prompt_at_terminal)
     profiles = {file.mode or DEFAULT_PROFILE for file in resolver.dotenv.layouts[-1].imported}
-    profiles &= {DEFAULT_PROFILE, *resolver.project.profiles}
+    profiles &= {DEFAULT_PROFILE, *(resolver.project.profiles if links_all else ())}
     for profile in sorted(profiles - {resolver.manifest.profiles[-1]}):
         with closing(resolver.open_profiles(resolver.project.directory, [profile])) as other:
-            if other.manifest.reads_team and not other.manifest.needs_reason:
+            if not other.manifest.needs_reason:
                 link_stored_secrets(session, other, (), is_selected=profile == DEFAULT_PROFILE)
 
 

@@ -18,10 +18,19 @@ from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...model.ref import variable_to_entry_name
 from ...operations import checked
+from ...project.dotenv.delivery import DeliveryRequest
+from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.linking import list_editable_files
 from ...project.dotenv.settings import expand_settings
-from ...project.dotenv.team_lines import find_typed_lines, list_retired, read_hidden_values, select_shared
-from ...project.dotenv.values import list_example_values, list_used_variables
+from ...project.dotenv.team_lines import (
+    describe_retired_plaintext,
+    find_typed_lines,
+    list_retired,
+    read_hidden_values,
+    select_shared,
+)
+from ...project.dotenv.undeclared import read_undeclared
+from ...project.dotenv.values import list_built_lines, list_example_values, list_used_variables
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.team.copies import EntryPair
 from .import_prompts import confirm_step
@@ -65,30 +74,39 @@ def _store_personal_value(session: Session, resolver: Resolver, name: str, value
     updater.keep_personal(ref)
 
 
-def update_retired_lines(session: Session, resolver: Resolver, *, is_member: bool) -> None:
-    """Remove the lines of retired variables, or rename them if other lines are built from them."""
-    layouts = resolver.dotenv.layouts[-1:] if is_member else resolver.dotenv.layouts
-    names = [(layout, name) for layout in layouts for name in list_retired(resolver, layout.imported)]
-    for layout, name in names:
+def update_retired_lines(session: Session, resolver: Resolver, layout: DotenvLayout) -> list[str]:
+    """Remove the lines of retired variables, or rename those that others are built from; returns the variables."""
+    names = list_retired(resolver, layout, layout.imported)
+    for warning in group_warnings(describe_retired_plaintext(resolver, layout).values()):
+        session.output.warning(warning)
+    parts = [line for line in resolver.dotenv.list_undeclared(layout) if list_built_lines(layout.imported, line.name)]
+    request = DeliveryRequest(resolver.environment, session.output.warning)
+    session.run(read_undeclared(resolver, layout, parts, request, set(names)))  # warns on a branch from before a rename
+    for name in names:
         retired = f"{name}, which the team has renamed or deleted"
-        lines = [line for file in layout.imported for line in file.lines.values()]
-        built = [line for line in lines if name in list_used_variables(line.text)]
+        files = [file for file in layout.imported if name in list_retired(resolver, layout, [file])]
+        kept = {file.mode for file in layout.imported if name in file.lines and file not in files}  # has a value there
+        built = list_built_lines(files, name)
         if project := _find_personal_value(session, layout, name):  # its line stays, so that starts warn
             hints = get_hint_builder(session)
             rename = hints.format_command("rename", name, "NEW_NAME", project=project)
             delete = hints.format_command("delete", name, project=project)
-            session.output.warning(f"you have your own value of {retired}; run `{rename}` to keep it, or `{delete}`")
+            declare = hints.format_command("project add", name, "--optional", project=project)
+            session.output.warning(
+                f"you have your own value of {retired}; run `{rename}` to follow a rename, `{declare}` to go on "
+                f"using it, or `{delete}`"
+            )
         elif not built:
             if files := remove_links(session, layout, name, every_profile=True):
                 session.output.note(f"{describe_removal(session, name, files)} The team has renamed or deleted it.")
         elif new_name := _choose_new_name(session, resolver, layout, name, built):
-            rename_links(session, layout, name, new_name, resolver.manifest.declarations[new_name].entry, ())
+            rename_links(session, layout, name, new_name, resolver.manifest.declarations[new_name].entry, kept)
         else:
             session.output.warning(
                 f"{built[0].name} is built from {retired}; edit that line, or run `fw setup` at a terminal to enter "
                 "the new name"
             )
-        layout.reload()
+    return names
 
 
 def _find_personal_value(session: Session, layout: DotenvLayout, name: str) -> Project | None:

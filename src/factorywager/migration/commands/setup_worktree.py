@@ -7,15 +7,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...detection.samples import has_issued_token, is_default_password
-from ...formats.classification import find_suspicion
+from ...detection.samples import has_issued_token
 from ...model.paths import format_path, identify_path, make_relative_path
 from ...model.plurals import join_first
 from ...model.settings import is_sandboxed
 from ...project.dotenv.file_names import is_backup_copy, is_dotenv_name, parse_mode
 from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.lines import index_lines
-from ...project.dotenv.values import is_sample
+from ...project.dotenv.values import has_plaintext_secret
 from ...project.location import is_imported_file
 from ...project.main_worktree import find_main_worktree
 from ...project.manifest.compiled import DotenvTable
@@ -129,10 +128,6 @@ def _list_plaintext(layout: DotenvLayout) -> Iterator[str]:
     public_rows = {row for example in layout.examples for row in example.text.splitlines()}
     rows = [row for row in file.text.splitlines() if row not in public_rows]
     single_lines = [line for row in rows for line in index_lines(row.lstrip("# \t")).values()]
-    for line in (*file.lines.values(), *single_lines):
-        value = line.text.strip("'\"`")
-        is_public = line.refers_to_store or is_default_password(value) or is_sample(layout, line)
-        if not is_public and find_suspicion(line.name, value):
-            yield line.name
+    yield from (line.name for line in (*file.lines.values(), *single_lines) if has_plaintext_secret(layout, line))
     if any(has_issued_token(row.partition("#")[2]) for row in rows):
         yield "a key in a comment"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.settings import describe_own_settings
-from ...project.dotenv.team_lines import find_typed_lines
+from ...project.dotenv.team_lines import describe_retired_plaintext, find_typed_lines
 from .cautions import list_guard_warnings, list_reader_warnings
 from .plaintext import list_plaintext_warnings
 from .readers import RepositorySurvey
@@ -31,11 +31,14 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
     for each in chain([resolver], resolver.open_members()):
         try:
             for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:
-                reported: set[str] = set()
+                retired = describe_retired_plaintext(each, layout)
+                warnings += retired.values()
+                reported = set(retired)
                 if not offline:
                     hidden = yield from find_hidden_values(each, layout.table.variables)
                     warnings += [line.warning for line in hidden]
-                    reported = find_typed_lines(each, layout).keys() & {line.variable for line in hidden}
+                    typed = find_typed_lines(each, layout)
+                    reported |= {(line.file.path, line.variable) for line in hidden if line.variable in typed}
                 warnings += yield from list_plaintext_warnings(layout, reported)
                 governing = each.dotenv.layout_by_variable
                 governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]

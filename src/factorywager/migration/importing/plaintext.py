@@ -47,11 +47,11 @@ _OTHER_SECRET_FILES: Final = (
 )
 
 
-def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[str] = ()) -> Flow[list[str]]:
+def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[tuple[str, str]] = ()) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does.
 
     Args:
-        reported: the variables whose deciding line has a warning already.
+        reported: the path and variable of each line that has a warning already.
     """
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
@@ -64,8 +64,7 @@ def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[str] = ()
     settings = find_kept_variables(load_project(layout.table.directory), layout.table)
     candidates = apply_settings(classify_files(files, layout), settings)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
-    reported_lines = {(primary.path, name) for name in reported if (primary := layout.find_primary_file(name))}
-    secrets = [secret for secret in secrets if (secret.file.path, secret.name) not in reported_lines]
+    secrets = [secret for secret in secrets if (secret.file.path, secret.name) not in reported]
     warnings = [
         f"{file.display_path} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
         for file, names in _group_names(secrets)

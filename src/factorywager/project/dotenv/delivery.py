@@ -741,7 +741,7 @@ def _list_unlinked_names(layout: DotenvLayout) -> list[str]:
 
 
 def _may_lag_team(resolver: Resolver, layout: DotenvLayout) -> bool:
-    """Return whether a line has a secret's value, stands for an undeclared one, or uses an unknown one."""
+    """Return whether a line has a secret's value, or stands for or uses an undeclared variable."""
     declarations = resolver.manifest.declarations
     for file in layout.imported:
         for name, line in file.lines.items():
@@ -749,7 +749,7 @@ def _may_lag_team(resolver: Resolver, layout: DotenvLayout) -> bool:
                 if name not in declarations:
                     return True
             elif "${" in line.text:
-                if not all(part in declarations or layout.find_line(part) for part in list_used_variables(line.text)):
+                if not all(part in declarations for part in list_used_variables(line.text)):
                     return True
             elif name in declarations and line.text and declarations[name].secret:
                 return True

@@ -19,7 +19,7 @@ from ..team.file import TeamFileIndex, select_retired
 from .grouping import VariableWarning, state_fact
 from .linking import is_fresh
 from .settings import expand_settings
-from .values import is_sample, list_used_variables
+from .values import has_plaintext_secret, is_sample, list_built_lines, list_used_variables
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -58,20 +58,38 @@ def read_hidden_values(resolver: Resolver, names: Sequence[str]) -> Flow[dict[st
     return {}
 
 
-def list_retired(resolver: Resolver, files: Sequence[DotenvFile]) -> list[str]:
-    """Return the retired variables for which these files have a comment or reference, or build a line from."""
+def list_retired(resolver: Resolver, layout: DotenvLayout, files: Sequence[DotenvFile]) -> list[str]:
+    """Return the retired variables for which these files have a comment or reference, or lack a line's part."""
     lines = [line for file in files for line in file.lines.values()]
     linked = [line.name for line in lines if line.refers_to_store]
-    settings = {name for file in files if not is_fresh(file) for name in file.lines}  # a former secret may be one
-    parts = [part for line in lines for part in list_used_variables(line.text) if part not in settings]
+    samples = [line for file in filter(is_fresh, files) for line in file.lines.values() if is_sample(layout, line)]
+    assigned = {line.name for line in lines if line not in samples}
+    parts = [part for line in lines for part in list_used_variables(line.text) if part not in assigned]
     return select_retired(resolver.project, dict.fromkeys([*linked, *parts]))
+
+
+def describe_retired_plaintext(resolver: Resolver, layout: DotenvLayout) -> dict[tuple[str, str], VariableWarning]:
+    """Return a warning for each plaintext of a retired secret, by path and variable. It may be the only copy."""
+    fact = (
+        "in plaintext in {}, but renamed or deleted by the team; to keep your value, `fw set` it under its current "
+        "name; then delete the old line, and run `fw setup`"
+    )
+    return {
+        (file.path, name): state_fact(name, fact.format(format_path(file.path)))
+        for file in layout.imported
+        for name in select_retired(resolver.project, file.lines)
+        if has_plaintext_secret(layout, file.lines[name])
+    }
 
 
 def report_team_lines(resolver: Resolver, layout: DotenvLayout, request: DeliveryRequest) -> Flow[list[str]]:
     """Warn of the lines that give a program other values than the team's, and return the variables dealt with."""
     active = [file for file in layout.imported if file.mode in (None, *layout.profiles)]
-    for name in list_retired(resolver, active):
+    for name in list_retired(resolver, layout, active):
         request.warn(VariableWarning(name, _describe_retired))
+    for (path, name), warning in describe_retired_plaintext(resolver, layout).items():
+        if list_built_lines(active, name) and any(file.path == path for file in active):
+            request.warn(warning)
     files = find_typed_lines(resolver, layout)
     names = [name for name in files if request.may_deliver(name) and not request.is_set_by_caller(resolver, name)]
     stored = yield from read_hidden_values(resolver, names)
@@ -79,7 +97,7 @@ def report_team_lines(resolver: Resolver, layout: DotenvLayout, request: Deliver
     for name, value in stored.items():
         if typed.get(name) != value:
             request.warn(describe_typed_line(name, files[name]))
-    return [*list_retired(resolver, layout.imported), *stored]
+    return [*list_retired(resolver, layout, layout.imported), *stored]
 
 
 def describe_typed_line(variable: str, file: DotenvFile) -> VariableWarning:

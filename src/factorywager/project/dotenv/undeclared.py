@@ -14,9 +14,10 @@ from ...model.ref import variable_to_entry_name
 from .grouping import state_fact
 from .line_reader import read_first
 from .settings import is_restricted
+from .values import list_built_lines
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ...flow import Flow
     from ..resolver import Resolver
@@ -30,12 +31,12 @@ def read_undeclared(
     layout: DotenvLayout,
     lines: Iterable[DotenvLine],
     request: DeliveryRequest,
-    reported: Collection[str],
+    reported: set[str],
 ) -> Flow[dict[str, str]]:
     """Return the stored values behind these lines, as far as the program may get them.
 
     Args:
-        reported: the variables that have a warning already.
+        reported: the variables that have a warning already. It adds those that it warns of.
     """
     declared_entries = set(resolver.list_entries(resolver.manifest.declarations))
     values = {}
@@ -52,14 +53,19 @@ def read_undeclared(
                 continue
             entries = list(filter(line.names_entry, entries))
         if entries and request.may_deliver(name):
-            value = yield from _read_line(resolver, line, entries, request, is_reported=name in reported)
+            value = yield from _read_line(resolver, layout, line, entries, request, reported)
             if value is not None:
                 values[name] = value
     return values
 
 
 def _read_line(
-    resolver: Resolver, line: DotenvLine, entries: Sequence[Ref], request: DeliveryRequest, *, is_reported: bool
+    resolver: Resolver,
+    layout: DotenvLayout,
+    line: DotenvLine,
+    entries: Sequence[Ref],
+    request: DeliveryRequest,
+    reported: set[str],
 ) -> Flow[str | None]:
     """Return the value of the first entry that exists, or tell the user how to fix the line and return ``None``.
 
@@ -72,7 +78,14 @@ def _read_line(
             value = yield from read_first(resolver.operations, entries)
         except FactoryWagerError as error:
             problem += f", and could not be read: {error.message}"
+        built = list_built_lines([file for file in layout.imported if file.mode in (None, *layout.profiles)], line.name)
+        if value is None and built and line.name not in reported:
+            reported.add(line.name)
+            request.warn(
+                f"{built[0].name} lacks its part {line.name}, which is {problem}; merge the branch that declares it, "
+                "or use this branch's name for it in the file"
+            )
     # `LineReader.read_lines` reports an undeclared reference later.
-    if value is None and line.form != "reference" and not is_reported:
+    if value is None and line.form != "reference" and line.name not in reported:
         request.advise(state_fact(line.name, f"{problem}; run `fw import` to declare it, or remove the line"))
     return value

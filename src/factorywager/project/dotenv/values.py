@@ -41,6 +41,11 @@ def list_used_variables(text: str) -> list[str]:
     return re.findall(_PART, text) if "$" in text else []
 
 
+def list_built_lines(files: Iterable[DotenvFile], variable: str) -> list[DotenvLine]:
+    """Return the lines that mention a variable in their value."""
+    return [line for file in files for line in file.lines.values() if variable in list_used_variables(line.text)]
+
+
 def has_1password_reference(text: str) -> bool:
     """Whether a value has a 1Password reference, which only ``op`` can resolve."""
     if "op://" not in text:
@@ -272,6 +277,16 @@ def is_sample(layout: DotenvLayout, line: DotenvLine) -> bool:
     if not text or list_used_variables(text):
         return not text
     return text in list_example_values(layout, line.name) or is_placeholder(text)
+
+
+def has_plaintext_secret(layout: DotenvLayout, line: DotenvLine) -> bool:
+    """Whether a line seems to have a secret, and not a setting or a sample."""
+    from ...detection.samples import is_default_password
+    from ...formats.classification import find_suspicion
+
+    value = line.text.strip("'\"`")
+    is_public = line.refers_to_store or is_default_password(value) or is_sample(layout, line)
+    return not is_public and bool(find_suspicion(line.name, value))
 
 
 def list_example_values(layout: DotenvLayout, name: str) -> list[str]:

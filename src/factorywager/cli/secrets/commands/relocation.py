@@ -45,7 +45,15 @@ from ..naming import (
 from ..reference_warnings import warn_of_referring_files
 from ..remaining_values import make_reported_entries, make_reported_variables
 from .declaring import PendingDeclaration
-from .renaming import RenamePlan, describe_copies, introduce_variable, move_choices, plan_rename, retire_variable
+from .renaming import (
+    RenamePlan,
+    describe_copies,
+    follow_team_rename,
+    introduce_variable,
+    move_choices,
+    plan_rename,
+    retire_variable,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -101,11 +109,7 @@ def relocate_secret(
     with ExitStack() as resources:
         if new.operations is not old.operations:
             resources.enter_context(closing(new.operations))
-        session.run(new.operations.exists(new.ref))  # which also gives the store its name
-        if new.ref == old.ref and new.operations.name == old.operations.name:
-            raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
-        if is_move:
-            _require_persistent_store(session, new)
+        _check_target(session, old, new, is_move=is_move)
         variable = find_declared_variable(session, source) if is_move else None
         pending = (
             _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True) if variable else None
@@ -132,6 +136,8 @@ def relocate_secret(
                 session.run(old.operations.delete(ref))
             _remove_sources(session, [transfer for transfer in moved if transfer is not named])
             notes = [*retire_variable(session, variable, kept), *notes]
+        elif is_move and is_in_place and new_variable:
+            follow_team_rename(session, source, new_variable, new.ref.name)
         _remove_sources(session, [named] if is_move else [])
     reported = session.get_cached(make_reported_entries)
     reported.update((each.operations.name, each.ref) for transfer in moved for each in (transfer.old, transfer.new))
@@ -141,8 +147,8 @@ def relocate_secret(
     if moves and variable and new_variable:
         refs = [transfer.old.ref for transfer in transfers]
         notes += describe_copies(session, new_variable, refs)
-        profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in refs})
-        what = f"{variable} to {new_variable} in {join_with_and(profiles)}" if profiles[1:] else what
+        is_for_team = any(transfer.old.operations.name != old.operations.name for transfer in transfers)
+        what = _describe_rename(variable, new_variable, refs, is_for_team=is_for_team) or what
         what += ", keeping the old name outside the selected profile" if len(moved) < len(transfers) else ""
     else:
         notes = [] if pending is None else pending.apply(session)
@@ -238,6 +244,14 @@ def _remove_sources(session: Session, transfers: Sequence[_Transfer]) -> None:
         session.run(old.operations.delete(old.ref) if session.dry_run else remove_source(old, source_entry, new))
 
 
+def _describe_rename(old: str, new: str, refs: Sequence[Ref], *, is_for_team: bool) -> str | None:
+    """Return ``None`` if only one entry has moved, in the selected store."""
+    profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in refs})
+    if len(profiles) > 1:
+        return f"{old} to {new} in {join_with_and(profiles)}"
+    return f"{old} to {new} for the team" if is_for_team else None
+
+
 def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
     if old.operations.name != new.operations.name:
         return f"{old} to {new}"
@@ -292,9 +306,12 @@ def _advise_target(*_: object) -> str:
     return "choose another name, or a store without this limit, such as `--to-store vault`"
 
 
-def _require_persistent_store(session: Session, new: EntryLocation) -> None:
-    """Reject a provider that says it forgets its entries.  The session itself rejects the memory store."""
-    if not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
+def _check_target(session: Session, old: EntryLocation, new: EntryLocation, *, is_move: bool) -> None:
+    """Reject the source itself, and a move to a provider that forgets its entries, as the session does for memory."""
+    session.run(new.operations.exists(new.ref))  # which also gives the store its name
+    if new.ref == old.ref and new.operations.name == old.operations.name:
+        raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
+    if is_move and not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
         raise ArgumentValueError(
             f"the {new.operations.name} store is discarded when this command exits; nothing was changed",
             hint="choose another store with --to-store",

@@ -8,14 +8,17 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Ref
 from ....model.paths import format_path
-from ....model.plurals import join_first
+from ....model.plurals import join_first, join_with_and
+from ....model.ref import variable_to_entry_name
 from ....project.dotenv.lines import get_shadowed_entry_name
+from ....project.dotenv.team_lines import list_retired
 from ....project.inventory import ValueLocation, take_inventory
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.team.checkout import find_readers
 from ....project.team.copies import read_entries, wipe_entries
 from ....project.team.file import list_team_entries
 from ....project.team.overrides import has_choice
+from ....system.git import read_committed_file
 from ...project import current
 from ...project.declaration_removal import plan_removal, require_only_in
 from ...project.unlinking import rename_links
@@ -227,8 +230,18 @@ def introduce_variable(
             raise ConflictError(f"{old} keeps its name", hint="run the command again once the manifest can be changed")
     if (layout := current.resolver(session).dotenv.layout_by_variable.get(old)) is not None:
         rename_links(session, layout, old, new[0], new[1].name, kept)
-        layout.reload()
     return [] if session.can_prompt_at_terminal else notes[:1]
+
+
+def follow_team_rename(session: Session, source: Ref, new_variable: str, entry: str) -> None:
+    """Rename the selected profile's lines too, when the user's value moves from a name that the team has retired."""
+    resolver = current.resolver(session)
+    for layout in resolver.dotenv.layouts:
+        files = layout.list_profile_files()
+        kept = [file.mode for file in layout.imported if file not in files]
+        for name in list_retired(resolver, layout, files):
+            if variable_to_entry_name(name) == source.name:
+                rename_links(session, layout, name, new_variable, entry, kept)
 
 
 def retire_variable(session: Session, old: str, kept: Sequence[str]) -> list[str]:
@@ -262,4 +275,7 @@ def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> l
         labels = ", ".join(label_secret(session, ref) for ref in left)
         push = get_hint_builder(session).format_command("team push", variable)
         return [f"The team still has {labels}. Run `{push}` with each of those profiles."]
-    return ["Commit the team files and the manifest."]
+    layouts = current.resolver(session).dotenv.layouts
+    paths = [file.path for layout in layouts for file in layout.imported if variable in file.text]
+    tracked = [format_path(path) for path in paths if session.run(read_committed_file(path, session.start_deadline()))]
+    return [f"Commit {join_with_and(['the team files', 'the manifest', *tracked])}."]
