@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import subprocess
 from contextlib import chdir, closing
 from functools import partial
 from itertools import count
@@ -12,13 +13,14 @@ from unittest.mock import patch
 
 import pytest
 
-from factorywager.errors import StorageFullError
+from factorywager.errors import BestPracticeWarning, StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
 from factorywager.project.dotenv.delivery import DeliveryRequest
 from factorywager.project.dotenv.hook_delivery import StartHookDelivery
 from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.process_environment import set_variables
 from factorywager.stores.registry import open_store
 from harness.colleagues import DEVELOPMENT, LIVE
 from rules.local_team import NEW, OTHER, PRODUCTION, load_team
@@ -154,10 +156,118 @@ def test_a_personal_value_does_not_silently_give_way_after_a_rename(team):
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice, "setup")[0]
-    team.alice.answer("rename DB_PASSWORD PG_PASSWORD")
-    assert any(RETIRED in warning for warning in list_warnings(team.alice))
-    assert "warning" not in team.alice.answer("setup", "PG_PASSWORD").err
+    assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD").err
+    assert list_warnings(team.alice, "setup --dry-run") == []
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
+    assert "is newer" not in team.alice.fw("status --json").out.decode()
+
+
+@pytest.mark.parametrize("options", ["", PRODUCTION])
+def test_a_personal_value_stays_personal_when_its_owner_renames_it(team, options):
+    team.alice.answer(f"set API_KEY {options}", OTHER, "mine")
+    team.alice.answer("rename API_KEY SHOP_KEY", "y")
+    team.carol.do(f"set SHOP_KEY --store team {options}", NEW)
+    assert read_values(team.alice, options)["SHOP_KEY"] == OTHER
+    change_elsewhere(team, "rename SHOP_KEY STORE_KEY")
+    assert "your own value of SHOP_KEY" in list_warnings(team.alice, "setup")[0]
+
+
+def test_a_rename_names_the_team_and_a_tracked_file(team):
+    git = "git init -q && git add .env && git -c user.name=a -c user.email=a@example.com commit -qm a"
+    subprocess.run(["sh", "-c", git], cwd=team.directory, check=True)
+    output = team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
+    assert "PG_PASSWORD for the team.\nCommit the team files, the manifest and .env." in output
+
+
+@pytest.mark.parametrize("is_part", [True, False])
+def test_the_plaintext_of_a_renamed_secret_is_left_to_its_owner(team, is_part):
+    change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
+    (team.directory / ".env.example").write_text(f"DB_URL={URL.format('${PG_PASSWORD}')}\n")
+    path = team.directory / ".env"
+    url = URL.format("${DB_PASSWORD}" if is_part else "${PG_PASSWORD}")
+    path.write_text(f"DB_PASSWORD={OTHER}\nDB_URL={url}\n")
+    for line in ("setup", "check"):
+        (warning,) = list_warnings(team.carol, line)
+        assert "DB_PASSWORD is in plaintext in .env, but renamed or deleted" in warning
+    assert url in path.read_text()
+    assert len(list_warnings(team.carol)) == is_part
+    team.carol.answer("set PG_PASSWORD", OTHER, "mine")
+    path.write_text(path.read_text().replace(f"DB_PASSWORD={OTHER}\n", ""))
+    assert list_warnings(team.carol, "setup") == []
+    assert read_values(team.carol)["DB_URL"] == URL.format(OTHER)
+
+
+def test_a_profile_s_retired_line_does_not_rename_a_plaintext_part(team):
+    change_elsewhere(team, "rename API_KEY SHOP_KEY")
+    (team.directory / ".env.example").write_text("DB_URL=${SHOP_KEY}\n")
+    (team.directory / ".env").write_text(f"API_KEY={OTHER}\nDB_URL=${{API_KEY}}\n")
+    team.carol.do("setup")
+    assert read_values(team.carol)["DB_URL"] == OTHER
+
+
+def test_a_branch_from_before_a_rename_says_what_a_line_lacks(team):
+    with team.on_branch():
+        team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y")
+    for line in ("setup", "export --secrets"):
+        (warning,) = list_warnings(team.carol, line)
+        assert "DB_URL lacks its part PG_PASSWORD" in warning
+    path = team.directory / ".env"
+    path.write_text(path.read_text().replace("PG_PASSWORD", "DB_PASSWORD"))
+    assert read_values(team.carol)["DB_URL"] == URL.format(PASSWORD)
+
+
+def test_a_member_can_go_on_using_their_value_of_a_deleted_secret(team):
+    team.alice.answer("set DB_PASSWORD", OTHER, "mine")
+    change_elsewhere(team, "delete DB_PASSWORD")
+    assert "`fw project add DB_PASSWORD --optional`" in list_warnings(team.alice, "setup")[0]
+    team.alice.do("project add DB_PASSWORD --optional")
+    assert list_warnings(team.alice) == []
+    assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
+
+
+def test_the_offer_of_a_hook_does_not_warn_of_a_personal_value(team):
+    team.carol.answer("set API_KEY", OTHER, "mine")
+    with patch("factorywager.migration.commands.hook_offer.find_environment", return_value=str(team.root)):
+        assert list_warnings(team.carol, "setup") == []
+
+
+def test_load_warns_once_for_one_cause(team):
+    (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER).replace(PASSWORD, NEW))
+    with (
+        patch.dict(os.environ, team.alice.env, clear=True),
+        chdir(team.directory),
+        closing(Operations(open_store())) as operations,
+        closing(open_resolver(operations, load_project(str(team.directory)))) as resolver,
+        pytest.warns(BestPracticeWarning, match="API_KEY, DB_PASSWORD are set in .env"),
+    ):
+        run(set_variables(resolver, {}, override=False, mint=False))
+
+
+def test_a_script_s_setup_leaves_the_files_of_other_profiles(team):
+    (team.directory / ".env.production").write_text("PORT=80\n")
+    files = read_files(team)
+    team.carol.do("setup")
+    assert read_files(team) == files
+
+
+def test_without_a_team_a_sample_does_not_hide_what_a_profile_inherits(team):
+    team.manifest.write_text(
+        team.manifest.read_text().replace('[sources.team]\nkind = "team"', "").replace(', "team"', "")
+    )
+    team.file.unlink()
+    (team.directory / ".env").unlink()
+    (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
+    team.alice.do(f"setup {PRODUCTION}")
+    assert read_values(team.alice, PRODUCTION)["DB_PASSWORD"] == PASSWORD
+
+
+def test_a_new_file_of_a_profile_has_no_line_for_an_inherited_value(team):
+    team.manifest.write_text(team.manifest.read_text().replace("DB_URL = {}", ""))
+    (team.directory / ".env.production").unlink()
+    (team.directory / ".env").write_text("")
+    team.manifest.write_text(team.manifest.read_text().replace('"python-dotenv"', '"compose-env-file"'))
+    team.carol.do(f"setup {PRODUCTION}")
+    assert "DB_PASSWORD" not in (team.directory / ".env.production").read_text()
 
 
 def test_the_line_of_another_branch_s_secret_stays(team):
