@@ -200,7 +200,7 @@ def test_setup_offers_to_replace_a_teammates_old_value(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
     (bob.directory / ".env").write_text(f"API_TOKEN={OTHER}\n")
-    answer_at_terminal(bob, "setup", "has its own value for API_TOKEN", "y")
+    answer_at_terminal(bob, "setup", "has a different value for API_TOKEN", "y")
     assert start_app(bob)[0]["API_TOKEN"] == OLD
 
 
@@ -368,7 +368,7 @@ def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
 def test_a_line_that_is_built_from_a_removed_variable_is_named(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}API_URL=https://${{API_TOKEN}}@api\n")
-    warning = "warning: API_URL is still built from API_TOKEN; update .env:7"
+    warning = "warning: API_URL is still built from API_TOKEN; update .env:6"
     assert change(ann, "delete API_TOKEN --undeclare") == [warning]
 
 

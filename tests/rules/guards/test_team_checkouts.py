@@ -120,7 +120,7 @@ def test_a_profile_without_its_file_warns_also_after_setup(team):
         assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", CI="true").err
 
 
-def test_setup_with_a_profile_links_the_base_file_and_leaves_the_committed_one(team):
+def test_setup_with_a_profile_links_only_the_base_file(team):
     (team.directory / ".env").unlink()
     (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
     committed = read_files(team)
@@ -129,7 +129,7 @@ def test_setup_with_a_profile_links_the_base_file_and_leaves_the_committed_one(t
     assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
 
 
-def test_setup_follows_a_rename_in_every_profile_and_import_does_not_undo_it(team):
+def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     for member in (team.alice, team.carol):
         (warning,) = list_warnings(member)

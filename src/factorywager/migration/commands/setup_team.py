@@ -97,8 +97,8 @@ def update_retired_lines(session: Session, resolver: Resolver, layout: DotenvLay
                 f"using it, or `{delete}`"
             )
         elif not built:
-            if files := remove_links(session, layout, name, every_profile=True):
-                session.output.note(f"{describe_removal(session, name, files)} The team has renamed or deleted it.")
+            if edited := remove_links(session, layout, name, every_profile=True):
+                session.output.note(f"{describe_removal(session, name, edited)} The team has renamed or deleted it.")
         elif new_name := _choose_new_name(session, resolver, layout, name, built):
             rename_links(session, layout, name, new_name, resolver.manifest.declarations[new_name].entry, kept)
         else:
