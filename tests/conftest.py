@@ -26,6 +26,7 @@ from harness.platforms.keychain import KeychainDouble, compile_double
 from harness.plugin import quick, repeats
 from harness.plugin.crashes import crashed_since, crashes, shared
 from harness.plugin.directories import make_directory
+from harness.plugin.kernel_keys import remove_audit_keys
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -258,6 +259,12 @@ def own_environment(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.Te
     yield
     for name in os.environ.keys() - before:  # monkeypatch does not know those that the product has set
         del os.environ[name]
+
+
+@pytest.fixture(autouse=True, scope="session")
+def own_kernel_keys() -> Iterator[None]:
+    with remove_audit_keys():
+        yield
 
 
 @pytest.fixture(autouse=True)

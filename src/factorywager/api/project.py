@@ -73,7 +73,7 @@ def open_project(
     Raises:
         ArgumentTypeError: ``options`` has an unknown key.
         NotFoundError: there is no project.
-        ArgumentValueError: the project's files have a mistake.
+        ArgumentValueError: the manifest is invalid.
     """
     unknown = set(options) - {"directory", "profile", "secrets", "timeout", "mint"}
     if unknown:

@@ -91,19 +91,18 @@ class InheritedEnvironment:
             kind, service, choice, _ = self.origins.setdefault(name, origin)
             is_own = project is not None and is_related(project, name, service)
             if choice.startswith(STEP_PREFIX):
+                is_same_choice = choice == step
                 has_same_profiles = choice.rpartition("/")[0] == step.rpartition("/")[0]
                 still_applies = choice != step and (has_same_profiles or not settings.profiles)
             else:
+                is_same_choice = choice == current or Choice(choice).has_same_values(Choice(current))
                 still_applies = bool(choice) and not (current or settings.profiles)
-            is_loaders = kind == KIND_EXPECTED and current in ("", choice)  # only another selection replaces it
+            # Only another selection replaces a value that the program's loader has set.
+            is_loaders = kind == KIND_EXPECTED and (not current or (is_same_choice and choice != step))
             if is_loaders or (is_own and (kind == KIND_EXPLICIT or still_applies)):
                 continue
             del self.caller_variables[name]
             self.replaceable.add(name)
-            if choice.startswith(STEP_PREFIX):
-                is_same_choice = choice == step
-            else:
-                is_same_choice = choice == current or Choice(choice).has_same_values(Choice(current))
             if (is_own and is_same_choice) or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
 

@@ -19,6 +19,7 @@ from factorywager.middleware.audit.format.record import (
     encode_record,
 )
 from factorywager.middleware.audit.log import AuditLog
+from harness.plugin.kernel_keys import remove_audit_keys
 from harness.plugin.repeats import often
 from middleware.audit.workshop import lines, put, state, store, turned_on, verdict, write
 
@@ -139,6 +140,7 @@ def test_a_log_whose_end_is_cut_off(kept: int) -> None:
     assert found.faults[0][3:] == (kept, total - kept)
 
 
+@pytest.mark.external  # many containers have no kernel keyring
 def test_a_whole_copy_from_before_in_its_place() -> None:
     directory = turned_on()
     write(10)
@@ -152,6 +154,7 @@ def test_a_whole_copy_from_before_in_its_place() -> None:
     assert (fault.where, fault.first, fault.missing) == ("the kernel", middle, end - middle)
 
 
+@pytest.mark.external  # many containers have no kernel keyring
 def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
     directory = turned_on()
     log = AuditLog(switching.get_log_directory())
@@ -166,6 +169,7 @@ def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
     assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
 
 
+@pytest.mark.external  # many containers have no kernel keyring
 def test_an_old_copy_that_has_gone_on_since() -> None:
     """The next writer notices, before the kernel remembers its records instead."""
     directory = turned_on()
@@ -242,3 +246,12 @@ def test_a_copy_that_has_grown_past_what_the_store_remembers(monkeypatch: pytest
     store("another")
     (fault,) = verdict().faults
     assert (fault.where, fault.first) == ("vault", remembered.anchor.number - 1)
+
+
+@pytest.mark.external  # many containers have no kernel keyring
+def test_the_tests_leave_no_key_in_the_kernel() -> None:
+    with remove_audit_keys():
+        turned_on()
+        write(1)
+        assert anchors.read_from_kernel(state().log_id) is not None
+    assert anchors.read_from_kernel(state().log_id) is None

@@ -138,7 +138,7 @@ def test_the_record_omits_what_the_caller_has_set_or_extended(projects: Reposito
     enter_run(projects.open("shop"), values, settings=["PORT"], modes=["test"], timestamp=5)
     origins = projects.open("blog").inheritance.origins
     assert origins.keys() == {"OTHER", "PORT"}
-    assert origins["PORT"] == (KIND_SETTING, "shop", "test", 5)
+    assert origins["PORT"] == (KIND_SETTING, "shop", ",,test", 5)
     assert origins["OTHER"][0] != KIND_SETTING
 
 

@@ -17,7 +17,7 @@ from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from .layout import MAX_DOTENV_BYTES
 from .loaders import is_expanded_again
-from .values import DotenvExpander, collect_dependencies, has_1password_reference, is_sample
+from .values import DotenvExpander, collect_dependencies, has_1password_reference, has_plaintext_secret
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -148,16 +148,11 @@ def list_kept_secrets(layouts: Iterable[DotenvLayout], declared: Collection[str]
 
     A program's own loader reads them, also where `run` does not pass them.
     """
-    from ...formats.classification import find_suspicion
-
     for layout in layouts:
         for file in layout.imported:
             for name, line in file.lines.items():
-                if name in declared or line.refers_to_store or is_sample(layout, line):
-                    continue
-                value = line.text.strip("'\"`")
-                if find_suspicion(name, value):
-                    yield name, value
+                if name not in declared and has_plaintext_secret(layout, line):
+                    yield name, line.text.strip("'\"`")
 
 
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:
