@@ -115,7 +115,7 @@ CHANGING = (
     Step("vault repair", "", "intact"),
     Step("delete", "NAME --yes", "Deleted NAME"),
     Step("vault restore", "~/saved --key ~/key", "Restored 1 of"),
-    Step("get", "NAME", "outdated"),  # the team has replaced the restored value
+    Step("status", "", "outdated"),  # the team has replaced the restored value
 )
 # These have nothing to do here, or need a terminal or a server. They must say so.
 REJECTED = (

@@ -248,4 +248,4 @@ def test_the_team_wins_only_over_an_inherited_value(repo: Repository, is_nested:
     resolver = repo.open(profile="production")
     with pytest.warns(BestPracticeWarning, match="OTHER"):
         assert reveal(resolver.resolve_for_program(["KEY", "OTHER"])) == {"KEY": "team's", "OTHER": "mine"}
-    assert resolver.differing_from_team == ["OTHER"]
+    assert resolver.differing_from_team == {"OTHER": False}

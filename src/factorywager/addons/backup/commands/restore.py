@@ -116,11 +116,8 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
     notes += _describe_protection(session, restorer)
     if restorer.outcomes.get(IDENTITY_REF) in (RestoreOutcome.NEWER, RestoreOutcome.CONFLICT):
-        notes.append(
-            "Kept your current team key. If no team has added it yet, run "
-            f"`fw delete identity --service {IDENTITY_REF.service} --internal --yes{session.store_option}`, "
-            "and restore again."
-        )
+        delete = format_entry_command(session, "delete", IDENTITY_REF, "--internal", "--yes")
+        notes.append(f"Kept your current team key. If no team has added it yet, run `{delete}`, and restore again.")
     total = format_count(len(entries), "secret")
     return Result(
         lambda: document,
