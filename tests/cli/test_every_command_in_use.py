@@ -116,6 +116,7 @@ CHANGING = (
     Step("delete", "NAME --yes", "Deleted NAME"),
     Step("vault restore", "~/saved --key ~/key", "Restored 1 of"),
     Step("status", "", "outdated"),  # the team has replaced the restored value
+    Step("set", "NAME", "Stored NAME", app_gets=NEW),  # a generated value can be valid Base32, which `otp` accepts
 )
 # These have nothing to do here, or need a terminal or a server. They must say so.
 REJECTED = (
