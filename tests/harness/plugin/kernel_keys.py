@@ -12,7 +12,7 @@ from unittest.mock import patch
 from factorywager.middleware.audit import anchors
 from factorywager.system.keyctl import keyctl
 
-_INVALIDATE = 21  # keyctl(2)
+_UNLINK = 9  # keyctl(2); the link to an invalidated key would still count towards the quota
 
 
 @contextmanager
@@ -30,4 +30,4 @@ def remove_audit_keys() -> Iterator[None]:
     for log in logs:
         serial = keyctl(anchors._SEARCH, anchors._USER_KEYRING, b"user", anchors._key(log), 0)
         if serial > 0:
-            keyctl(_INVALIDATE, serial)
+            keyctl(_UNLINK, serial, anchors._USER_KEYRING)
