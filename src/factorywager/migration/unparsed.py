@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..detection.indirect_values import describe_indirect_value
 from ..formats.classification import find_command_passwords, find_suspicion
 from ..matching.detector import find_possible_secrets
-from ..project.dotenv.header import HEADER
+from ..project.dotenv.header import KNOWN_LINES
 
 if TYPE_CHECKING:
     from ..project.value_files import ValueFile
@@ -41,7 +41,7 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
     if source.is_encrypted:
         return []
     rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
-    for line in map(str.encode, HEADER):  # its words would make the detector compile and try most of its patterns
+    for line in map(str.encode, KNOWN_LINES):  # the header would make the detector compile most of its patterns
         rest = rest.replace(line, b" " * len(line))
     for found in source.values:
         if found.origin is None and describe_indirect_value(found.value.strip()) is not None:

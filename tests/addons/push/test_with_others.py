@@ -51,7 +51,7 @@ def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
 def test_import_points_to_push(empty):
     said = " ".join(empty.import_files().split())
     assert "Deploy with `fw push`. Do not upload .env.production." in said
-    assert "use fw push instead, as the Deploy guide explains." in (empty.root / ".env.production").read_text()
+    assert "use fw push instead, as fw help push explains." in (empty.root / ".env.production").read_text()
 
 
 def test_export_has_the_settings_of_the_production_file(shop):

@@ -215,3 +215,8 @@ def test_a_phrase_of_words_is_moved(command, name):
     import_files(command, {".env": f'{name}="{phrase}"\nCATCH_PHRASE="hello there"\n'})
     assert "gravity" not in read(command, ".env")
     assert "hello there" in read(command, ".env")
+
+
+def test_the_header_of_earlier_releases_is_recognized():
+    old = f"{HEADER[0]}\n# Do not upload this file: use fw push instead, as the Deploy guide explains.\nA=1\n".encode()
+    assert (add_header(old), remove_header(old)) == (old, b"A=1\n")

@@ -8,15 +8,16 @@ from typing import Final
 from .lines import index_lines
 
 # Only letters and plain punctuation: xargs, make and PHP's parse_ini_file also read the text of a comment.
-# `remove_header` looks for these exact lines, so it must keep recognizing them if they are ever reworded.
 HEADER: Final = (
     "# The secrets are stored by FactoryWager. Start the app with: fw run -- COMMAND",
-    "# Do not upload this file: use fw push instead, as the Deploy guide explains.",
+    "# Do not upload this file: use fw push instead, as fw help push explains.",
 )
+# `remove_header` looks for exact lines, so this has every wording that a release has written.
+KNOWN_LINES: Final = (*HEADER, "# Do not upload this file: use fw push instead, as the Deploy guide explains.")
 
 _BOM: Final = "\ufeff"
 _NEWLINE: Final = r"\r\n?|\n"
-_HEADER_LINE: Final = f"(?:{'|'.join(map(re.escape, HEADER))})"
+_HEADER_LINE: Final = f"(?:{'|'.join(map(re.escape, KNOWN_LINES))})"
 
 
 def add_header(raw: bytes) -> bytes:
