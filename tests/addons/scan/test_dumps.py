@@ -13,6 +13,7 @@ import pytest
 
 from factorywager.addons.scan.dumps import iter_redis_strings
 from factorywager.addons.scan.scan import ScanReport
+from harness.conda import install_programs
 from harness.parts import require
 from harness.process import Process
 from harness.servers.postgres import ADMIN, Postgres
@@ -44,9 +45,12 @@ def test_a_dump_of_postgresql_is_unpacked(keep: Callable[..., None], search: Sea
 
 
 @pytest.mark.external
-def test_a_dump_of_redis_is_unpacked(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+@pytest.mark.parametrize("kind", ["redis", "valkey"])
+def test_a_dump_of_redis_is_unpacked(kind: str, keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     server, client = require("redis-server", "redis-cli")
+    if kind == "valkey":
+        server = str(install_programs("valkey") / "valkey-server")
     socket = str(tmp_path / "socket")
     session = json.dumps({"user": {"id": 1, "name": "a" * 40}, "token": _VALUE, "more": [0] * 40})
     argv = [server, "--port", "0", "--unixsocket", socket, "--dir", str(tmp_path), "--save", ""]

@@ -81,3 +81,13 @@ def test_an_encrypted_document_is_told(keep: Callable[..., None], search: Search
     keep(entry=_VALUE)
     (tmp_path / "file").write_bytes(_pdf("").replace(b"trailer <<", b"trailer << /Encrypt 9 0 R"))
     assert [each.why for each in search(tmp_path / "file").skipped] == ["only partly unpacked: encrypted"]
+
+
+@pytest.mark.parametrize("glyph", ["<0001> Tj", "/Span<</ActualText (ff) >> BDC <0001> Tj EMC"])
+def test_a_ligature_is_read_as_its_letters(glyph, keep, search, tmp_path):
+    """Chromium writes the second form."""
+    keep(entry=f"{_VALUE[:16]}ff{_VALUE[16:]}")
+    table = _table("<0001> <fb00>", *(f"<{code:04x}> <{ord(letter):04x}>" for letter, code in _CODES.items()))
+    page = f"BT /F1 12 Tf <{_GLYPHS[:64]}> Tj {glyph} <{_GLYPHS[64:]}> Tj ET"
+    (tmp_path / "file").write_bytes(_pdf(page, *_IN_FONT, table=table))
+    assert len(search(tmp_path / "file").findings) == 1

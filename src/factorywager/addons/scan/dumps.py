@@ -61,7 +61,7 @@ def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]
 
 
 def iter_redis_strings(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
-    """The compressed strings in a dump of Redis.
+    """The compressed strings in a dump of Redis or Valkey.
 
     Raises:
         ValueError: too much only begins like one.

@@ -41,12 +41,15 @@ _RANGE: Final = re.compile(
 # The choice of a font, or a string; parentheses may be within others.
 _FONT_OR_STRING: Final = re.compile(
     rb"/([^\s/<>()\[\]{}%]+)\s+[-+0-9.]+\s+Tf\b"
+    rb"|/ActualText\s*(?:\((?>[^()\\]|\\.)*+\)|<[0-9A-Fa-f\s]*+>)"  # not drawn: it repeats the glyphs that follow
     rb"|\(((?>[^()\\]|\\.|\((?>[^()\\]|\\.|\((?>[^()\\]|\\.)*+\))*+\))*+)\)|<([0-9A-Fa-f\s]*+)>",
     re.DOTALL,
 )
 _TEXT_OPERATOR: Final = re.compile(rb"[)>\]]\s*(?:T[jJ]|'|\")\s")
 _ESCAPE: Final = re.compile(rb"\\([0-7]{1,3}|\r\n|.)", re.DOTALL)
 _ESCAPED: Final = dict(zip(b"nrtbf\n\r", (b"\n", b"\r", b"\t", b"\b", b"\f", b"", b""), strict=True))  # 7.3.4.2
+# Many fonts draw these letters as one glyph, which has a character of its own.
+_LIGATURES: Final = dict(enumerate(("ff", "fi", "fl", "ffi", "ffl", "st", "st"), 0xFB00))
 
 
 class _CharacterMap(NamedTuple):
@@ -270,7 +273,7 @@ def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], 
         codes = _decode_hex(digits) if digits else _ESCAPE.sub(_unescape, string) if b"\\" in string else string
         text = codes.decode("utf-16-be", "replace") if character_map.width == 2 else codes.decode("latin-1")
         parts.append(text.translate(character_map.by_code))
-    return "".join(parts)
+    return "".join(parts).translate(_LIGATURES)
 
 
 def _unescape(found: re.Match[bytes]) -> bytes:

@@ -63,7 +63,7 @@ _MAGIC: Final = {
     **{byte: ("zst", (bytes((byte, 0x2A, 0x4D, 0x18)),)) for byte in range(0x51, 0x60) if byte not in (0x52, 0x5D)},
 }
 # Others that begin with the same byte as one of these.
-_OTHERS: Final = ((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"))
+_OTHERS: Final = ((b"PACK\0\0\0", "pack"), (b"PGDMP\1", "postgresql"), (b"REDIS0", "redis"), (b"VALKEY0", "redis"))
 _TAR_AT: Final = 257  # POSIX.1-2001 ustar: where "ustar" stands in the first header
 # Looking for these kinds in git takes time.
 UNSUPPORTED_KINDS: Final = ("lz4", "lzip", "lzop", "mozLz4", "rpm", "cabinet", "squashfs")
