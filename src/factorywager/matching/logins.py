@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import cycle
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
@@ -27,6 +28,7 @@ _FIELD: Final = re.compile(
 _SEPARATORS: Final = re.compile(r"[\s_-]")
 _DUPLICATE_SUFFIX: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
 _OPTIONS_PREFIX: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
+_PORT: Final = re.compile(r":[0-9]+\Z")
 _SERVICE: Final = re.compile(r"[?& ]service=|\Aservice=")
 # These apply to DB_HOST even without the prefix DB_.
 _UNPREFIXED_TLS_OPTIONS: Final = ("sslmode", "sslrootcert", "ssl", "tls", "usessl")
@@ -158,7 +160,7 @@ def _group_logins(parts: SecretParts, text: str = "") -> list[FoundLogin]:
     """Group the parts of a text into logins.
 
     Args:
-        text: the text itself, if the logins' TLS options are needed.
+        text: the text itself, if the logins' addresses and TLS options are needed.
     """
     members = [*((part.name, part.text) for part in parts), *_read_json_switches(text)] if text else []
     if not _SERVICE.search(text):  # in a document, the word means something else
@@ -175,8 +177,33 @@ def _group_logins(parts: SecretParts, text: str = "") -> list[FoundLogin]:
         if "password" in fields and fields["password"].text:
             common = groups.get((parent, ""), {})
             merged = {**common, **fields} if "user" in fields or "password" not in common else fields
-            found.append(_make_login(merged, tuple(_select_tls_options(members, parent, prefix))))
+            login = _make_login(merged, tuple(_select_tls_options(members, parent, prefix)))
+            if login.engine.startswith("postgres") and merged["engine"].name == f"{parent}scheme" and not prefix:
+                parameters = [(name.removeprefix(parent), value) for name, value in members if name.startswith(parent)]
+                last_values = {_DUPLICATE_SUFFIX.sub("", name): value for name, value in parameters if name != "host"}
+                login = login._replace(hosts=apply_libpq_parameters(login.hosts, last_values))
+            found.append(login)
     return found
+
+
+def apply_libpq_parameters(hosts: Sequence[str], parameters: Mapping[str, str]) -> tuple[str, ...]:
+    """The hosts of a PostgreSQL URL, whose ``host`` and ``port`` parameters override its address.
+
+    There are none if the numbers of hosts and ports differ. A socket is followed by the address that it overrides,
+    because it may exist only where the app runs.
+    """
+    names = [_PORT.sub("", host) for host in hosts]
+    ports = [host[len(name) + 1 :] for host, name in zip(hosts, names, strict=True)] or [""]
+    if parameters.get("host"):
+        names = parameters["host"].split(",")
+    if "port" in parameters:
+        ports = parameters["port"].split(",")
+    if len(ports) not in (1, len(names)):
+        return ()
+    chosen = tuple(map(_with_port, names, cycle(ports)))
+    if parameters.get("host", "").startswith("/"):
+        return chosen + apply_libpq_parameters(hosts, {**parameters, "host": ""})
+    return chosen
 
 
 def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str) -> Iterator[tuple[str, str]]:
@@ -232,9 +259,9 @@ def _make_login(fields: Mapping[str, SecretPart], tls_options: tuple[tuple[str, 
 
 
 def _with_port(host: str, port: str) -> str:
-    is_address = host.count(":") > 1 and not host.startswith("[")
+    is_address = host.count(":") > 1 and not host.startswith(("[", "/"))
     host = f"[{host}]" if is_address else host
-    return host if not port or re.search(r":[0-9]+\Z", host.rpartition("]")[2]) else f"{host}:{port}"
+    return host if not port or _PORT.search(host) else f"{host}:{port}"
 
 
 def _replace_login_parts(password: SecretPart, user: SecretPart | None, login: Login) -> str:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import socket
 import subprocess
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 
@@ -19,7 +21,14 @@ from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.api import database
 from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
-from factorywager.errors import AuthenticationError, ConflictError, DeadlineError, PlatformError, UnavailableError
+from factorywager.errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    DeadlineError,
+    PlatformError,
+    UnavailableError,
+)
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.records.journal import Stage
@@ -96,6 +105,54 @@ def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
     assert "SCRAM-SHA-256$" in server.log
     run(mine.undo(journal))
     assert (stored(ref), _psql(first), _psql(second)) == (first, True, False)
+
+
+@pytest.mark.parametrize(
+    "address",
+    [
+        "127.0.0.1:{closed}/postgres?port={port}",
+        "127.0.0.1/postgres?port={closed}&port={port}",
+        "127.0.0.2:{port}/postgres?host=127.0.0.1",
+        "/postgres?host=127.0.0.1,127.0.0.1&port={closed},{port}",
+        "/postgres?host={folder}&port={port}&sslmode=require",
+        "127.0.0.2:{port}/postgres?host={folder}",
+        "{quoted}:{port}/postgres",
+    ],
+)
+@pytest.mark.parametrize("is_option", [False, True])
+def test_the_server_that_psql_reaches_is_changed(server, address, is_option):
+    password = parse_login(Role(server, {}).renew()).password
+    folder = str(server.socket_folder)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        place = address.format(
+            closed=closed.getsockname()[1], port=server.port, folder=folder, quoted=quote(folder, "")
+        )
+        first = f"postgresql://app:{password}@{place}"
+        ref = store("login", password if is_option else first)
+        run(
+            rotations().rotate(
+                RotationTask(ref, "postgresql", {"url": f"postgresql://app@{place}"} if is_option else {})
+            )
+        )
+        second = first.replace(password, stored(ref)) if is_option else stored(ref)
+        assert (_psql(first), _psql(second)) == (False, True)
+
+
+def test_a_socket_of_another_machine_leaves_the_tcp_address(server, tmp_path):
+    ref = store("login", f"{Role(server, {}).renew()}?host={tmp_path}/project:region:name")
+    run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+    assert _psql(stored(ref).partition("?")[0])
+
+
+@pytest.mark.parametrize("port", ["x", "99999", "{0},{0}"])
+def test_a_port_that_psql_rejects_changes_nothing(server, port):
+    url = Role(server, {}).renew()
+    ref = store("login", f"{url}?port={port.format(server.port)}")
+    assert subprocess.run([*require("psql"), "-wc", "", stored(ref)], capture_output=True, timeout=60).returncode == 2
+    with pytest.raises(ArgumentValueError, match="server address"):
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+    assert _psql(url)
 
 
 def _psql(url: str) -> bool:

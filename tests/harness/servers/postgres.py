@@ -46,7 +46,7 @@ class Postgres:
         self._as = _as_nobody() if newest else _as_postgres(self._folder)
         self._folder.joinpath("password").write_text(ADMIN.password)
         self._folder.joinpath("password").chmod(0o644)
-        data = str(self._folder / "data")
+        data = self.socket_folder = str(self._folder / "data")
         made = [str(programs / "initdb"), "-D", data, "-U", "admin", f"--pwfile={self._folder}/password"]
         self._run([*made, "--auth=scram-sha-256", "--no-sync", "--locale=C", "--encoding=UTF8", "--wal-segsize=1"])
         if standby:
@@ -59,7 +59,7 @@ class Postgres:
         Path(key).chmod(0o600)
         settings = {
             "listen_addresses": "127.0.0.1",
-            "unix_socket_directories": "",
+            "unix_socket_directories": self.socket_folder,
             "ssl": "on",
             "ssl_cert_file": certificate,
             "ssl_key_file": key,

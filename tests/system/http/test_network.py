@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from factorywager.errors import ArgumentValueError, PlatformError, UnavailableError
-from factorywager.flow import blocking
+from factorywager.flow import Deadline, blocking
 from factorywager.system.http import HttpClient
 from factorywager.system.http_network import find_proxy
+from factorywager.system.sockets import Socket, dial
 from harness.servers.proxy import Proxy
 from harness.servers.web_server import Authority, WebServer
 from harness.web_request import OK, flow, get, says
@@ -140,3 +142,18 @@ def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.Monk
     with pytest.raises(UnavailableError) as caught:
         _read(HttpClient(), f"https://{HOST}/")
     assert "HTTPS_PROXY" in caught.value.hint
+
+
+def test_a_silent_address_leaves_time_for_the_next(monkeypatch):
+    addresses = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port)) for port in (1, 2)]
+    timeouts = []
+
+    def connect(sock, target):
+        timeouts.append(sock.gettimeout())
+        if target[1] == 1:
+            raise TimeoutError
+
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: addresses)
+    monkeypatch.setattr(Socket, "connect", connect)
+    dial("localhost", 1, Deadline(10_000)).close()
+    assert timeouts[0] <= 5_000 < timeouts[1]

@@ -38,6 +38,9 @@ class PostgreSQLSession(ServerSession):
     ) -> None:
         self.process = 0
         self._is_known = False
+        if host.startswith("/"):  # the folder of a Unix socket, on which libpq never uses TLS
+            host = f"{host}/.s.PGSQL.{port}"
+            policy = policy._replace(mode=TlsMode.DISABLE)
         try:
             super().__init__(host, port, deadline, partial(self._begin, login, database, policy))
         except PlatformError:

@@ -6,6 +6,7 @@ verifier is of the kind that the server is configured for, as with psql's passwo
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from functools import partial
 from hashlib import sha256
@@ -61,9 +62,15 @@ class PostgresDriver(ServerDriver):
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
+    def server_urls(self, value: str) -> list[SplitResult]:
+        """A Unix socket's folder that exists here is the only host; see `apply_libpq_parameters`."""
+        urls = super().server_urls(value)
+        first = unquote(urls[0].hostname or "")
+        return urls[:1] if first.startswith("/") and os.path.isdir(first) else urls
+
     def connect(self, url: SplitResult, login: Login) -> PostgreSQLSession:
         database = unquote(url.path.removeprefix("/"))
-        place = url.hostname or "", url.port or self.port
+        place = unquote(url.hostname or ""), url.port or self.port
         policy = self.tls_policy(url)
         try:
             return PostgreSQLSession(*place, login, database or login.user or "", policy, self.deadline)

@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, ClassVar, Final, Self, TypeVar
-from urllib.parse import SplitResult, quote, unquote, urlencode, urlsplit
+from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ....detection.login import Login
 from ....errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
 from ....flow import Deadline, Flow, Work
-from ....matching.logins import FoundLogin, find_logins, replace_login
+from ....matching.logins import FoundLogin, apply_libpq_parameters, find_logins, replace_login
 from ....matching.parts import find_secret_parts
 from ....matching.tls_names import detect_syntax
 from ....model import Ref, Secret
@@ -309,9 +309,8 @@ class ServerDriver(Generated):
         if access is not None and access.hosts:
             scheme = access.engine.partition("+")[0]
             user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
-            value_urls = _split_host_urls(
-                f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}"
-            )
+            hosts = ",".join(map(_quote_host, access.hosts))
+            value_urls = _split_host_urls(f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{hosts}")
             by_host = {url.hostname: url for url in found}
             found = [_merge_tls(url._replace(path=access.path), by_host.get(url.hostname)) for url in value_urls]
         if access is not None:
@@ -348,10 +347,22 @@ def _merge_tls(url: SplitResult, configured: SplitResult | None) -> SplitResult:
 def _split_host_urls(text: str) -> Iterator[SplitResult]:
     """The URL for each of the hosts that a URL names; none for another text."""
     found = _URL.fullmatch(text)
-    for host in () if found is None else found["hosts"].split(","):
+    if found is None:
+        return
+    hosts: Sequence[str] = found["hosts"].split(",")
+    if found["scheme"].startswith("postgres"):
+        hosts = apply_libpq_parameters(hosts, dict(parse_qsl(found["rest"].partition("?")[2])))
+    for host in map(_quote_host, hosts):
         try:
-            url = urlsplit(f"{found['scheme']}://{found['user'] or ''}@{host}{found['rest']}")  # type: ignore[index]
+            url = urlsplit(f"{found['scheme']}://{found['user'] or ''}@{host}{found['rest']}")
             _ = url.port
         except ValueError:
             return
         yield url
+
+
+def _quote_host(host: str) -> str:
+    """A host and port as a URL has them. The host may be the folder of a Unix socket."""
+    if not host.startswith("/"):
+        return host
+    return re.sub(r"%3A(?=[0-9]+\Z)", ":", quote(host, safe=""))
