@@ -153,7 +153,10 @@ def run_command_line(
         from .command_guards import reject_writing_command
 
         reject_writing_command(name)
-    with output.showing_warnings(mark_seen=not session.dry_run, reword=lambda text: _adapt_warning(session, text)):
+    with (
+        session.answering_key_prompts(),
+        output.showing_warnings(mark_seen=not session.dry_run, reword=lambda warning: _adapt_warning(session, warning)),
+    ):
         try:
             session.check_profile()
             if name != line.typed and name.startswith("vault "):
@@ -185,13 +188,15 @@ def _adapt_error(session: Session, error: FactoryWagerError, argv: Sequence[str]
         point_to_apps(session, error, error.variable, argv)
 
 
-def _adapt_warning(session: Session, text: str) -> str:
+def _adapt_warning(session: Session, warning: Warning | str) -> str:
     """Make the library's warning use the names that the user knows."""
-    if "--service" not in text:
-        return text
+    from ..errors import ExpiredWarning
+
+    if not isinstance(warning, ExpiredWarning):  # the only kind whose advice names an entry
+        return str(warning)
     from .secrets.hints import rewrite_library_commands
 
-    return rewrite_library_commands(session, text)
+    return rewrite_library_commands(session, str(warning))
 
 
 def _is_cwd_deleted() -> bool:

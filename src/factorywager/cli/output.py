@@ -180,7 +180,7 @@ class Output:
 
     @contextmanager
     def showing_warnings(
-        self, *, mark_seen: bool, fallback_notice: str | None = None, reword: Callable[[str], str] = str
+        self, *, mark_seen: bool, fallback_notice: str | None = None, reword: Callable[[Warning | str], str] = str
     ) -> Iterator[None]:
         """Print our own warnings as lines; leave others to Python.
 
@@ -189,7 +189,7 @@ class Output:
         Args:
             mark_seen: whether this run may mark that notice as seen.
             fallback_notice: a different text for that notice; if it is empty, none appears.
-            reword: changes the text of each warning.
+            reword: returns the text of each warning.
         """
         show = warnings.showwarning
 
@@ -204,7 +204,7 @@ class Output:
                 if fallback_notice is not None:
                     self.note(fallback_notice)
                     return
-            self.warning(reword(str(message)))
+            self.warning(reword(message))
 
         with warnings.catch_warnings():
             for category in _OUR_WARNINGS:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
+from contextlib import contextmanager
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
@@ -25,7 +26,7 @@ from ..model.settings import SERVICE, Settings, is_behind_broker, is_sandboxed
 from .options import CommonOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ..formats.age.keys import PrivateKey
     from ..formats.age.plugins import PluginIdentity, PluginRecipient
@@ -179,14 +180,23 @@ class Session(ABC):
 
     @cached_property
     def providers(self) -> Registry:
-        """The providers, with a vault and a team file that can ask this run's user for a passphrase."""
-        from ..stores.provider import KeyPrompt
+        """The providers, with a vault that can ask this run's user for a passphrase."""
         from ..stores.registry import PROVIDERS
+
+        return PROVIDERS.with_factory("vault", self.make_vault)
+
+    @contextmanager
+    def answering_key_prompts(self) -> Iterator[None]:
+        """Within the block, every store of the process asks this session's user; see `KeyPrompt`."""
+        from ..stores.provider import KeyPrompt
 
         KeyPrompt.ask_passphrase = lambda file: self._ask_once(f"Passphrase for {file}")
         KeyPrompt.connect_plugin = lambda key: self.connect_plugin(key, "the team file's key")
         KeyPrompt.ask_mfa_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
-        return PROVIDERS.with_factory("vault", self.make_vault)
+        try:
+            yield
+        finally:
+            KeyPrompt.ask_passphrase = KeyPrompt.ask_mfa_code = KeyPrompt.connect_plugin = None
 
     def make_vault(self, settings: Settings) -> VaultStore:
         """Return the vault, set up to prompt this command's user for its passphrase."""
@@ -498,10 +508,6 @@ class Session(ABC):
                     resource.close()
             if "operations" in self.__dict__:
                 self.operations.close()
-            if "providers" in self.__dict__:
-                from ..stores.provider import KeyPrompt
-
-                KeyPrompt.ask_passphrase = KeyPrompt.ask_mfa_code = KeyPrompt.connect_plugin = None
 
     @property
     def intent(self) -> Intent:

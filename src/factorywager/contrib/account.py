@@ -150,7 +150,10 @@ class Account:
             options = CommonOptions(service=self._ref.service, store=None, json=False, no_input=False, quiet=False)
             session = CustomersSession(command, options, output)
             try:
-                with output.showing_warnings(mark_seen=True, fallback_notice=self._no_keyring):
+                with (
+                    session.answering_key_prompts(),
+                    output.showing_warnings(mark_seen=True, fallback_notice=self._no_keyring),
+                ):
                     yield session
             finally:
                 session.close()

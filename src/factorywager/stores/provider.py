@@ -115,6 +115,7 @@ class KeyPrompt:
     """Prompt callbacks for the passphrase of a team identity file, and for an AWS MFA code.
 
     They are process-wide, because a project's sources and references open stores without access to the CLI session.
+    Only `Session.answering_key_prompts` sets them.
 
     Attributes:
         ask_passphrase: prompts for a passphrase, given the file's name; ``None`` if prompting is not possible.

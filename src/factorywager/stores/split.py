@@ -13,7 +13,7 @@ import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cached_property
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
@@ -31,22 +31,6 @@ if TYPE_CHECKING:
     from .snapshots import Snapshot
     from .vault.store import VaultStore
 
-# Capabilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
-_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "reach", "wait_until_saved")
-_FOREIGN_ENTRY_METHODS: Final = ("list_foreign", "get_foreign", "delete_foreign")
-_ROUTED_METHODS: Final = (
-    "create",
-    "get_many",
-    "set_each",
-    "delete_many",
-    "list_matching",
-    "list_modified",
-    "list_named",
-    "check_writable",
-    "watch",
-    "examine",
-)
-
 
 def can_move(service: str) -> bool:
     """Whether a service may leave the keyring, even if a manifest names it: Bun and our own keys rely on the others."""
@@ -61,20 +45,44 @@ class SplitKeyring:
         directory: lists the moved services.
     """
 
+    lasting = True
+
     def __init__(self, keyring: Store, open_vault: Callable[[], Store], directory: str) -> None:
         self.name = keyring.name
         self.keyring: Any = keyring
         self.directory = directory
         self._open_vault = open_vault
         self._planned_services: set[str] = set()
-        vars(self).update(
-            {
-                name: getattr(keyring, name)
-                for name in (*_DELEGATED_ATTRIBUTES, *_FOREIGN_ENTRY_METHODS)
-                if hasattr(keyring, name)
-            }
-        )
-        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED_METHODS if hasattr(keyring, name)})
+        self._offer_capabilities(keyring)
+
+    def _offer_capabilities(self, keyring: Any) -> None:
+        """Capabilities are detected by attribute, so this store has each only if the keyring does."""
+        self.options = getattr(keyring, "options", ())
+        self.reach = keyring.reach
+        if hasattr(keyring, "wait_until_saved"):
+            self.wait_until_saved = keyring.wait_until_saved
+        if hasattr(keyring, "list_foreign"):
+            self.list_foreign = keyring.list_foreign
+            self.get_foreign = keyring.get_foreign
+            self.delete_foreign = keyring.delete_foreign
+        if hasattr(keyring, "create"):
+            self.create = self._create
+        if hasattr(keyring, "get_many"):
+            self.get_many = self._get_many
+        if hasattr(keyring, "set_each"):
+            self.set_each = self._set_each
+        if hasattr(keyring, "delete_many"):
+            self.delete_many = self._delete_many
+        if hasattr(keyring, "list_matching"):
+            self.list_matching = self._list_matching
+        if hasattr(keyring, "list_modified"):
+            self.list_modified = self._list_modified
+        if hasattr(keyring, "list_named"):
+            self.list_named = self._list_named
+        if hasattr(keyring, "check_writable"):
+            self.check_writable = self._check_writable
+        if hasattr(keyring, "watch"):
+            self.watch = self._watch
 
     @cached_property
     def vault(self) -> VaultStore:
@@ -178,7 +186,7 @@ class SplitKeyring:
         yield from watch.start()
         return watch
 
-    def _examine(self, terms: Terms) -> Flow[builtins.list[Diagnosis]]:
+    def examine(self, terms: Terms) -> Flow[builtins.list[Diagnosis]]:
         from .abilities import Diagnosis
 
         findings = [

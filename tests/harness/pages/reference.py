@@ -59,7 +59,7 @@ def _group_commands() -> dict[str, list[str]]:
         members = [name for name in command_tree.VISIBLE if name.startswith(f"{group} ") and name not in GROUPS]
         headings[f"{group.capitalize()} commands"] = members
     headings["Other commands"] = [*(name for name in more if name not in GROUPS), *command_tree.UTILITIES, "helper"]
-    headings["Commands of the Bun.secrets guide"] = ["store-token", "get-token", "store-db", "get-db", "generate-jwt"]
+    headings["Commands of the Bun.secrets guide"] = [name for name in command_tree.GUIDE_COMMANDS if name != "migrate"]
     return headings
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from itertools import cycle
 from typing import TYPE_CHECKING
 
 from ...errors import UnreadableWarning, warn
@@ -30,7 +29,7 @@ def find_lost_entries(resolver: Resolver, lookups: Mapping[str, ChainLookup]) ->
         file = find_referring_file(resolver, name)
         if file is None or file.mode not in strongest_first:
             continue
-        profile_by_service = dict(zip(resolver.manifest.services_of(name), cycle(strongest_first)))
+        profile_by_service = resolver.manifest.map_service_profiles(name)
         weaker_profiles = strongest_first[strongest_first.index(file.mode) + 1 :]
         if profile_by_service.get(lookup.service or "") in weaker_profiles:
             lost[name] = file.path

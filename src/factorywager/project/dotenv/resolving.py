@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from itertools import cycle
 from typing import TYPE_CHECKING
 
 from ...model import Secret
@@ -197,7 +196,7 @@ class DotenvSources:
         if not self._has_profile or (layout := self.layout_by_variable.get(name)) is None:
             return
         strongest_first = list(reversed(self._profiles))
-        profile_by_service = dict(zip(self._manifest.services_of(name), cycle(strongest_first)))
+        profile_by_service = self._manifest.map_service_profiles(name)
         profiles = [profile for service, profile in profile_by_service.items() if service in services]
         if None in services and layout.is_set_up:
             profiles.append(strongest_first[0])

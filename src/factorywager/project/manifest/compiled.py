@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache
+from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from ...model.named_tuple import NamedTuple
@@ -255,6 +256,10 @@ class Manifest:
         A subproject inherits the repository's entries, but not those of other subprojects.
         """
         return self._services_by_home[self.document["homes"].get(variable, 1) - 1].copy()
+
+    def map_service_profiles(self, variable: str) -> dict[str, str]:
+        """Return the profile of each service of `services_of`."""
+        return dict(zip(self.services_of(variable), cycle(reversed(self.profiles))))
 
     @cached_property
     def _services_by_home(self) -> list[list[str]]:

@@ -35,6 +35,7 @@ def run(session: Session, options: Options) -> Result[None]:
         from ....model.installation import format_extra_hint
 
         raise UnavailableError("the terminal UI requires the Textual package", hint=format_extra_hint("ui")) from None
+    session.interactive = False  # the screen is the app's, so no key's plugin may ask on it
     app = OverviewApp(options)
     app.run()
     if app.failure is not None:
