@@ -58,3 +58,7 @@ def test_setup_is_the_one_step_in_every_checkout_of_a_team(app, tmp_path):
 def test_new_walks_with_each_loader(app, tmp_path_factory):
     seeds = [random.randrange(1_000_000) for _ in range(rarely(40))]
     print(walk.format_figures([check_walk(tmp_path_factory.mktemp("walk"), app, seed) for seed in seeds]))
+
+
+def test_an_old_branch_may_miss_a_deleted_secret(tmp_path):
+    assert "switch to an old branch" in check_walk(tmp_path, "python", 345482).steps

@@ -106,7 +106,9 @@ def visit_old_branch(project, person, _environment):
             ignored = [name for name in files.NAMES if files.BUILT_FROM.get(name, name) in {*files.KEYS} - {*current}]
             for name in current:
                 person.try_fw(["team", "pull", name, "--prune"])
-        project.compare(person, DEVELOPMENT, ignored=ignored)
+        changes = person.shell("git diff -U0 main -- '*factorywager.toml'")
+        deleted = [name for name in files.KEYS if f"\n+{name} " in changes and (DEVELOPMENT, name) not in person.stored]
+        project.compare(person, DEVELOPMENT, ignored=ignored, deleted=deleted)
     with project.step("switch back", person):
         person.shell("git switch -q --discard-changes main")
 

@@ -49,17 +49,19 @@ class Comparison:
         variables: what the caller has set, in both copies.
         inherited: what only the copy with `fw` has in its environment.
         ignored: the variables whose values are not compared.
+        deleted: the secrets that an old branch still declares, so that a start rightly misses them.
         named: the differences that `fw` has named in this step.
         remaining: the differences that are left at the end.
     """
 
-    def __init__(self, checkout, environment, start=None, variables=None, inherited=None, ignored=()):
+    def __init__(self, checkout, environment, start=None, variables=None, inherited=None, ignored=(), deleted=()):
         self.checkout = checkout
         self.environment = environment
         self.start = start or checkout.start_app
         self.variables = variables or {}
         self.inherited = inherited or {}
         self.ignored = ignored
+        self.deleted = deleted
         self.named = []
         self.findings = []
         self.remaining = []
@@ -87,7 +89,7 @@ class Comparison:
         if self.start not in (apps.start_with_run, apps.start_with_hook):
             return
         for message in self._start_messages:
-            if _NOT_ABOUT_THE_TWIN.search(message):
+            if _NOT_ABOUT_THE_TWIN.search(message) or any(mentions(message, name) for name in self.deleted):
                 continue
             is_typed = any(self._has_typed(name) for name in files.KEYS if mentions(message, name))
             if not is_typed or message in self.checkout.mentioned:
