@@ -1,5 +1,5 @@
 # Publishes a tagged version.  This workflow has never run: the project has no public host yet.  What it builds was built
-# with the same script on a machine (`.ci/release`); publishing and attesting were not.
+# with the same script on a machine (`.ci/release`); publishing and attesting were not.  pip-audit ran only against a mock.
 #
 # Before its first run: PyPI needs a trusted publisher with this repository, this file's name and the environment `pypi`,
 # and that environment needs a reviewer.
@@ -34,8 +34,25 @@ jobs:
             dist.cdx.json
           if-no-files-found: error
 
+  # A job of its own, so that pip-audit's packages can neither change nor publish the release.
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        with:
+          python-version: "3.13"
+      - run: python -m pip install --require-hashes -r requirements/audit.txt
+      # Without --strict, a package that the advisory service does not know would pass.
+      - run: python -m pip_audit --strict --disable-pip --require-hashes -r requirements/users.txt
+
   publish:
-    needs: build
+    needs: [build, audit]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: pypi

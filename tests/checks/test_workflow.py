@@ -49,10 +49,15 @@ def test_actions_are_pinned_by_commit(name: str) -> None:
 def test_a_release_has_no_right_that_its_job_does_not_need() -> None:
     assert RELEASE["permissions"] == {}
     rights = {job: body["permissions"] for job, body in RELEASE["jobs"].items()}
-    assert rights["build"] == {"contents": "read"}
+    assert rights["build"] == rights["audit"] == {"contents": "read"}
     assert rights["publish"] == {"contents": "read", "id-token": "write", "attestations": "write"}
     assert "has never run" in WORKFLOWS["release"]
     assert "secrets." not in WORKFLOWS["release"]
+
+
+def test_a_release_is_published_only_after_an_audit() -> None:
+    assert "audit" in RELEASE["jobs"]["publish"]["needs"]
+    assert "pip_audit --strict " in RELEASE["jobs"]["audit"]["steps"][-1]["run"]
 
 
 def test_pythons_are_those_that_the_package_supports() -> None:
@@ -86,6 +91,8 @@ def test_a_command_of_the_release_exists(job: str, line: str) -> None:
     match shlex.split(line):
         case ["python", "-m", "pip", "install", "--require-hashes", "-r", lock]:
             assert (ROOT / lock).is_file()
+        case ["python", "-m", "pip_audit", *_, "-r", lock]:
+            assert lock == "requirements/users.txt"
         case ["test", *_]:
             assert job == "build"
         case ["python", "-m", "pypi_attestations", "sign", *_] | ["uv", "publish", *_]:

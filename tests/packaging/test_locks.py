@@ -49,6 +49,7 @@ def test_everything_in_a_lock_has_a_hash(lock: str) -> None:
         ("lowest", [*USED, *FOR_TESTS, "hatchling"]),
         ("quick", [*SETTINGS["project"]["dependencies"], *EXTRAS["test-quick"], "hatchling"]),
         ("users", USED),
+        ("audit", ["pip-audit"]),
         (
             "release",
             ["hatchling", "build", "uv", "auditwheel", "twine", "ziglang", "cyclonedx-bom", "pypi-attestations"],
