@@ -1,4 +1,4 @@
-"""The pages for a security review name code that exists, and give its size."""
+"""SECURITY.md names code that exists, and gives its size."""
 
 from __future__ import annotations
 
@@ -13,6 +13,22 @@ import pytest
 from harness.stores import enter_bus
 
 ROOT = Path(__file__).parents[2]
+_COUNT_LINES = r"""
+import inspect
+import sys
+from collections import Counter
+
+from factorywager.blocking import secrets
+
+secrets.get("com.example.review", "token")
+lines = Counter()
+for name, module in list(sys.modules.items()):
+    if name.startswith("factorywager"):
+        package = name.removeprefix("factorywager.").partition(".")[0]
+        lines[package] += inspect.getsource(module).count("\n")
+for package, count in lines.most_common():
+    print(package, count)
+"""
 
 
 def test_the_listed_cryptographic_modules_exist() -> None:
@@ -27,14 +43,13 @@ def test_the_listed_cryptographic_modules_exist() -> None:
 @pytest.mark.smoke
 @pytest.mark.unmeasured
 def test_a_keyring_get_loads_the_listed_packages(request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    page = (ROOT / "docs/start/security.md").read_text()
-    (example,) = re.findall(r"(?ms)^```python\n(.*?)^```", page)
+    page = (ROOT / "SECURITY.md").read_text()
     address = enter_bus(request.getfixturevalue).bus.address
     environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "DBUS_SESSION_BUS_ADDRESS": address}
     # The first use of the keyring also records it as the default store, which loads more.
     store = "from factorywager.blocking import secrets; secrets.set('com.example.review', 'token', 'made up')"
     subprocess.run([sys.executable, "-c", store], env=environment, check=True, timeout=100)
-    output = subprocess.check_output([sys.executable, "-c", example], env=environment, text=True, timeout=100)
+    output = subprocess.check_output([sys.executable, "-c", _COUNT_LINES], env=environment, text=True, timeout=100)
     measured = {package: int(count) for package, count in map(str.split, output.splitlines())}
     for packages, listed in re.findall(r"(?m)^\| (`.*`) \| ([\d,]+) \|", page):
         lines = sum(measured.pop(package) for package in re.findall(r"\w+", packages))
