@@ -78,7 +78,7 @@ jobs:
           UV_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
           python -m pip install --no-deps --require-hashes -r requirements/uv.txt
-          uv tool install ".[cli]"
+          uv tool install --compile-bytecode ".[cli]"
           uv tool dir --bin >>"$GITHUB_PATH"
       # A default keychain that is unlocked and stays so, and not the runner's own.
       - name: Create a keychain
@@ -158,7 +158,7 @@ jobs:
           UV_PYTHON: ${{ steps.python.outputs.python-path }}
         run: |
           python -m pip install --no-deps --require-hashes -r requirements/uv.txt
-          uv tool install ".[cli]"
+          uv tool install --compile-bytecode ".[cli]"
           uv tool dir --bin >>"$GITHUB_PATH"
       - name: Install python-keyring, which the tests compare with
         run: python -m pip install --no-deps --require-hashes -r requirements/keyring.txt

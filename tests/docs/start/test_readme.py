@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.loaders import MODULES
 from harness.pages.journey import README, Command, follow, parts, read_steps
 from harness.parts import require
 from harness.platforms.newest_windows_python import PLATFORM
@@ -32,6 +33,11 @@ def _find_block(language: str, containing: str, page: Path = README) -> str:
     blocks = re.findall(rf"^```{language}\n(.*?)^```$", page.read_text(), re.M | re.S)
     (block,) = [block for block in blocks if containing in block]
     return block
+
+
+def _find_env_file(when: str) -> str:
+    caption = f"# .env, {when}\n"
+    return _find_block("ini", caption).removeprefix(caption)
 
 
 def _list_commands(part: str) -> list[str]:
@@ -60,11 +66,31 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
 
 @pytest.mark.smoke
 @pytest.mark.settings("bash")
-def test_make_a_shell_and_compose_keep_working_with_the_file_shown(machine: Machine, tmp_path: Path) -> None:
+def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path) -> None:
+    folder = tmp_path / "ada" / "shop"
+    projects.node(folder)
+    package = {"name": "shop", "scripts": {"start": "node server.js"}, "dependencies": {"dotenv": "*"}}
+    (folder / "package.json").write_text(json.dumps(package))
+    if not MODULES.exists():
+        pytest.skip("needs dotenv: run `.ci/prepare python3`")
+    shutil.copytree(MODULES / "dotenv", folder / "node_modules/dotenv")
+    server = folder / "server.js"
+    server.write_text(f'require("dotenv").config();\n{server.read_text()}')
+    (folder / ".env").write_text(_find_env_file("before"))
+    shell = machine("ada", "shop")
+    importing, running = _list_commands("")
+    _type(shell, importing, IMPORT, Question("in all your checkouts? [y/N]: ", ""))
+    assert (folder / ".env").read_text() == _find_env_file("after")
+    assert "port 3000, key sk_test_Example8Hq2Zx9L\n" in _type(shell, running)
+
+
+@pytest.mark.smoke
+@pytest.mark.settings("bash")
+def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine, tmp_path: Path) -> None:
     require("make")
     folder = tmp_path / "ada" / "shop"
     projects.compose(folder)
-    (folder / ".env").write_text(_find_block("ini", "before"))
+    (folder / ".env").write_text(_find_env_file("before"))
     (folder / "Makefile").write_text("include .env\nstart:\n\t@echo port $(PORT), key $(STRIPE_KEY)\n")
     (folder / "start.sh").write_text('. ./.env\necho "port $PORT, key $STRIPE_KEY"\n')
     shell = machine("ada", "shop")
@@ -73,11 +99,7 @@ def test_make_a_shell_and_compose_keep_working_with_the_file_shown(machine: Mach
     assert set(before) == {"port 3000, key sk_test_Example8Hq2Zx9L\n"}
     _type(shell, "fw import", IMPORT)
     assert [_type(shell, f"fw run -- {line}") for line in starts] == before
-    after, shown = (
-        re.sub(r"(?m)^#.*\n|_[0-9A-F]{8}\b", "", text)
-        for text in ((folder / ".env").read_text(), _find_block("ini", "after"))
-    )
-    assert after == shown
+    assert "\nSTRIPE_KEY=${FW_" in (folder / ".env").read_text()
 
 
 @pytest.mark.smoke
