@@ -48,11 +48,9 @@ nav:  # docs/site.py adds the pages that are not named here
           - Troubleshooting: troubleshooting.md
           - Stop using FactoryWager: start/leave.md
       - Evaluate it:
-          - Security review: start/security.md
           - Comparison: comparison.md
           - Performance: performance.md
   - Guides:
-      - guides/index.md
       - Set up a project:
           - Import a project: guides/import.md
           - The manifest: guides/projects.md
@@ -119,9 +117,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Platforms and versions:
           - Supported platforms: reference/platforms.md
           - Compatibility: reference/compatibility.md
-          - Upgrading: upgrading.md
+          - Changelog and upgrade steps: CHANGELOG.md
   - Development:
       - Contributing: CONTRIBUTING.md
       - Architecture: ARCHITECTURE.md
       - Stored formats: STORED-FORMATS.md
-      - Changelog: CHANGELOG.md

@@ -115,8 +115,8 @@ def test_links_lead_to_headings_that_exist(page: Path) -> None:
     assert [link for link in links if link[1] not in _list_anchors(page.parent / (link[0] or page.name))] == []
 
 
-def test_the_readme_or_the_index_names_each_visible_command() -> None:
-    text = (ROOT / "README.md").read_text() + (ROOT / "docs/guides/index.md").read_text()
+def test_the_readme_names_each_visible_command() -> None:
+    text = (ROOT / "README.md").read_text()
     assert set(chain.from_iterable(SECTIONS.values())) <= set(re.findall(r"(?m)(?:`|^)fw (\w+)", text))
 
 
@@ -128,10 +128,10 @@ def test_the_bun_page_repeats_the_benchmarks_figures() -> None:
     assert [figure for figure in figures if f" {figure}" not in measured] == []
 
 
-def test_the_index_lists_each_guide() -> None:
-    guides = ROOT / "docs/guides"
-    listed = set(re.findall(r"\]\(([\w-]+\.md)\)", (guides / "index.md").read_text()))
-    assert listed == {page.name for page in guides.glob("*.md")} - {"index.md"}
+def test_the_readme_lists_each_guide() -> None:
+    index = (ROOT / "README.md").read_text().partition("\n## Documentation\n")[2]
+    listed = set(re.findall(r"\]\(docs/guides/([\w-]+\.md)\)", index))
+    assert listed == {page.name for page in (ROOT / "docs/guides").glob("*.md")}
 
 
 def test_the_architecture_names_files_that_are_there() -> None:

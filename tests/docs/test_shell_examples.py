@@ -94,8 +94,7 @@ _UNTYPED: Final = {
     "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
     ".venv/bin/python -m pytest": "this is that run",
     ".ci/run": "the same",
-    'uv tool install ".[cli]"': "installs from an index",
-    'uv tool install --reinstall ".[cli]"': "installs from an index",
+    "uv tool install --compile-bytecode": "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
     "sudo apt install golang-docker-credential-helpers": "the same",
@@ -202,9 +201,8 @@ def test_examples_show_only_what_a_terminal_shows(page: Path) -> None:
 def _command_lines() -> list[object]:
     found = []
     for page in PAGES:
-        if page.name != "CHANGELOG.md":  # it has what there was
-            for span in re.findall(r"`((?:factorywager|fw) [^`]*)`", page.read_text().replace("\n", " ")):
-                found.append(pytest.param(span, id=f"{page.relative_to(ROOT)}: {span}"))
+        for span in re.findall(r"`((?:factorywager|fw) [^`]*)`", page.read_text().replace("\n", " ")):
+            found.append(pytest.param(span, id=f"{page.relative_to(ROOT)}: {span}"))
     return found
 
 
