@@ -15,15 +15,27 @@ from factorywager.blocking import Secrets
 from factorywager.cli.main import main
 from factorywager.errors import AccessDeniedError, ArgumentValueError, DeadlineError, FactoryWagerError, PlatformError
 from factorywager.model import Secret
-from harness.parts import require
+from harness.backups import KEY
+from harness.parts import require, require_from_conda
 from harness.timing import GRACE, under
 
 pytestmark = pytest.mark.external
 
 SERVICE = "com.example.sealed"
 
-
 PAGE = Path(__file__).parents[3] / "docs/stores/command.md"
+
+# The messages are those of Bitwarden's CLI 2026.9.0.
+_BW = """\
+#!/bin/sh
+case "$BW_SESSION $*" in
+    "unlocked get password"*" token") printf made-up; exit ;;
+    unlocked*) printf 'Not found.' >&2 ;;
+    *--nointeraction*) printf 'Vault is locked.' >&2 ;;
+    *) touch prompted ;;
+esac
+exit 1
+"""
 
 
 def _write(text: str) -> Path:
@@ -72,15 +84,9 @@ def test_entries_of_another_program(folder: Path, capfd: pytest.CaptureFixture[s
     assert capfd.readouterr().out == "x\n"
 
 
-def _rows() -> dict[str, dict[str, str]]:
-    """The page's other programs, as tables of ``stores.toml`` have them."""
-    rows = re.findall(r"^\| ([\w ]+) \| `(\[.*?\])` \| (?:`(\[.*?\])`)? ?\| (?:`(.*?)`)? ?\|$", PAGE.read_text(), re.M)
-    return {name.lower(): {"get": get, "list": list_, "entry": entry} for name, get, list_, entry in rows}
-
-
-def _example() -> str:
-    (example,) = re.findall(r"^```toml\n(.*?)^```", PAGE.read_text(), re.M | re.S)
-    return str(example)
+def _write_recipes() -> None:
+    """Define every store of the page."""
+    _write("".join(re.findall(r"^```toml\n(.*?)^```", PAGE.read_text(), re.M | re.S)))
 
 
 def test_pass(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +102,7 @@ def test_pass(monkeypatch: pytest.MonkeyPatch) -> None:
             plain = ["--batch", "--passphrase", ""]
             call(gpg, *plain, "--quick-gen-key", "me@example.com", "future-default", "default", "0")
             call(program, "init", "me@example.com")
-            _write(_example())
+            _write_recipes()
             with Secrets("pass", timeout=60, interactive=False) as secrets:
                 assert secrets.get(SERVICE, "token") is None
                 secrets.set(SERVICE, "token", "made-up")
@@ -126,11 +132,35 @@ def test_a_keepass_file() -> None:
     call("db-create", "--set-key-file=FILE.key", "--decryption-time=100", "FILE.kdbx")
     call("mkdir", *opening, "FILE.kdbx", SERVICE)
     call("add", *opening, "--password-prompt", "FILE.kdbx", f"{SERVICE}/token", given="made-up\n")
-    table = "".join(f"{key} = {value}\n" for key, value in _rows()["keepass"].items() if value)
-    _write(f'[mates]\n{table}missing = "Could not find entry"\n')
-    with Secrets("mates", timeout=60, interactive=False) as secrets:
+    _write_recipes()
+    with Secrets("keepass", timeout=60, interactive=False) as secrets:
         assert (secrets.get(SERVICE, "token"), secrets.get(SERVICE, "none")) == ("made-up", None)
         assert secrets.get_many(SERVICE) == {"token": "made-up"}
+
+
+def test_bitwarden_tells_a_missing_item_from_a_locked_vault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "bw").write_text(_BW)
+    (tmp_path / "bw").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("BW_SESSION", "unlocked")
+    _write_recipes()
+    with Secrets("bitwarden", timeout=60, interactive=False) as secrets:
+        assert secrets.get_many(SERVICE, ["token", "none"]) == {"token": "made-up"}
+        monkeypatch.delenv("BW_SESSION")
+        with pytest.raises(PlatformError, match="bw exited with status 1"):
+            secrets.get(SERVICE, "token")
+    assert not (Path.home() / "prompted").exists()
+
+
+def test_a_sops_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
+    monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
+    file = Path.home() / "secrets.yaml"
+    file.write_text("token: made-up\n")
+    subprocess.run(["sops", "encrypt", "--in-place", "--age", str(KEY.public), file], check=True, timeout=60)
+    _write_recipes()
+    with Secrets("sops", timeout=60, interactive=False) as secrets:
+        assert secrets.get_many(SERVICE, ["token", "none"]) == {"token": "made-up"}
 
 
 @pytest.mark.parametrize("name", ["../identity", "..", "-o", "a/b", "a\nb"])
@@ -219,11 +249,7 @@ def test_a_file_that_is_wrong_is_named(text: str, says: str) -> None:
 
 
 def test_the_page_s_tables_are_right() -> None:
-    example, rows = _example(), _rows()
-    assert len(rows) == 5
-    for name, said in rows.items():
-        example += f"[{name}]\n" + "".join(f"{key} = {value}\n" for key, value in said.items() if value)
-    _write(example.replace("[1password]", "[op]"))
+    _write_recipes()
     for name in ("pass", "op", "bitwarden", "gopass", "keepass", "sops"):
         assert Secrets(name).operations.name == name
 
