@@ -1,4 +1,4 @@
-"""The commands of docs/stores/conjur.md, typed as they stand there, once its policy is loaded."""
+"""This store's commands in docs/stores/others.md, typed as they stand there, once its policy is loaded."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ import pytest
 from factorywager.stores.conjur.store import ConjurStore
 from harness.command_line import CommandLine, replay_guide
 from harness.mocks.conjur import Conjur
+from harness.pages.journey import parts
 
 pytestmark = pytest.mark.external
 
-PAGE = Path(__file__).parents[3] / "docs/stores/conjur.md"
+PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
 def test_the_page_s_commands(store: ConjurStore, server: Conjur, command: CommandLine) -> None:
-    page = PAGE.read_text()
+    page = parts(PAGE)["CyberArk Conjur"]
     server.variables |= {f"shop/{name}": [] for name in re.findall(r"!variable (\S+)\n", page)}
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("CONJUR_")}
     blocks = re.findall(r"^```console\n(.*?)^```", page, re.M | re.S)

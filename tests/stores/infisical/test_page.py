@@ -1,4 +1,4 @@
-"""The commands of docs/stores/infisical.md, typed as they stand there."""
+"""This store's commands in docs/stores/others.md, typed as they stand there."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ import pytest
 
 from factorywager.stores.infisical.store import InfisicalStore
 from harness.command_line import CommandLine, replay_guide
+from harness.pages.journey import parts
 
 pytestmark = pytest.mark.external
 
-PAGE = Path(__file__).parents[3] / "docs/stores/infisical.md"
+PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
 def test_the_page_s_commands(store: InfisicalStore, command: CommandLine) -> None:
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("INFISICAL_")}
-    blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
+    blocks = re.findall(r"^```console\n(.*?)^```", parts(PAGE)["Infisical"], re.M | re.S)
     assert blocks
     replay_guide("".join(blocks), command)

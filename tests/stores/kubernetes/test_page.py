@@ -1,4 +1,4 @@
-"""The commands of docs/stores/kubernetes.md, typed as they stand there."""
+"""This store's commands in docs/stores/others.md, typed as they stand there."""
 
 from __future__ import annotations
 
@@ -6,14 +6,15 @@ import re
 from pathlib import Path
 
 from harness.command_line import CommandLine, replay_guide
+from harness.pages.journey import parts
 from harness.servers.kube_apiserver import MARKS, Namespace
 
 pytestmark = MARKS
 
-PAGE = Path(__file__).parents[3] / "docs/stores/kubernetes.md"
+PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
 def test_the_page_s_commands(cluster: Namespace, command: CommandLine) -> None:
-    blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
+    blocks = re.findall(r"^```console\n(.*?)^```", parts(PAGE)["Kubernetes Secrets"], re.M | re.S)
     assert blocks
     replay_guide("".join(blocks), command)

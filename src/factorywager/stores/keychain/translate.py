@@ -2,7 +2,7 @@
 
 The codes come from Apple's SecBase.h, and those near -60000 from Authorization.h. ``Bun.secrets`` determines which ones
 get their own error code. When macOS returns each code is taken from Apple's documentation and has not been tested; see
-docs/stores/keychain.md.
+docs/stores/keyrings.md.
 """
 
 from __future__ import annotations
