@@ -195,7 +195,7 @@ def test_a_forked_child_has_the_children_s_vault(isolated_secrets: IsolatedSecre
 
 
 def _example(mark: str) -> str:
-    guide = Path(__file__).parents[2] / "docs" / "guides" / "testing.md"
+    guide = Path(__file__).parents[2] / "docs" / "guides" / "library.md"
     (example,) = re.findall(rf"<!-- {mark} -->\n```python\n(.*?)^```", guide.read_text(), re.M | re.S)
     return str(example)
 

@@ -18,7 +18,7 @@ _HEAD = """# Library reference
 
 The public names of the `factorywager` package. See the [library guide](../guides/library.md) for examples, and
 [Errors](errors.md) for the exceptions. [Frameworks](../guides/frameworks.md) covers `factorywager.contrib`, and
-[Test your program](../guides/testing.md) covers `factorywager.testing`.
+[Test your program](../guides/library.md#test-your-program) covers `factorywager.testing`.
 
 **Await whatever is marked `async`**, and the methods of `secrets` and `AsyncSecrets`. Of the top-level names,
 `Secrets` and `load` block. To choose, import from `factorywager.blocking` or `factorywager.aio`: each has its own

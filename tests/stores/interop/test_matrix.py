@@ -23,7 +23,7 @@ from harness.servers.keepassxc import KeePassXC
 from harness.servers.kwallet import KWallet
 
 PAGE = Path(__file__).with_name("README.md")
-SUMMARY = Path(__file__).parents[3] / "docs/interop.md"
+SUMMARY = Path(__file__).parents[3] / "docs/bun.md"
 
 # each is the end of a service, a name and a value at once
 TEXTS = ("plain", *ODD_TEXTS)
@@ -119,7 +119,8 @@ def _read_first_table(text: str) -> list[dict[str, str]]:
     [("GNOME Keyring", "Linux"), ("KWallet", "Linux"), ("KeePassXC", "Linux"), ("Credential Manager", "Windows")],
 )
 def test_the_manual_summarizes_the_measured_table(store: str, system: str) -> None:
-    summary = {row["library"]: row[system] for row in _read_first_table(SUMMARY.read_text())}
+    section = SUMMARY.read_text().partition("\n## Interoperability")[2]
+    summary = {row["library"]: row[system] for row in _read_first_table(section)}
     _, *others = _read_first_table(PAGE.read_text().partition(f"<!-- {store} -->")[2])
     assert others
     for row in others:
