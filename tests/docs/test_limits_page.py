@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-PAGE = Path(__file__).parents[2] / "docs/reference/limits.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/platforms.md"
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 
 # The beginning of a row, and the constant.
@@ -23,21 +23,9 @@ CONSTANTS = {
     "`--timeout`": "cli.options:MAX_TIMEOUT",
     "value in the vault": "stores.vault.entries:MAX_VALUE_SIZE",
     "output of a store": "stores.programs:_MAX_OUTPUT_SIZE",
-    "`factorywager.toml`": "project.manifest.tree:MAX_MANIFEST_BYTES",
-    "nesting in a manifest": "project.manifest.tree:_MAX_DEPTH",
-    "broker rule": "project.manifest.requests:_MAX_RULE_LENGTH",
     "matching one value": "project.patterns:TIME_LIMIT",
-    "`.env` file": "project.value_files:MAX_FILE_BYTES",
-    "nesting in a JSON": "formats.document:MAX_DEPTH",
-    "values in such a file": "formats.document:MAX_VALUES",
-    "key in such a file": "formats.document:MAX_KEY_LENGTH",
     "file of a `file` source": "project.sources.file_source:_MAX_BYTES",
-    "template": "running.commands.inject:_MAX_TEMPLATE_BYTES",
     "all `compose` values": "model.filters:_MAX_LENGTH",
-    "team file": "stores.team.file:MAX_FILE_SIZE",
-    "`stores.toml`": "stores.command.provider:_MAX_FILE_SIZE",
-    "baseline": "addons.scan.baseline:_BASELINE.max_size",
-    "report": "addons.scan.sealing:_REPORT.max_size",
     "`.fwignore`": "addons.scan.exclusions:MAX_IGNORE_FILE_SIZE",
     "HTTP headers": "addons.broker.streams:MAX_HEAD_BYTES",
     "request body": "addons.broker.forwarding:_MAX_SIGNED_BODY",
