@@ -59,8 +59,8 @@ def server_url():
     [
         ("guides/frameworks.md", "## Django", _DJANGO),
         ("guides/frameworks.md", "## FastAPI", _FASTAPI),
-        ("reference/python.md", "### Django", _DJANGO),
-        ("reference/manifest.md", "With pydantic-settings", _PYDANTIC),
+        ("guides/frameworks.md", "### Build an image without secrets", _DJANGO),
+        ("guides/library.md", "With pydantic-settings", _PYDANTIC),
     ],
     ids=["django", "fastapi", "django-helpers", "project-source"],
 )

@@ -152,7 +152,7 @@ def test_the_architecture_has_the_layers_that_are_enforced() -> None:
 @pytest.mark.parametrize(
     ("word", "page"),
     [
-        ("daemon", "guides/personal-passwords.md"),
+        ("daemon", "troubleshooting.md"),
         ("monorepo", "guides/monorepos.md"),
         ("sandbox", "guides/agents.md"),
         ("profile", "guides/profiles.md"),

@@ -65,6 +65,8 @@ def test_each_tool_and_each_format_has_its_row() -> None:
 def test_each_tool_has_the_oldest_version_that_is_tested() -> None:
     # the table's names with spaces are further cases of a tool
     tested = re.findall(r"^\| ([\w-]+) \| (\d[\w.]+)", helper_matrix.PAGE.read_text(), re.M)
-    listed = re.findall(r"([\w-]+) (\d[\w.]+)", _rows("tools.md").partition("| oldest tested version |")[2])
+    page = (ROOT / "docs/reference/platforms.md").read_text()
+    table = page.partition("| oldest tested version |")[2].partition("\n\n")[0]
+    listed = re.findall(r"([\w-]+) (\d[\w.]+)", table)
     assert len(tested) > 20
     assert sorted(listed) == sorted(tested)

@@ -30,7 +30,7 @@ def _assert_short(text: str, line: str, limit: int = 3) -> None:
 
 @pytest.mark.external
 def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) -> None:
-    text = parts("tool.md")[""]
+    text = parts("../guides/library.md")["Keep a token in a Python tool"]
     program = tmp_path / "ada" / "shipit.py"
     shown = follow(text, machine("ada"), secret="ada-made-up-17", edit=lambda _, block: program.write_text(block))
     assert shown == "deploying as ada\n"
