@@ -220,7 +220,7 @@ async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Projec
 async def load(
     directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[ResolveOptions]
 ) -> bool:
-    """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
+    """Load the project's variables into ``os.environ``. After `fw import`, it replaces ``load_dotenv()``.
 
     Args:
         directory: where to start looking for the manifest. Defaults to the current directory, then the directories of

@@ -249,9 +249,9 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLooku
 def load(
     directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[ResolveOptions]
 ) -> bool:
-    """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
+    """Load the project's variables into ``os.environ``. After `fw import`, it replaces ``load_dotenv()``.
 
-    After `fw import`, this also loads the non-secret settings that remain in the .env files.
+    It also loads the non-secret settings that remain in the .env files.
 
     Args:
         directory: where to start looking for the manifest. Defaults to the current directory, then the directories of

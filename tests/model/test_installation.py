@@ -56,7 +56,7 @@ PIP = f"run: {shlex.quote(sys.executable)} -m pip install"
     [
         (None, PIP),
         ("pipx_metadata.json", "run: pipx install --force"),
-        ("uv-receipt.toml", "run: uv tool install --force"),
+        ("uv-receipt.toml", "run: uv tool install --compile-bytecode --force"),
     ],
 )
 def test_the_hint_names_the_installer_that_owns_the_environment(place: Path, owner: str | None, install: str) -> None:
@@ -143,4 +143,7 @@ def test_the_global_install_hint_uses_the_same_source(place: Path) -> None:
     assert installation.format_global_install_hint() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
     path = shlex.quote(f"{place.parent}[cli]")
-    assert installation.format_global_install_hint() == f"run: pipx install {path}, or: uv tool install {path}"
+    assert (
+        installation.format_global_install_hint()
+        == f"run: pipx install {path}, or: uv tool install --compile-bytecode {path}"
+    )

@@ -52,7 +52,7 @@ def format_extra_hint(extra: str) -> str:
             return f"install {names} with your system's package manager"
         return f"run: {_format_command('pipx', 'install', *source)}"
     if source and installer is not None:
-        return f"run: {_format_command(*installer, 'install', '--force', *source)}"
+        return f"run: {_format_tool_install(installer, '--force', *source)}"
     if installer == ("pipx",):
         return f"run: {_format_command('pipx', 'inject', os.path.basename(sys.prefix), *packages)}"
     return f"run: {_format_command(*_pip_command('install'), *(source or packages))}"
@@ -80,9 +80,13 @@ def format_global_install_hint() -> str:
         source = []
     if not source:
         return f"install {_PACKAGE} with pipx or `uv tool install`"
-    return (
-        f"run: {_format_command('pipx', 'install', *source)}, or: {_format_command('uv', 'tool', 'install', *source)}"
-    )
+    return "run: " + ", or: ".join(_format_tool_install(installer, *source) for installer, _ in _TOOL_INSTALLERS)
+
+
+def _format_tool_install(installer: tuple[str, ...], *arguments: str) -> str:
+    """uv compiles no bytecode by default, which triples the start time where Python cannot write it."""
+    options = ["--compile-bytecode"] if "uv" in installer else []
+    return _format_command(*installer, "install", *options, *arguments)
 
 
 def _list_extra_requirements(installed: Distribution) -> dict[str, list[tuple[str, str]]]:

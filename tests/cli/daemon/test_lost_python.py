@@ -28,7 +28,7 @@ def test_the_error_names_the_repair(tmp_path: Path) -> None:
 
     repairs = {
         "pyvenv.cfg": "-m venv",
-        "uv-receipt.toml": "uv tool install",
+        "uv-receipt.toml": "uv tool install --compile-bytecode",
         "pipx_metadata.json": "pipx reinstall fac",
     }
     for mark, repair in repairs.items():

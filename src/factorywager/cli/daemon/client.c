@@ -104,7 +104,8 @@ static int report_lost_python(void) {
     if (exists(root, "pipx_metadata.json"))
         fprintf(stderr, "hint: run `pipx reinstall %s`\n", package);
     else if (exists(root, "uv-receipt.toml"))
-        fprintf(stderr, "hint: run `uv tool install --force SOURCE`, with the path or URL that you installed from "
+        fprintf(stderr, "hint: run `uv tool install --compile-bytecode --force SOURCE`, "
+                        "with the path or URL that you installed from "
                         "(see uv-receipt.toml in that directory)\n"); /* `uv tool upgrade` no longer finds it */
     else
         fprintf(stderr, "hint: in that directory, run `rm bin/python* && python3 -m venv .`, then install FactoryWager "
