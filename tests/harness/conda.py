@@ -25,6 +25,7 @@ PACKAGES: Final = MappingProxyType(
         "gh-minimum": ("gh=2.70.0",),
         "gh-newest": ("gh=2.102.0",),
         "git-newest": ("git=2.56.0",),
+        "glab": ("glab=1.91.0",),
         "node20": ("nodejs=20.20.2",),
         "node22": ("nodejs=22.22.3",),
         "node24": ("nodejs=24.16.0",),

@@ -8,21 +8,27 @@ from pathlib import Path
 
 import pytest
 
+from harness.pages.journey import parts
 from harness.terminal import at_terminal
 
 from .project import NEW, PRODUCTION
 
 pytestmark = pytest.mark.external
 
-DOCS = Path(__file__).parents[3] / "docs"
-
 
 def test_the_guide_shows_the_real_output(shop):
-    blocks = re.findall(r"^```console\n(.*?)^```", (DOCS / "guides/deploy.md").read_text(), re.M | re.S)
+    page = parts("../guides/deploy.md")
+    del page["GitLab"]  # test_real_gitlab.py follows it
+    blocks = re.findall(r"^```console\n(.*?)^```", "".join(page.values()), re.M | re.S)
     for line, *expected in (step.splitlines() for step in re.split(r"^\$ fw ", "".join(blocks), flags=re.M)[1:]):
         if line.startswith("set"):
             assert expected[0] in shop.fw(line, stdin=NEW).splitlines()  # the result differs without a terminal
             continue
+        if "--check" in line:
+            assert sorted(shop.fw(line).splitlines()) == sorted(expected)
+            continue
+        if "--force" in line:
+            shop.set_on_host("MAIL_PASSWORD", "theirs")
         terminal = at_terminal(shop.command, *line.split())
         terminal.expect("[y/N]")
         terminal.type("y\r")

@@ -1,4 +1,4 @@
-"""`plan_step` decides as the table "The plan" in docs/reference/push.md says."""
+"""`plan_step` decides as the table of reasons in docs/guides/deploy.md says."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ from pathlib import Path
 from ..command_line import Done
 from ..isolated import Isolated
 from ..mocks.hosts.host import MockHost
-from . import cloudflare, github, vercel
+from . import cloudflare, github, gitlab, vercel
 
 HOSTS = ("github", "vercel", "cloudflare")
 VERSIONS = ("minimum", "newest")
@@ -40,7 +40,7 @@ class Deployment(Isolated):
     """See the module. The project is in ~/shop.
 
     Attributes:
-        name: one of `HOSTS`.
+        name: one of `HOSTS`, or "gitlab", which needs the host `command`.
         version: that of the CLI, one of `VERSIONS`.
         host: its mock.
         login: the file in which the CLI keeps its login.
@@ -56,7 +56,7 @@ class Deployment(Isolated):
         self.directory = self.home / "shop"
         self.directory.mkdir()
         try:
-            {"github": github, "vercel": vercel, "cloudflare": cloudflare}[name].set_up(self)
+            {"github": github, "gitlab": gitlab, "vercel": vercel, "cloudflare": cloudflare}[name].set_up(self)
         except BaseException:
             self.close()
             raise

@@ -29,6 +29,7 @@ class MockHost:
     """
 
     domain: ClassVar[str]
+    token_header: ClassVar[str] = r"authorization: \w+"
 
     def __init__(self, machine: Isolated) -> None:
         self.values: dict[str, str] = {}
@@ -70,7 +71,7 @@ class MockHost:
         method, target, _ = head.decode().split(maxsplit=2)
         url = urlsplit(target)
         response, failure = None, (404, "Not Found")
-        if re.search(rf"^authorization: \w+ {TOKEN}\r?$", head.decode(), re.I | re.M):
+        if re.search(rf"^{self.token_header} {TOKEN}\r?$", head.decode(), re.I | re.M):
             try:
                 response = self._route_request(f"{method} {url.path}", parse_qs(url.query), json.loads(body or "null"))
             except PermissionError:
