@@ -1,19 +1,19 @@
-"""The commands of docs/reference/backups.md, typed as they stand there."""
+"""docs/guides/backup.md opens a backup with age."""
 
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
 from harness.command_line import CommandLine, replay_guide
+from harness.pages.journey import parts
 from harness.parts import require
 
-PAGE = Path(__file__).parents[3] / "docs/reference/backups.md"
+SECTION = parts("../guides/backup.md")["Open a backup without FactoryWager"]
 
 
 @pytest.mark.long
 def test_the_page_s_commands(command: CommandLine) -> None:
     require("age")
-    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)), command)
+    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", SECTION, re.M | re.S)), command)

@@ -1,4 +1,4 @@
-"""The workflow of docs/guides/github-actions.md: checked by actionlint, and its steps run by a mock of the runner."""
+"""The workflow of docs/start/ci.md: checked by actionlint, and its steps run by a mock of the runner."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from harness.parts import require, require_from_conda
 pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).parents[3]
-PAGE = (ROOT / "docs/guides/github-actions.md").read_text()
+PAGE = (ROOT / "docs/start/ci.md").read_text()
 TOKEN = "example-token-17-aZ93kQ"
 
 # Mocks of the gh commands that `fw push` calls, and of `npm`, whose test prints the secret.

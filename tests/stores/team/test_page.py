@@ -1,4 +1,4 @@
-"""Alice types the commands of docs/guides/teams.md at a terminal, while Bob changes secrets in his own clone."""
+"""Alice types the team examples of the manual at a terminal, while Bob changes secrets in his own clone."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from harness.pages.journey import follow
+from harness.pages.journey import follow, parts
 from harness.shell import Shell
 from harness.team import SOMEBODY
 
-PAGE = Path(__file__).parents[3] / "docs/guides/teams.md"
+GUIDE = parts("../guides/teams.md")
 
 _GIT_CONFIG = "[user]\nname = Made Up\nemail = made-up@example.com\n[init]\ndefaultBranch = main\n"
 _COMMIT = "git add . && git commit -m change && git push origin main"
@@ -41,35 +41,80 @@ def _type(shell: Shell, *lines: str) -> None:
         assert status == 0, f"$ {line}\n{shown}"
 
 
+def _create_team(alice: Shell, bob: Shell) -> None:
+    _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo '.env*' > .gitignore")
+    _type(alice, r"printf 'STRIPE_KEY=sk_test_earlier\nDB_PASSWORD=Zq81mmTTa0291kkP\n' > .env", "fw import --yes")
+    follow(GUIDE["Create a team file"], alice)
+    making, adding = GUIDE["Add a member"].split("Alice adds him")
+    follow(making, bob)
+    _type(bob, "mv bob.pub ../alice/shop")
+    follow(adding, alice)
+    _type(alice, _COMMIT)
+
+
+@pytest.mark.long
+def test_the_reference_s_commands(shells: list[Shell]) -> None:
+    alice, bob = shells
+    page = parts("../reference/team.md")
+    _create_team(alice, bob)
+    _type(alice, "mkdir ~/.ssh", "ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
+    for title in ("Rename a secret", "Delete a secret", "Push and pull", "Other commands", "Member keys"):
+        follow(page[title], alice)
+    _type(alice, _COMMIT, "rm factorywager.team")
+    follow(page["Recovery"], alice)
+    _type(alice, "git checkout HEAD~1")
+    follow(page["Older checkouts"], alice)
+    assert alice.type("fw get STRIPE_KEY").text == "sk_test_example\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_alone", [False, True], ids=["a teammate", "a second key"])
+def test_a_lost_laptop_s_key_is_replaced(shells: list[Shell], is_alone: bool) -> None:
+    alice, other = shells
+    section = parts("../guides/backup.md")["If you lose your laptop"]
+    removing, renewing, adding = re.split("Once every team|Your teammate adds", section)
+    _create_team(alice, other)
+    _type(alice, "fw store backup ~/backups/ --sheet > ~/sheet.txt", "cd ../..", "mkdir new", "cp alice/.gitconfig new")
+    _type(alice, "HOME=$PWD/new", "cd", "fw store restore ../alice/backups --key ../alice/sheet.txt")
+    _type(alice, "git clone ../shop.git", "cd shop")
+    if is_alone:
+        _type(alice, "ssh-keygen -q -t ed25519 -N '' -f ~/key", "fw team add spare ~/key.pub")
+        _type(other, "cd ../new", "HOME=$PWD", "export FACTORYWAGER_TEAM_IDENTITY_FILE=~/key", "cd shop")
+    else:
+        _type(other, "git clone ../shop.git", "cd shop")
+    follow(removing, other)
+    follow(renewing, alice)
+    _type(alice, "mv alice.pub ~")
+    _type(other, "mv ../../new/alice.pub .")
+    follow(adding, other)
+    _type(other, "printf replaced | fw set --store team STRIPE_KEY", _COMMIT)
+    _type(alice, "git pull", "fw setup")
+    assert alice.type("fw run -- printenv STRIPE_KEY").text == "replaced\n"
+    _type(alice, "cd ../../alice", "HOME=$PWD", "cd shop", "git pull")  # the lost laptop
+    assert alice.type("fw get --store team STRIPE_KEY").status == 4
+
+
 @pytest.mark.long
 def test_the_page_s_commands(shells: list[Shell]) -> None:
     alice, bob = shells
-    _, creating, joining, restricting, changing, _, differing, deleting, removing = re.split(
-        r"^## (?:Create a|If you already|Restrict a|Change a|Get your|When your|Delete a|Remove a)",
-        PAGE.read_text(),
-        flags=re.M,
-    )
-    _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo .env > .gitignore")
-    _type(alice, r"printf 'STRIPE_KEY=Vx8Rm2Kq9TzLw4aa\nDB_PASSWORD=Zq81mmTTa0291kkP\n' > .env", "fw import --yes")
-    _type(bob, "fw team key > ../alice/shop/bob.pub")
-    follow(creating, alice)
-    follow(changing, alice, secret="second")
+    _create_team(alice, bob)
+    follow(GUIDE["Change a secret"], alice, secret="second")
     _type(alice, _COMMIT)
 
     _type(bob, "git clone ../shop.git", "cd shop")
     _type(bob, r"printf 'PORT=1\nSTRIPE_KEY=second\nDB_PASSWORD=Bo81mmTTa0291kkP\n' > .env")
-    follow(joining, bob)
+    follow(GUIDE["If you already have a .env"], bob)
     _type(bob, "printf bobs | fw set DB_PASSWORD")
     _type(bob, "fw team push DB_PASSWORD --yes", _COMMIT)
-    _type(alice, "git pull", "fw team pull DB_PASSWORD --yes")
+    _type(alice, "git pull")
+    follow(GUIDE["Get your teammates' changes"], alice)
 
     _type(bob, "printf bobs | fw set STRIPE_KEY", "fw team push STRIPE_KEY --yes", _COMMIT)
     _type(alice, "printf third | fw set STRIPE_KEY", "git pull")
-    follow(differing, alice, statuses={"fw team push": 22}, edit=lambda kind, block: None)
-    follow(deleting, alice)
+    follow(GUIDE["When your copy differs from the team's"], alice, statuses={"fw team push": 22})
 
     _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production")
     _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
     _type(alice, f"fw team add deploy {SOMEBODY}")
-    follow(restricting, alice)
-    follow(removing, alice, edit=lambda kind, block: None)
+    follow(GUIDE["Restrict a profile"] + GUIDE["Share a profile's settings"], alice)
+    follow(GUIDE["Remove a member"], alice)
