@@ -81,7 +81,7 @@ def test_the_guide_s_example(box: Box, machines: Machines) -> None:
     machines.write_manifest('[project]\nservice = "com.example.shop"\n[secrets]\nDATABASE_URL = {}\nSTRIPE_KEY = {}\n')
     machines.store("com.example.shop", {"database-url": PASSWORD, "stripe-key": "sk_test_example"})
     (machines.checkout / "shop").symlink_to(".")
-    text = (Path(__file__).parents[3] / "docs/guides/ssh.md").read_text()
+    text = (Path(__file__).parents[3] / "docs/guides/servers.md").read_text()
     check_transcripts(text.replace(" devbox ", f" -F {box.config} box "), machines.here.shell)
 
 

@@ -1,4 +1,4 @@
-"""`Sync`, in both facades; docs/reference/sync.md has an example that runs."""
+"""`Sync`, in both facades; docs/guides/sync.md has an example that runs."""
 
 from __future__ import annotations
 

@@ -64,13 +64,12 @@ def test_everything_is_as_it_was(machine, tmp_path, has_records):
     if not has_records:
         do("fw secret migrate --forget --all && rm -r ~/.local/share/factorywager/integrations")
 
-    steps = page["Give everything back"]
-    listing, hooks, search = re.findall(r"```sh\n(.*)\n```", steps)
+    steps = page["Disconnect your tools"] + page["Remove the timers"] + page["Find the files that still need fw"]
+    listing, hooks, systemd, cron, _launchd, search = re.findall(r"```sh\n(.*)\n```", steps)
     for tool in re.findall(r"(?m)^(\S+)\s+yes\s", do(f"{listing} | cat")):
         do(f"fw integrate {tool} --undo")
-    do(hooks)
-    for scheduler in ("systemd", "cron"):
-        do(re.search(rf"\| {scheduler} \| `(.*)` \|", steps)[1].replace("\\|", "|"))
+    for line in (hooks, systemd, cron):
+        do(line)
     for path in do(f"{search} | cat").split():
         do(f"fw import --undo --all {path}")
     assert shell.type(search).text == ""

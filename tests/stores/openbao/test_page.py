@@ -10,6 +10,7 @@ import pytest
 
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.command_line import CommandLine, replay_guide
+from harness.pages.journey import parts
 from harness.pages.transcript import check_transcripts
 from harness.servers.openbao import TOKEN, Development, program
 
@@ -26,7 +27,7 @@ def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
 
 @pytest.mark.long
 def test_the_offline_guide_s_commands(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
-    online, offline = (PAGE.parents[1] / "guides/offline.md").read_text().split("If the server is down")
+    online, offline = parts("../guides/sync.md")["Work offline"].split("If the server is down")
     (export,) = re.findall(r"^\$ (export .*)", online, re.M)
     server = Development(tmp_path_factory.mktemp("openbao"))
     command.env.update(BAO_ADDR=server.address, BAO_TOKEN=TOKEN)
