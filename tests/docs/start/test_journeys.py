@@ -73,28 +73,40 @@ def test_a_compose_project_leaves_its_env_file(machine: Machine, tmp_path: Path)
 
 @pytest.mark.long
 def test_a_team_of_two_shares_a_project(machine: Machine, tmp_path: Path) -> None:
-    page = parts("team.md")
-    alice, nina = machine("alice"), machine("nina")
+    page = parts("../guides/teams.md")
+    alice, bob = machine("alice"), machine("bob")
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
-    follow(page["Nina makes a key"], nina)
-    shutil.move(tmp_path / "nina" / "nina.pub", tmp_path / "alice" / "shop")
+    with (tmp_path / "alice" / "shop" / ".env").open("a") as file:
+        file.write("DB_PASSWORD=Zq81mmTTa0291kkP\n")
+    making, adding = page["Add a member"].split("Alice adds him")
+    follow(making, bob)
+    shutil.move(tmp_path / "bob" / "bob.pub", tmp_path / "alice" / "shop")
     for line in ("cd shop", "fw import --yes"):
         assert alice.type(line).status == 0
-    follow(page["Alice shares the secrets"], alice)
-    assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the app"], nina)
-    hers = [text for title, text in page.items() if not title or title.startswith("Nina")]
-    _assert_short("".join(hers), "fw run -- npm start", limit=4)
+    follow(page["Create a team file"] + adding, alice)
+    _hand_over(alice, bob)
+    starting = page["Start the app as a new member"]
+    assert f"port 8000, key {SECRET}\n" in follow(starting, bob)
+    _assert_short(making + starting, "fw run -- npm start")
+
+
+def _hand_over(author: Shell, colleague: Shell) -> None:
+    for line in ("git add .", 'git commit -m "Share"', "git push"):
+        assert author.type(line).status == 0, line
+    for line in ("git clone https://git.example.com/shop.git", "cd shop"):
+        assert colleague.type(line).status == 0, line
 
 
 @pytest.mark.long
 def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path) -> None:
-    text = parts("team.md")["Without a team file"]
+    text = parts("../guides/teams.md")["Without a team file"]
     alice, nina = machine("alice"), machine("nina")
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
-    for line in ("cd shop", "fw import --only STRIPE_KEY", "git add .", 'git commit -m "Declare"', "git push"):
+    for line in ("cd shop", "fw import --only STRIPE_KEY"):
         assert alice.type(line).status == 0, line
-    assert f"port 8000, key {SECRET}\n" in follow(text, nina, secret=SECRET)
-    _assert_short(text, "fw run -- npm start")
+    _hand_over(alice, nina)
+    follow(text, nina, secret=SECRET)
+    assert f"port 8000, key {SECRET}\n" in nina.type("fw run -- npm start").text
 
 
 @pytest.mark.parametrize("page", [README, PAGES.parent / "installation.md"], ids=lambda page: page.name)
@@ -135,18 +147,18 @@ def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, 
 
 @pytest.mark.long
 def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path) -> None:
-    page = parts("laptop.md")
+    saving, restoring = parts("../guides/backup.md")["Move to a new laptop"].split("On the new laptop")
     old, new = machine("ada", "shop"), machine("adas-new")
     projects.node(tmp_path / "ada" / "shop")
     _imported(old)
     assert old.type("cd ..").status == 0
-    follow(page["On the old laptop"], old, secret="made up of words")
+    follow(saving, old, secret="made up of words")
     shutil.copy(tmp_path / "ada" / "moving.age", tmp_path / "adas-new")
     shutil.copytree(tmp_path / "ada" / "shop", tmp_path / "adas-new" / "shop")
-    follow(page["On the new laptop"], new, secret="made up of words")
+    follow(restoring, new, secret="made up of words")
     assert new.type("cd shop").status == 0
     assert f"port 3000, key {SECRET}\n" in new.type("fw run -- npm start").text
-    assert effort("".join(page.values()), "fw store restore moving.age").commands == 2
+    assert effort(saving + restoring, "fw store restore moving.age").commands == 2
 
 
 @pytest.mark.long
@@ -162,10 +174,10 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
     assert shell.type("fw secret migrate --forget").status == 0
     with (home / "shop" / ".env").open("a") as file:
         file.write("# later\n")
-    follow(page[""], shell)
+    assert shell.type("fw import --undo --all").status == 0
     assert (home / "shop" / ".env").read_text() == f"{before}# later\n"
     assert shell.type("fw allow").status == 0
-    follow(page["Take everything with you"], shell)
+    follow(page["Export to a password manager"], shell)
     assert "sk_" in (home / "shop" / "all.json").read_text()
 
 
