@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -17,3 +19,20 @@ def list_values(definition: Mapping[str, Any], key: str) -> list[Any]:
     """Return the values of a key that takes either one value or a list."""
     value = definition.get(key)
     return value if isinstance(value, list) else [] if value is None else [value]
+
+
+def list_env_files(service: Mapping[str, Any]) -> list[str]:
+    """Return the paths under a service's ``env_file``, as they are written."""
+    return [str(entry.get("path") if isinstance(entry, dict) else entry) for entry in list_values(service, "env_file")]
+
+
+def list_variables(service: Mapping[str, Any]) -> list[str]:
+    """Return the names under a service's ``environment``."""
+    environment = service.get("environment")
+    entries = environment if isinstance(environment, (dict, list)) else ()
+    return [str(entry).partition("=")[0] for entry in entries]
+
+
+def is_default_file(path: str) -> bool:
+    """Whether Compose reads a file without being given its name."""
+    return re.fullmatch(r"(?:docker-)?compose(?:\.override)?\.ya?ml", os.path.basename(path)) is not None

@@ -14,14 +14,14 @@ from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.migration.importing.start_warnings import (
     MovedSecrets,
     describe_broken_starts,
-    describe_compose_defaults,
+    describe_compose_fallback,
 )
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.shell import Question, Shell
 
 from .test_readers import CONFIG, package, write_files
-from .workshop import OTHER, SECRET, import_files, run_env, write
+from .workshop import OTHER, SECRET, commit, import_files, run_env, write
 
 APP = {"package.json": package("dotenv"), "app.js": f"{CONFIG}()"}
 TOKEN = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
@@ -57,13 +57,20 @@ def _enter_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 BROKEN = {
     "any Compose file": ({"compose.dev.yaml": SERVICE + MOUNT}, "compose.dev.yaml (app): the container", True),
     "any name": ({"local.yml": SERVICE + MOUNT}, "local.yml (app): the container", True),
-    "mount from below": ({"docker/compose.yaml": f"{SERVICE}    volumes: ['..:/app']"}, "add ../.env to", True),
+    "mount from below": ({"docker/compose.yaml": f"{SERVICE}    volumes: ['..:/app']"}, "`environment`", True),
     "mounted file": ({"compose.yaml": f"{SERVICE}    volumes: ['./.env:/app/.env']"}, "compose.yaml (app)", True),
     "other env_file": ({"compose.yaml": f"{SERVICE}{MOUNT}    env_file: db.env", "db.env": "A=1"}, "(app)", True),
     "built": ({"compose.prod.yaml": BUILD, "Dockerfile": "COPY . ."}, "compose.prod.yaml (app)", True),
     "Dockerfile": ({"Dockerfile": "COPY --chown=a . /app"}, "Dockerfile: the image", False),
     "copied file": ({"Dockerfile": "COPY .env* ./"}, "Dockerfile: the image", False),
     "copied stage": ({"Dockerfile": f"{STAGES}COPY --from=build /app /app"}, "Dockerfile: the image", False),
+    "earlier stage": ({"Dockerfile": f"{STAGES}COPY --from=build /app/dist dist"}, "as a build secret", False),
+    "service in stages": ({"compose.yaml": BUILD, "Dockerfile": STAGES}, "as a build secret", True),
+    "env-cmd": (
+        {"compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env", "package.json": package("env-cmd", a="env-cmd node a")},
+        "package.json prefers the container's own copy",
+        False,
+    ),
     "Makefile": ({"Makefile": "run:\n\tdocker run \\\n --env-file .env a"}, "Makefile: `docker --env-file", True),
     "script": ({"package.json": package("dotenv", a="podman run --env-file=.env a")}, "package.json: `docker", True),
     "README": ({"README.md": "docker run --env-file .env a", "Dockerfile": "COPY . ."}, "README.md: `docker", False),
@@ -108,7 +115,7 @@ WORKING = {
     "another machine": {"compose.prod.yaml": f"{SERVICE}{MOUNT}    env_file: .env.prod"},
     "nginx": {"compose.yaml": f"services:\n  web:\n    image: nginx:alpine\n{MOUNT}"},
     "ignored": {"compose.yaml": BUILD, "Dockerfile": "COPY . .", ".dockerignore": "**/.env*\n!.env.example"},
-    "earlier stage": {"Dockerfile": f"{STAGES}COPY --from=build /app/dist dist"},
+    "another image's file": {"Dockerfile": "COPY --from=base . ."},
     "-e": {"run.sh": "docker run --env-file .env -e API_TOKEN a"},
     "Compose's --env-file": {"README.md": "docker compose --env-file .env run a"},
     "a tool's container": {"Makefile": "lint:\n\tdocker run --rm -v $(PWD):/app linter"},
@@ -171,23 +178,39 @@ def test_an_installed_quadlet_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_mount_of_a_monorepo_has_the_files_of_its_apps() -> None:
     files = {"api/package.json": package("dotenv"), "compose.yaml": SERVICE + MOUNT}
     [warning] = list_start_warnings(files, "api/.env")
-    assert "add api/.env to the service's `env_file`" in warning
+    assert "its own copy of api/.env" in warning
 
 
 @pytest.mark.parametrize(
-    ("written", "shown"),
+    ("written", "is_named"),
     [
-        ("${API_TOKEN:-changeme}", "API_TOKEN;"),
-        (f"${{API_TOKEN:-{SECRET}}}", None),
-        ("${API_TOKEN:-}${API_TOKEN:?}$${API_TOKEN:-a}${PORT:-80} # ${API_TOKEN:-a}", None),
+        ("command: a ${API_TOKEN:-changeme}", True),
+        ("command: a $API_TOKEN ${PORT:?}", True),
+        ("command: a ${API_TOKEN?}", True),  # an empty value satisfies it
+        ("env_file:\n      - .env", True),
+        ("environment: [PORT, API_TOKEN]", True),
+        ("environment:\n      API_TOKEN:", True),
+        ("environment:\n      API_TOKEN: fixed", False),
+        (f"command: a ${{API_TOKEN:-{SECRET}}}", False),
+        ("command: a ${API_TOKEN:-a} ${API_TOKEN:?}", False),
+        ("command: a $${API_TOKEN:-a} $${API_TOKEN} ${PORT:-80} # ${API_TOKEN:-a}", False),
     ],
 )
-def test_a_compose_default_is_named_unless_it_is_the_value(written: str, shown: str | None) -> None:
+def test_compose_is_named_if_it_would_go_on_without_a_secret(written: str, is_named: bool) -> None:
+    assert len(list_unguarded({"compose.yaml": f"{SERVICE}    {written}\n"})) == is_named
+
+
+@pytest.mark.parametrize(("other", "is_named"), [("compose.override.yaml", False), ("compose.prod.yaml", True)])
+def test_only_a_file_that_compose_merges_stops_it(other: str, is_named: bool) -> None:
+    files = {"compose.yaml": f"{SERVICE}    env_file: .env", other: "x-fw: ${API_TOKEN:?}"}
+    assert len(list_unguarded(files)) == is_named
+
+
+def list_unguarded(files: Mapping[str, str]) -> list[str]:
     top = Path.cwd()
-    write_files(top, {**TOKEN, "compose.yaml": f"{SERVICE}    command: a {written}\n"})
+    write_files(top, {**TOKEN, **files})
     moved = MovedSecrets(str(top / ".env"), str(top), ["API_TOKEN"], [], "fw run")
-    warnings = describe_compose_defaults(RepositorySurvey(str(top)), moved, {"API_TOKEN": SECRET})
-    assert [f"default for {shown}" in each for each in warnings] == [True] * (shown is not None)
+    return list(describe_compose_fallback(RepositorySurvey(str(top)), moved, {"API_TOKEN": SECRET}))
 
 
 # --- through the command ------------------------------------------------------------------------
@@ -197,6 +220,20 @@ def test_a_compose_default_is_named_unless_it_is_the_value(written: str, shown: 
 def test_the_warning_needs_no_question(command: CommandLine, option: str) -> None:
     said = import_files(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT}, option)
     assert said.count("warning") == said.count("warning: compose.dev.yaml (app)") == 1
+
+
+def test_the_advice_for_a_service_names_every_secret(command: CommandLine) -> None:
+    dotenv = "".join(f"A{number}_TOKEN={SECRET}{number}\n" for number in range(10))
+    compose = f"{SERVICE}{MOUNT}    command: a $A1_TOKEN"
+    said = import_files(command, {**APP, ".env": dotenv, "compose.yaml": compose})
+    assert ("A9_TOKEN from it" in said, said.count("warning:")) == (True, 1)
+    assert "docker compose up  (first fix the warning about compose.yaml)" in said
+
+
+def test_a_secret_with_a_default_for_tests_is_not_to_be_listed(command: CommandLine) -> None:
+    files = {"compose.yaml": SERVICE + MOUNT, "phpunit.xml": '<env name="API_TOKEN" value="test"/>'}
+    said = import_files(command, {**APP, **TOKEN, **files})
+    assert ("would override phpunit.xml" in said, "${API_TOKEN" in said) == (True, False)
 
 
 @pytest.mark.long
@@ -249,3 +286,13 @@ def test_the_shells_precedence_is_named_only_if_it_applies(command: CommandLine)
     write(command, {**APP, **TOKEN, "run.sh": "source .env"})
     assert "warning" not in command("import", "--dry-run").err
     assert "API_TOKEN: a variable set in your shell" in command("import", "--dry-run", env={"API_TOKEN": "a"}).err
+
+
+def test_setup_does_not_advise_itself_for_tracked_samples(command: CommandLine) -> None:
+    samples = {".env": "API_TOKEN=changethis\n", "compose.yaml": f"{SERVICE}    env_file: .env"}
+    write(command, samples)
+    commit(command, ".env")
+    import_files(command, TOKEN)
+    write(command, samples)
+    said = command("setup").err
+    assert ("commit the .env that `fw import` rewrote" in said, "`fw setup" in said) == (True, False)

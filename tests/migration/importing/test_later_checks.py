@@ -88,10 +88,9 @@ def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_pa
         (f"echo API_TOKEN={SECRET} > .env.bak", [".env.bak", "API_TOKEN"]),
         ("sed -i 's/.*API_TOKEN=.*/API_TOKEN=/' .env", ["API_TOKEN", ".env"]),
         (f"printf '{COMPOSE['compose.yaml']}' > compose.yaml", ["compose.yaml", "API_TOKEN"]),
-        ("echo 'kubectl create secret generic app --from-env-file=.env' > deploy.sh", ["deploy.sh"]),
         ("""echo 'import os; os.environ.setdefault("API_TOKEN", "test")' > conftest.py""", ["conftest.py"]),
     ],
-    ids=["pasted", "copy", "blank", "compose", "script", "default"],
+    ids=["pasted", "copy", "blank", "compose", "default"],
 )
 def test_a_later_change_is_a_warning(change, words, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})

@@ -187,12 +187,14 @@ def test_the_start_command_fits_the_project(tmp_path: Path, files: dict[str, str
 def test_import_names_all_such_files_in_one_warning(command: CommandLine) -> None:
     files = {"Makefile": "up:\n\tfly secrets import < .env", "key.sh": "grep TOKEN .env"}
     said = import_files(command, {**PYTHON, **TOKEN, **files})
-    assert "Makefile:2, key.sh:1 use .env directly" in said
+    assert "Makefile:2, key.sh:1 use .env and may read it as text" in said
     assert said.count("warning") == 1
+    assert "warning" not in command("check").err
 
 
 def test_the_reminder_to_use_run_is_no_warning(command: CommandLine) -> None:
-    said = import_files(command, {**PYTHON, **ENV_FILE, **TOKEN})
+    guard = {"compose.override.yaml": "x-fw: ${API_TOKEN:?}"}
+    said = import_files(command, {**PYTHON, **ENV_FILE, **TOKEN, **guard})
     assert ("warning" in said, "Start your app:      fw run -- docker compose up" in said) == (False, True)
 
 

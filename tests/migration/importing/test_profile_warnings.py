@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from factorywager.project.dotenv.compose import is_passed_by_compose, may_use_env_file
+from factorywager.project.dotenv.compose import is_passed_by_compose, may_use_env_file, replaces_dotenv
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.manifest.compiled import DotenvTable
 from harness.command_line import CommandLine
@@ -100,12 +100,33 @@ def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -
         ("\n      - DEBUG", True),
         ("\n      DEBUG: ${DEBUG}", True),
         (" [PORT, DEBUG]", True),
-        ("\n      - DEBUG=1", False),
+        ("\n      - DEBUG=1", True),
         ("\n      - APP_DEBUG", False),
-        ("\n      DEBUG: ${DEBUG_LEVEL}", False),
+        (" []\n  db:\n    environment: [DEBUG]", False),
+        (" [DEBUG]\n  worker:\n    env_file: [{path: ./.env}]", False),
+        (" [DEBUG]\n  worker:\n    env_file: worker/.env", True),
+        (" [DEBUG", False),
         ("\n      # [DEBUG]", False),
     ],
 )
 def test_which_variables_compose_passes_on(environment: str, is_passed: bool) -> None:
-    layout = Mock(read_yaml_files=lambda: [f"services:\n  app:\n    environment:{environment}\n"])
+    text = f"services:\n  app:\n    env_file: .env\n    environment:{environment}\n"
+    layout = Mock(read_yaml_files=lambda: {"compose.yaml": text}, imported=[Mock(path=".env", mode=None)])
     assert is_passed_by_compose(layout, "DEBUG") == is_passed
+
+
+@pytest.mark.parametrize(
+    ("line", "environment", "is_replaced"),
+    [
+        ("docker compose --env-file a down", {}, True),
+        ("/usr/bin/docker-compose -f b.yaml --env-file=a down", {}, True),
+        ("podman compose --dry-run --env-file a up", {}, True),
+        ("uv run podman-compose --env-file a up", {}, True),
+        ("docker --context b compose up", {"COMPOSE_ENV_FILES": "a"}, True),
+        ("docker compose up", {"COMPOSE_DISABLE_ENV_FILE": "true"}, True),
+        ("docker compose -p b run app node --env-file a", {}, False),
+        ("composer install", {"COMPOSE_ENV_FILES": "a"}, False),
+    ],
+)
+def test_which_compose_commands_skip_dotenv(line: str, environment: dict[str, str], is_replaced: bool) -> None:
+    assert replaces_dotenv(line.split(), environment) == is_replaced

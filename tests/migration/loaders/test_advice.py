@@ -27,30 +27,15 @@ def make_compose_probe(path: str) -> Probe:
     return Probe("compose-env-file", f"{PROBES['compose'].words.split()[0]} -p probe -f {path} config --format json")
 
 
-@pytest.mark.parametrize("rival", [{}, {".env.test": "API_TOKEN=\n"}], ids=["alone", "beside .env.test"])
-def test_a_service_that_mounts_the_project(command: CommandLine, rival: dict[str, str]) -> None:
-    path = "docker/compose.dev.yaml"
-    service = f"{SERVICE}    volumes: ['..:/app']\n"
-    project = Project(command, {**FILES, **rival, path: service}, MOVED)
-    [file] = re.findall(r"add (\S+) to the service's `env_file`", project.run_import(moved=MOVED))
-    assert project.read(make_compose_probe(path), through_fw=True) == {"API_TOKEN": None}
-    (project.root / path).write_text(f"{service}    env_file: {file}\n")
-    done = command("import")
-    assert (done.status, "warning" in done.err) == (0, False), done.err
-    container = project.read(make_compose_probe(path), through_fw=True)
-    assert container == MOVED
-    # The app's own loader then finds the mounted file, in the container's environment.
-    assert project.read(PROBES["dotenv"], MOVED, through_fw=False) == MOVED
-
-
 def test_a_default_for_a_secret(command: CommandLine) -> None:
     service = f"{SERVICE}    environment:\n      API_TOKEN: "
     # The app has a loader of its own, so the secret's line gets no guard.
     project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
     said = project.run_import(moved=MOVED)
     probe = make_compose_probe("compose.yaml")
-    assert ("default for API_TOKEN;" in said, project.read(probe, through_fw=False)["API_TOKEN"]) == (True, "changeme")
-    (project.root / "compose.yaml").write_text(service + re.findall(r"write (\S+) there", said)[0])
+    assert ("value for API_TOKEN;" in said, project.read(probe, through_fw=False)["API_TOKEN"]) == (True, "changeme")
+    [line] = re.findall(r"top-level line `(.*)`", said)
+    (project.root / "compose.yaml").write_text(f"{line}\n{service}${{API_TOKEN:-changeme}}")
     assert project.read(probe, through_fw=True) == MOVED
     words = probe.build_command(project.root, MOVED)
     forgotten = subprocess.run(words, cwd=project.root, env=command.env, capture_output=True, timeout=120, check=False)

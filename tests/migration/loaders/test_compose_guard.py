@@ -140,7 +140,7 @@ def test_an_unexpanded_line_in_the_environment_is_ignored(user: User) -> None:
 
 def test_another_loader_prevents_the_guard(user: User) -> None:
     write(user, "package.json", NODE_APP)
-    assert "silently use the file's default" in read_output(user, "import")
+    assert "an empty or default value" in read_output(user, "import")
     assert list_guarded(user) == []
     assert "default" not in read_output(user, "check")
 

@@ -87,3 +87,11 @@ def test_a_pipe_by_another_name_is_not_read(make_pipe: Callable[[bytes], str], t
 @pytest.mark.parametrize("path", ["/dev/fd/63", "/proc/self/fd/11", "/dev/stdin"])
 def test_the_path_of_a_descriptor_is_recognized(path: str) -> None:
     assert (is_descriptor_path(path), is_descriptor_path(f"/home{path}")) == (True, False)
+
+
+def test_another_users_key_gets_no_hint_about_the_vault(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    other_user = file.stat().st_uid + 1
+    monkeypatch.setattr(os, "geteuid", lambda: other_user)
+    with pytest.raises(AccessDeniedError) as raised:
+        read(file)
+    assert raised.value.hint.endswith("or use a copy that you own")

@@ -33,7 +33,7 @@ from ..importing.plaintext import (
     group_by_example,
 )
 from ..importing.reading import ParsedValue
-from ..importing.start_warnings import add_profile_option
+from ..importing.start_warnings import add_profile_option, list_incomplete_compose_files
 from ..selection import STRAY_SECRET, find_secret_reason
 from ..start_command import find_start_command
 from ..transaction import MigrationProgress
@@ -354,7 +354,11 @@ class ImportReport:
         if not where and folder != os.curdir:
             start = find_start_command(identify_path(os.curdir))
         run = add_profile_option(format_run(self._session, apps), profile)
-        return chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
+        command = chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
+        for move in self._moved if start == "docker compose up" else ():
+            if paths := list_incomplete_compose_files(self._gathered.survey, move.file.path, {move.found.key}):
+                return f"{command}  (first fix the warning about {format_path(paths[0])})"
+        return command
 
     def _describe_deployment(self) -> Iterator[str]:
         """Name the rewritten files that people upload to a host, which would now overwrite its secrets."""

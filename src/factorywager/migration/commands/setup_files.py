@@ -16,7 +16,7 @@ from ...model.settings import is_behind_broker
 from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.hiding import find_hidden_values
-from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
+from ...project.dotenv.linking import is_fresh, list_example_only, plan_blanks, plan_copies
 from ...project.dotenv.missing_files import describe_missing_profiles
 from ...project.dotenv.profiles import list_missing_files
 from ...project.dotenv.team_lines import select_shared
@@ -26,6 +26,7 @@ from ...project.hints import format_project_command
 from ...project.inventory import take_inventory
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from ...system.git import read_committed_file
 from ..importing.cautions import join_names
 from .setup_team import ask_about_typed_lines
 
@@ -34,6 +35,8 @@ if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvFile, DotenvLayout
     from ...project.dotenv.lines import DotenvLine
     from ...project.resolver import Resolver
+
+_TRACKED = "git tracks {file} with samples that hide your stored values; commit the {file} that `fw import` rewrote"
 
 
 def copy_examples(session: Session, resolver: Resolver, planned: Mapping[str, bytes]) -> bool:
@@ -176,7 +179,12 @@ def mark_checkout_imported(session: Session, resolver: Resolver) -> None:
                 change.write()
     del resolver.dotenv
     hiding = session.run(find_hidden_values(resolver, resolver.dotenv.layout_by_variable))
-    for warning in group_warnings(line.warning for line in hiding):
+    warnings: list[str] = []
+    for line in hiding:
+        is_unimported = line.kind == "sample" and is_fresh(line.file)
+        is_tracked = is_unimported and session.run(read_committed_file(line.file.path, session.start_deadline()))
+        warnings.append(_TRACKED.format(file=format_path(line.file.path)) if is_tracked else line.warning)
+    for warning in group_warnings(dict.fromkeys(warnings)):
         session.output.warning(warning)
 
 

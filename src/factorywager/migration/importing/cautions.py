@@ -24,7 +24,7 @@ from ..starting.folder import ProjectFolder
 from ..starting.passing import find_pass_through_line
 from .detection.bare_exports import selects_nothing
 from .reading import DOCKER_LOADER
-from .start_warnings import describe_broken_starts, describe_compose_defaults, list_moved_secrets
+from .start_warnings import describe_broken_starts, describe_compose_fallback, list_moved_secrets
 
 if TYPE_CHECKING:
     from .detection.mentions import DotenvMention
@@ -53,12 +53,13 @@ def list_cautions(
     yield from describe_broken_starts(survey, files)
     for plan, layout in changed:
         guarded = {file.path: list_guarded(file) for file in layout.imported}
+        moves = [move for move in plan.moves if move.replacement and move.file.mode is None]
         for file in list_moved_secrets(layout):
-            values = {move.found.key: move.delivered_value for move in plan.moves if move.file.path == file.path}
+            values = {move.found.key: move.delivered_value for move in moves if move.file.path == file.path}
             if names := guarded[file.path]:
                 yield f"a Compose file has a default for {join_names(names)}, so {GUARD_EFFECT}"
             else:
-                yield from describe_compose_defaults(survey, file, values)
+                yield from describe_compose_fallback(survey, file, values)
         yield from _list_folder_cautions(plan, layout, survey, root)
 
 
@@ -95,7 +96,7 @@ def list_reader_warnings(
 
     Args:
         survey: of ``layout.top``; one serves all layouts of a repository.
-        values: those of the secrets, as far as they are known.
+        values: those of the secrets, as far as they are known.  Only `import` has them, and gets the guesses too.
     """
     warnings = [
         f"{format_path(reader.evidence)} loads {format_path(file.path)}, but `fw run` uses that file only with "
@@ -129,12 +130,12 @@ def list_reader_warnings(
                 "`export PATH $(…)`"
             )
         named = {(each.path, each.line) for each in exports}
-        mentions = survey.find_text_readers(file.path, has_references=bool(references))
+        mentions = [] if values is None else survey.find_text_readers(file.path, has_references=bool(references))
         if mentions := [each for each in mentions if (each.path, each.line) not in named]:
             warnings.append(
-                f"{describe_mentions(mentions)} {format_path(file.path)} directly, and will not find the moved secrets "
-                f"in it; read them from the environment under `fw run` and change them with `fw set`, or keep them in "
-                "the file with `fw import --except NAME`"
+                f"{describe_mentions(mentions)} {format_path(file.path)} and may read it as text, without the moved "
+                "secrets; if so, read them from the environment under `fw run`, or keep them in the file with "
+                "`fw import --except NAME`"
             )
         if survey.is_partial:
             warnings.append("the repository is too large to search all of it for programs that read your dotenv files")

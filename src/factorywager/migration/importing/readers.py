@@ -15,15 +15,14 @@ from ...project.dotenv.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
-from .detection.starts.compose import ComposeDefault, find_compose_defaults
+from .detection.starts.compose import read_compose_files
 from .detection.starts.record import BrokenStart
 from .detection.starts.search import find_broken_starts
 from .detection.text_readers import is_text_reader
-from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, match_path
+from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
-_FILE_FIRST_LOADERS: Final = ("dotenv-override", "dotenv-parse", "python-dotenv-override", "dotenv-values", "viper")
 _SHELL_SETTINGS: Final = re.compile(r"\.envrc|.*mise.*\.toml")
 _TOX_FILES: Final = {
     "tox.toml": "",
@@ -126,18 +125,24 @@ class RepositorySurvey:
         return [start for start in starts if has_own_loader or not start.needs_loader]
 
     def find_overriding_reader(self, path: str) -> DotenvReader | None:
-        """A call in the app's code that prefers this file to the environment."""
-        readers = (each for each in self.find_readers(path) if each.evidence.rpartition(".")[2] in LANGUAGES)
-        return next((each for each in readers if each.loader in _FILE_FIRST_LOADERS), None)
+        """A loader of the app that prefers this file to the environment."""
+        file_first = {name for name, loader in LOADERS.items() if loader.overrides or loader.ignores_environment}
+        return next((each for each in self.find_readers(path) if each.loader in file_first - _EXTERNAL_LOADERS), None)
 
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
         paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
         return [each for each in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(each))]
 
-    def find_compose_defaults(self, path: str) -> list[ComposeDefault]:
-        """The defaults that Compose uses for variables that this file does not set."""
-        return [each for name in sorted(self._list_names(path)) for each in find_compose_defaults(self._tree, name)]
+    def find_env_file_users(self, path: str) -> list[str]:
+        """The Compose files that have this file under ``env_file``."""
+        return [use.evidence for use in self._find_uses(path) if use.loader == "compose-env-file"]
+
+    def read_compose_files(self, path: str) -> dict[str, str]:
+        """The texts of the Compose files that take values from this file, by path."""
+        folders = [os.path.dirname(name) for name in sorted(self._list_names(path)) if os.path.basename(name) == ".env"]
+        beside = [file for folder in folders for file in join_paths(folder, self._tree.folders.get(folder, ()))]
+        return read_compose_files(self._tree, [*beside, *self.find_env_file_users(path)])
 
     def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""

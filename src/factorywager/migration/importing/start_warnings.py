@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import os
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import FactoryWagerError
+from ...formats.compose import is_default_file
 from ...model.home import shorten_path
 from ...model.paths import format_path, get_current_directory
 from ...model.plurals import join_first
@@ -21,9 +24,16 @@ if TYPE_CHECKING:
     from .detection.starts.record import BrokenStart
     from .readers import RepositorySurvey
 
+_REQUIRED: Final = re.compile(r"(?<!\$)\$\{(\w+):\?")
+# ${NAME}, or a name without a value, as under `environment`.
+_USED: Final = re.compile(r"""(?m)(?<!\$)\$\{?(\w+)|[\s\[,"'](\w+)["']?(?=:?[ \r]*(?:$|[,\]}]))""")
 _PREFERS_FILE: Final = (
     "the container will not get {names}, because CODE prefers the container's own copy of {file} to the environment "
     "(LOADER); change it to prefer the environment"
+)
+_CONTESTED: Final = (
+    "the container will not get {all_names} from {file}, and a line under `environment` would override OTHER; keep "
+    "each one in the file with `fw import --except {exceptions}`, after `fw import --undo` if it has moved"
 )
 
 
@@ -35,6 +45,7 @@ class MovedSecrets(NamedTuple):
         folder: that of its manifest.
         references: those of `names` whose lines are variable references.
         run_command: `fw run`, with the options that it needs to pass them.
+        contested: for each of `names` that another file sets too, such as ``.env.test``, the path of that file.
     """
 
     path: str
@@ -42,6 +53,7 @@ class MovedSecrets(NamedTuple):
     names: Sequence[str]
     references: Collection[str]
     run_command: str
+    contested: Mapping[str, str] = {}
 
 
 class _Warning(NamedTuple):
@@ -69,8 +81,11 @@ def list_moved_secrets(
         names = [name for name, line in file.lines.items() if line.form != "value"]
         references = [name for name in names if file.lines[name].form == "reference"]
         command = add_profile_option(run_command, file.mode or profile)
+        contested = {name: path for name in names for path in layout.find_default_setters(name)}
+        rivals = [(name, rival) for name in names for rival in layout.find_rivals(name, file)]
+        contested |= {name: rival.path for name, rival in rivals if not layout.may_override(rival)}
         if names:
-            yield MovedSecrets(file.path, layout.table.directory, names, references, command)
+            yield MovedSecrets(file.path, layout.table.directory, names, references, command, contested)
 
 
 def describe_broken_starts(
@@ -94,28 +109,41 @@ def describe_broken_starts(
     for (text, run_command, where), warning in warnings.items():
         places = [f"{path} ({_join(names)})" if any(names) else path for path, names in warning.places.items()]
         first = next(iter(warning.names))
-        advice = text.format(file=_join(warning.files), names=_join(warning.names), name=first, run=run_command)
+        words = {"file": _join(warning.files), "names": _join(warning.names), "all_names": ", ".join(warning.names)}
+        advice = text.format(name=first, run=run_command, exceptions=" --except ".join(warning.names), **words)
         yield f"{_join(places)}: {advice}{where}"
 
 
-def describe_compose_defaults(survey: RepositorySurvey, file: MovedSecrets, values: Mapping[str, str]) -> Iterator[str]:
-    """A warning if Compose without `fw run` would silently use a default in place of one of these secrets.
+def describe_compose_fallback(survey: RepositorySurvey, file: MovedSecrets, values: Mapping[str, str]) -> Iterator[str]:
+    """A warning if Compose without `fw run` would replace running containers with ones that lack these secrets.
 
     Args:
-        values: those of the secrets, because a default that equals one does no harm.
+        values: those of the secrets that move now.  A default that equals one does no harm.
     """
+    texts = survey.read_compose_files(file.path)
+    stopping = [path for path, text in texts.items() if set(_REQUIRED.findall(text)).intersection(file.names)]
+    stopping += list_incomplete_compose_files(survey, file.path, set(file.names) - set(file.contested))  # once edited
+    stopping += filter(is_default_file, texts if any(map(is_default_file, stopping)) else ())
     places: dict[str, None] = {}
-    defaults: list[str] = []
-    for default in survey.find_compose_defaults(file.path):
-        is_used = default.replaces_empty or default.name not in file.references  # an unexpanded reference is empty
-        if default.name in file.names and is_used and values.get(default.name) != default.text:
-            places[format_path(default.path)] = None
-            defaults.append(default.name)
-    if defaults:
+    names: dict[str, None] = {}
+    for path, text in texts.items():
+        used = values if path in survey.find_env_file_users(file.path) else map("".join, _USED.findall(text))
+        is_beside = file.path == os.path.join(os.path.dirname(path), ".env")
+        for name in () if path in stopping else used:
+            can_require = is_beside or (is_within(path, file.folder) and name not in file.contested)
+            if can_require and values.get(name) and f"${{{name}:-{values[name]}}}" not in text:
+                places[format_path(path)] = names[name] = None
+    if names:
+        password = max(names, key=lambda name: "PASS" in name)
         yield (
-            f"{_join(places)}: without `fw run`, Compose will silently use the file's default for "
-            f"{', '.join(dict.fromkeys(defaults))}; to make it fail instead, write ${{{defaults[0]}:?}} there"
+            f"{_join(places)}: without `fw run`, Compose will recreate containers with an empty or default value for "
+            f"{_join(names)}; to make it stop, add the top-level line `x-fw: ${{{password}:?start with fw run}}`"
         )
+
+
+def list_incomplete_compose_files(survey: RepositorySurvey, path: str, names: set[str]) -> list[str]:
+    """The Compose files with a service that has its own copy of a dotenv file, and lacks one of these variables."""
+    return [start.evidence for start in survey.find_broken_starts(path) if start.service and names - set(start.passed)]
 
 
 def _list_problems(
@@ -126,12 +154,16 @@ def _list_problems(
         return
     missing = [name for name in file.names if name not in start.passed]
     # Whoever passes some of the secrets may have chosen them, and nothing would end a warning about the others.
-    is_untouched = len(missing) == len(file.names)
-    if missing and (not is_repeat or (start.is_repeated and is_untouched)):
-        yield start.text, missing
+    is_oversight = start.wants_all or len(missing) == len(file.names)
+    if not is_repeat or (start.is_repeated and is_oversight):
+        contested = [name for name in missing if start.service and name in file.contested]
+        if contested:
+            yield _CONTESTED.replace("OTHER", _escape_path(file.contested[contested[0]])), contested
+        if missing != contested:
+            yield start.text, [name for name in missing if name not in contested]
     reader = survey.find_overriding_reader(file.path) if start.has_own_copy and file.references else None
     if reader is not None and not is_repeat:
-        code = format_path(reader.evidence).replace("{", "{{").replace("}", "}}")
+        code = _escape_path(reader.evidence)
         yield _PREFERS_FILE.replace("LOADER", LOADERS[reader.loader].title).replace("CODE", code), list(file.references)
 
 
@@ -139,6 +171,10 @@ def _has_python_hook(folder: str) -> bool:
     with suppress(FactoryWagerError):  # `check` reports a damaged record
         return any(hook.has_files for root in list_search_path(folder) for hook in list_python_hooks(root))
     return False
+
+
+def _escape_path(path: str) -> str:
+    return format_path(path).replace("{", "{{").replace("}", "}}")
 
 
 def _format_place(path: str, top: str) -> str:

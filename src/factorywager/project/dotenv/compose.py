@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from ...errors import CorruptError
+from ...formats.compose import is_default_file, list_definitions, list_env_files, list_variables
 from ...model.paths import get_current_directory
 from .modes import add_lifecycle_scripts, find_scripts
-from .source_files import remove_comments
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
@@ -26,6 +28,7 @@ _APP_PROGRAM: Final = (
     r"|tsc|ts-node|nest|nuxt|astro|webpack|react-scripts|mocha|eslint|prettier)(?:\.exe)?"
 )
 _LAUNCHER: Final = r"\A\s*(?:(?:(?:uv|poetry|pipenv|pdm) run|bundle exec|npx|env|\w+=\S*)\s+)*"
+_COMPOSE_OPTIONS: Final = r"(?:docker|podman|nerdctl).*?[ _-]compose(?:\.exe)?(?= )((?: -\S+(?: [^- ]\S*)?)*)"
 _RUNS_SCRIPT: Final = r"(?:npm|pnpm|yarn)\b"
 _STARTS_OTHERS: Final = r"docker|podman|compose|\bmake\b|\.sh\b|node --run\b|\$\(|`"
 
@@ -54,8 +57,28 @@ def may_use_env_file(layout: DotenvLayout, argv: Sequence[str]) -> bool:
     return not (programs and all(re.fullmatch(_APP_PROGRAM, program) for program in programs))
 
 
+def replaces_dotenv(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
+    """Whether a command is Compose, and is told which files to read in place of ``.env``."""
+    words = " ".join(word.replace(" ", "_") for word in argv)
+    command = re.search(_COMPOSE_OPTIONS, words)
+    is_disabled = environment.get("COMPOSE_DISABLE_ENV_FILE", "").lower() in ("1", "true")
+    return bool(command and (" --env-file" in command[1] or environment.get("COMPOSE_ENV_FILES") or is_disabled))
+
+
 def is_passed_by_compose(layout: DotenvLayout, name: str) -> bool:
-    """Whether a Compose file has ``NAME`` without a value, or with ``${NAME}``, as in a service's ``environment``."""
-    key = rf"""(?m)(?:^[ \t]+(?:- +)?|[\[{{,] *)["']?{name}["']?"""
-    item = rf"""{key}(?::? *(?:$|[#,\]}}]|null\b)|[:=] *["']?\$\{{?{name}\b)"""
-    return any(re.search(item, remove_comments(text).replace("\r", "")) for text in layout.read_yaml_files())
+    """Whether each service with a base file as its ``env_file`` also lists a variable under ``environment``."""
+    from ...formats.yaml_tree import read_documents
+
+    base_paths = {file.path for file in layout.imported if file.mode is None}
+    services = []
+    for path, text in layout.read_yaml_files().items():
+        with suppress(CorruptError):  # Compose reports it
+            services += [(path, *service) for service in list_definitions(read_documents(text, path), "services")]
+    listing = [(path, service) for path, service, definition in services if name in list_variables(definition)]
+    always_listing = {service for path, service in listing if is_default_file(path)}
+    return bool(listing) and all(
+        (path, service) in listing or service in always_listing
+        for path, service, definition in services
+        for file in list_env_files(definition)
+        if "$" in file or os.path.normpath(os.path.join(path, os.pardir, file)) in base_paths
+    )

@@ -314,9 +314,9 @@ class DotenvLayout:
                 self._defaults[path] = find_defaults(path, self.table.directory, sources[path])
         return [path for path in paths if name in self._defaults[path]]
 
-    def read_yaml_files(self) -> list[str]:
+    def read_yaml_files(self) -> dict[str, str]:
         """The texts of the Compose files nearby, and of any other YAML files that the manifest lists."""
-        return [text for path, text in self._configuration.items() if path.endswith(YAML_SUFFIXES)]
+        return {path: text for path, text in self._configuration.items() if path.endswith(YAML_SUFFIXES)}
 
     def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""

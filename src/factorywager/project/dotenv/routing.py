@@ -145,6 +145,11 @@ class VariableRouter:
         assert primary is not None
         if primary.mode is not None:
             return True
+        if any("compose" in word for word in self._argv):
+            from .compose import replaces_dotenv
+
+            if replaces_dotenv(self._argv, self._environment):
+                return False
         parts = collect_dependencies(layout, [name])
         profile_parts = set(filter(layout.is_set_by_profile, parts))
         for part in parts - profile_parts:

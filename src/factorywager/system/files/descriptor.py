@@ -46,6 +46,7 @@ class FileErrors(NamedTuple):
 
     store: str | None = None
     hints: Mapping[type[StoreError], str] = {}
+    owner_hint: str = "or set FACTORYWAGER_HOME to a directory that you own"  # for a file of another user
 
     def translate(self, error: OSError, path: str, action: FileAction, *, follows_links: bool = True) -> StoreError:
         """The error to raise instead of ``error``.
@@ -379,7 +380,7 @@ def check_owner_and_mode(found: os.stat_result, path: str, failures: FileErrors 
     if found.st_uid != os.geteuid():
         raise AccessDeniedError(
             f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
-            hint=_format_owner_hint(found.st_uid, os.geteuid(), path),
+            hint=_format_owner_hint(found.st_uid, os.geteuid(), path, failures.owner_hint),
             store=failures.store,
         )
     if found.st_mode & 0o077:
@@ -405,14 +406,13 @@ def _format_chmod_hint(found: os.stat_result, path: str) -> str:
     return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
 
 
-def _format_owner_hint(owner: int, user: int, path: str) -> str:
+def _format_owner_hint(owner: int, user: int, path: str, alternative: str) -> str:
     """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
-    own = "or set FACTORYWAGER_HOME to a directory that you own"
     if user == 0:
-        return f"run the command as user {owner} without sudo, {own}"
+        return f"run the command as user {owner} without sudo, {alternative}"
     from shlex import quote
 
     above = os.path.dirname(path)
     if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
         path = above
-    return f"run `sudo chown -R {user} {quote(path)}`, {own}"
+    return f"run `sudo chown -R {user} {quote(path)}`, {alternative}"

@@ -37,7 +37,7 @@ def read_key_file(path: str, into: memoryview, errors: FileErrors) -> int | None
     """
     pipe = _identify_pipe(path)
     if pipe is None:
-        status = read_private(identify_path(path), into, errors)
+        status = read_private(identify_path(path), into, errors._replace(owner_hint="or use a copy that you own"))
         return None if status is None else status.st_size
     if pipe not in _pipe_contents:
         _pipe_contents[pipe] = _read_pipe(path, len(into), errors)

@@ -1,31 +1,28 @@
-"""Find the Compose services that mount or copy a dotenv file, and the defaults that Compose files give to variables."""
+"""Find the Compose services that mount or copy a dotenv file, and the Compose files that use its variables."""
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from .....errors import CorruptError
-from .....formats.compose import list_definitions, list_values
+from .....formats.compose import is_default_file, list_definitions, list_env_files, list_values, list_variables
 from .....formats.yaml_tree import blank_yaml_comments, read_documents
-from .....model.paths import make_relative_path
 from .....project.dotenv.lines import index_lines
 from ..containers import expand_defaults, read_compose_text
 from ..tree import RepositoryTree, join_paths
-from .images import list_copied_files
+from .images import BUILD_ADVICE, list_copied_files
 from .record import BrokenStart, list_files_below
 
-_DEFAULT_NAME: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 # These mount the project for its static files or data, and do not run the app.
 _SERVER_IMAGE: Final = re.compile(r"(?:.*/)?(?:nginx|caddy|httpd|traefik|postgres|mysql|mariadb|mongo|redis)(?::.*)?")
 _SERVICE_KEY: Final = rb"(?m)^[ \t]+(?:image|build|volumes|env_file):"
-_DEFAULT: Final = re.compile(r"(?<!\$)\$\{(\w+)(:?)-([^$}][^}]*)\}")
 _CONTAINER: Final = (
-    "the container has its own copy of {file}, and will not get {names} from it; add RELATIVE to the service's "
-    "`env_file`, and run `fw import` again"
+    "the container has its own copy of {file}, and will not get {all_names} from it; list each one under the "
+    "service's `environment`, as in `{name}: ${{{name}:?start with {run}}}`, and start Compose that way"
 )
 
 
@@ -42,19 +39,6 @@ class ComposeService(NamedTuple):
         return os.path.dirname(self.path)
 
 
-class ComposeDefault(NamedTuple):
-    """One ``${NAME:-text}`` in a Compose file.
-
-    Attributes:
-        replaces_empty: whether it has the colon, and so also applies to an empty value.
-    """
-
-    path: str
-    name: str
-    text: str
-    replaces_empty: bool
-
-
 def list_services(tree: RepositoryTree, path: str) -> list[ComposeService]:
     """The services of a file; none if it is not a valid Compose file."""
     with suppress(CorruptError):  # `find_compose_uses` reports it
@@ -63,12 +47,10 @@ def list_services(tree: RepositoryTree, path: str) -> list[ComposeService]:
     return []
 
 
-def find_compose_defaults(tree: RepositoryTree, file: str) -> Iterator[ComposeDefault]:
-    """The defaults of the Compose files that read this dotenv file by themselves."""
-    folder, name = os.path.split(file)
-    for path in join_paths(folder, tree.folders.get(folder, ()) if name == ".env" else ()):
-        for variable, colon, text in _DEFAULT.findall(blank_yaml_comments(read_compose_text(tree, path, _SERVICE_KEY))):
-            yield ComposeDefault(path, variable, text, bool(colon))
+def read_compose_files(tree: RepositoryTree, paths: Iterable[str]) -> dict[str, str]:
+    """The text of each Compose file among these paths, without comments."""
+    texts = {path: read_compose_text(tree, path, _SERVICE_KEY) for path in paths}
+    return {path: blank_yaml_comments(text) for path, text in texts.items() if text}
 
 
 def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]) -> Iterator[BrokenStart]:
@@ -86,13 +68,13 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
         env_files = [path for each in layers for path in _list_env_files(each)]
         if env_files and not any(map(os.path.isfile, env_files)):  # it is for another machine
             continue
-        passed = {name for each in layers for name in _list_variables(each.definition)}
+        passed = {name for each in layers for name in list_variables(each.definition)}
         passed.update(name for path in env_files for name in index_lines(tree.read_text(path)))
         mounts = _list_mounts(service)
         for file in _list_visible_files(tree, service, mounts, is_app_known=bool(env_files)):
-            relative = make_relative_path(file, service.folder).replace(os.sep, "/")
+            is_mounted = any(file in list_files_below(tree, mount) for mount in mounts)
             yield BrokenStart(
-                _CONTAINER.replace("RELATIVE", relative.replace("{", "{{").replace("}", "}}")),
+                _CONTAINER if is_mounted else _CONTAINER + BUILD_ADVICE,
                 service.path,
                 [file],
                 passed,
@@ -100,18 +82,19 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
                 is_repeated=True,
                 has_own_copy=True,
                 service=service.name,
+                wants_all=any("start with fw run" in str(each.definition.get("environment")) for each in layers),
             )
 
 
-def locate_build(service: ComposeService) -> tuple[str, str, str] | None:
-    """The Dockerfile, context and target stage of a service that is built."""
+def locate_build(service: ComposeService) -> tuple[str, str] | None:
+    """The Dockerfile and the context of a service that is built."""
     build = service.definition.get("build")
     if not build:
         return None
     options = build if isinstance(build, dict) else {"context": build}
     [context] = join_paths(service.folder, [expand_defaults(options.get("context") or ".")])
     [dockerfile] = join_paths(context, [expand_defaults(options.get("dockerfile") or "Dockerfile")])
-    return dockerfile, context, expand_defaults(options.get("target"))
+    return dockerfile, context
 
 
 def _list_visible_files(
@@ -137,17 +120,13 @@ def _list_layers(service: ComposeService, services: Sequence[ComposeService]) ->
     neighbors = [each for each in services if each.folder == service.folder]
     is_overlay = any(not _is_complete(each.definition) for each in neighbors if each.path == service.path)
     layers = [service]
-    if is_overlay or _has_default_name(service):
-        layers += [each for each in neighbors if each.name == service.name and _has_default_name(each)]
+    if is_overlay or is_default_file(service.path):
+        layers += [each for each in neighbors if each.name == service.name and is_default_file(each.path)]
     for base in list_values(service.definition, "extends"):
         options = base if isinstance(base, dict) else {"service": base}
         [path] = join_paths(service.folder, [expand_defaults(options.get("file")) or service.path])
         layers += [each for each in services if (each.path, each.name) == (path, options.get("service"))]
     return layers
-
-
-def _has_default_name(service: ComposeService) -> bool:
-    return _DEFAULT_NAME.fullmatch(os.path.basename(service.path)) is not None
 
 
 def _is_complete(definition: Mapping[str, Any]) -> bool:
@@ -156,18 +135,10 @@ def _is_complete(definition: Mapping[str, Any]) -> bool:
 
 
 def _list_env_files(service: ComposeService) -> tuple[str, ...]:
-    entries = list_values(service.definition, "env_file")
-    words = (each.get("path") if isinstance(each, dict) else each for each in entries)
-    return join_paths(service.folder, map(expand_defaults, words))
+    return join_paths(service.folder, map(expand_defaults, list_env_files(service.definition)))
 
 
 def _list_mounts(service: ComposeService) -> tuple[str, ...]:
     volumes = list_values(service.definition, "volumes")
     sources = (expand_defaults(each.get("source") if isinstance(each, dict) else each) for each in volumes)
     return join_paths(service.folder, (each.partition(":")[0] for each in sources if each.startswith(".")))
-
-
-def _list_variables(definition: Mapping[str, Any]) -> list[str]:
-    environment = definition.get("environment")
-    entries = environment if isinstance(environment, (dict, list)) else ()
-    return [str(each).partition("=")[0] for each in entries]

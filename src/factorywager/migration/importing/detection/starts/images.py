@@ -1,4 +1,4 @@
-"""Find the dotenv files that a Dockerfile copies into its image."""
+"""Find the dotenv files that a Dockerfile copies into any stage of its build."""
 
 from __future__ import annotations
 
@@ -6,21 +6,15 @@ import os
 import posixpath
 import re
 from fnmatch import fnmatchcase
-from typing import Final, NamedTuple
+from typing import Final
 
 from .....model.paths import make_relative_path
 from ..tree import RepositoryTree, join_paths, match_path
 from .record import list_files_below
 
 _DOCKERFILE: Final = re.compile(r"(?:[\w.-]+\.)?(?:[Dd]ocker|Container)file(?:[.-](?!dockerignore)[\w.-]+)?")
-_INSTRUCTION: Final = re.compile(r"(?im)^[ \t]*(FROM|WORKDIR|COPY|ADD)[ \t]+(.+)")
-
-
-class _Stage(NamedTuple):
-    """A build stage: its working directory, and the dotenv files that it has."""
-
-    directory: str = "/"
-    files: frozenset[str] = frozenset()
+_COPY: Final = re.compile(r"(?im)^[ \t]*(?:COPY|ADD)[ \t](?!.*--from=)(.+)")
+BUILD_ADVICE: Final = "; a build step that needs one must get it as a build secret"
 
 
 def is_dockerfile(name: str) -> bool:
@@ -28,33 +22,13 @@ def is_dockerfile(name: str) -> bool:
     return _DOCKERFILE.fullmatch(name) is not None
 
 
-def list_copied_files(tree: RepositoryTree, dockerfile: str, context: str, target: str = "") -> list[str]:
-    """The dotenv files in the final image.  Those that only an earlier stage has do not count.
-
-    Args:
-        target: the stage that is built; by default, the last one.
-    """
-    stages = {"": _Stage()}
-    current = ""
-    for instruction, rest in _INSTRUCTION.findall(tree.read_text(dockerfile).replace("\\\n", " ")):
-        words = [word for word in re.findall(r"""[^\s"',\[\]]+""", rest) if not word.startswith("--")]
-        stage = stages[current]
-        if not words:
-            continue
-        if instruction.upper() == "FROM":
-            current = words[2] if len(words) > 2 else ""
-            stage = stages.get(words[0], _Stage())
-        elif instruction.upper() == "WORKDIR":
-            stage = stage._replace(directory=posixpath.normpath(posixpath.join(stage.directory, words[0])))
-        elif origin := re.search(r"--from=(\S+)", rest):
-            earlier = stages.get(origin[1], _Stage())
-            if any(posixpath.normpath(word) == earlier.directory or ".env" in word for word in words[:-1]):
-                stage = stage._replace(files=stage.files | earlier.files)
-        else:
-            stage = stage._replace(files=stage.files.union(_list_sources(tree, context, words[:-1])))
-        stages[current] = stage
+def list_copied_files(tree: RepositoryTree, dockerfile: str, context: str) -> list[str]:
+    """The dotenv files of every stage, because a build step may load one, or copy it into its output."""
+    files: set[str] = set()
+    for arguments in _COPY.findall(tree.read_text(dockerfile).replace("\\\n", " ")):
+        words = [word for word in re.findall(r"""[^\s"',\[\]]+""", arguments) if not word.startswith("--")]
+        files.update(_list_sources(tree, context, words[:-1]))
     rules = tree.read_text(f"{dockerfile}.dockerignore") or tree.read_text(os.path.join(context, ".dockerignore"))
-    files = stages.get(target or current, stages[current]).files
     return sorted(file for file in files if not _is_ignored(make_relative_path(file, context), rules))
 
 

@@ -10,7 +10,7 @@ from ..tree import LoaderUse, RepositoryTree, is_template, join_paths
 from .commands import DOCKER_ADVICE, find_command_starts
 from .compose import ComposeService, find_service_starts, list_services, locate_build
 from .editors import find_editor_starts, find_jetbrains_starts, find_zed_starts
-from .images import is_dockerfile, list_copied_files
+from .images import BUILD_ADVICE, is_dockerfile, list_copied_files
 from .record import BrokenStart
 from .servers import find_installed_starts, find_php_starts, find_server_starts
 
@@ -45,4 +45,5 @@ def _find_image_starts(
         if is_dockerfile(name) and path not in built and not is_template(name) and ".devcontainer" not in folder:
             has_own_file = tree.has_dotenv(join_paths(folder, [".env"])[0])
             context = folder if has_own_file else tree.find_project(folder)
-            yield BrokenStart(_COPIED, path, list_copied_files(tree, path, context), needs_loader=True)
+            files = list_copied_files(tree, path, context)
+            yield BrokenStart(_COPIED + BUILD_ADVICE, path, files, needs_loader=True, has_own_copy=True)

@@ -38,7 +38,7 @@ _PHP: Final = (
     "start php-fpm in the same way, with `clear_env = no` in its pool"
 )
 _LARAVEL: Final = (
-    "php-fpm, Valet, Herd and a plain `php artisan serve` will not get {names}; use "
+    "php-fpm, Valet, Herd, Sail and a plain `php artisan serve` will not get {names}; use "
     "`{run} -- php artisan serve --no-reload`, or start php-fpm under `fw run` with `clear_env = no`"
 )
 
