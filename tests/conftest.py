@@ -217,6 +217,8 @@ def _in_turn(collector: pytest.Collector) -> Iterator[None]:
 
 def _no_skip(report: Any) -> Any:
     if _IN_CI and report.skipped and not hasattr(report, "wasxfail"):
+        if parts.NO_USER_NAMESPACES in str(report.longrepr):
+            return report
         report.outcome = "failed"
         report.longrepr = f"skipped, and in CI nothing may be: {report.longrepr}"
     return report

@@ -18,6 +18,7 @@ from .platforms.windows_python import cache_root, run
 PACKAGES: Final = MappingProxyType(
     {
         "kubernetes": ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"),
+        "compose": ("docker-compose=5.5.1",),
         "vault": ("vault=2.0.1",),
         "postgresql": ("postgresql=18.6",),
         "mysql": ("mysql-server=9.6.0", "mysql-client=9.6.0"),

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+NO_USER_NAMESPACES = "this host forbids user namespaces, which Podman needs"  # the only skip that CI allows
 _NEEDS_PACKAGE = "needs {}: install the `test` extra"
 
 # program: where it comes from

@@ -1,140 +1,206 @@
-"""The examples of docs/guides/containers.md, with the real Docker CLI and Compose. The Docker engine is a mock."""
+"""The advice of `import` and the recipes of docs/guides/containers.md, with the Docker CLI and Compose on Podman."""
 
 from __future__ import annotations
 
+import importlib.util
 import json
 import re
-import shlex
-import socketserver
-import tempfile
-import threading
-from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler
+import shutil
+from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from formats.compose import INSTALL, PROGRAM
-from harness.command_line import CommandLine
-from harness.parts import require
+from harness.command_line import CommandLine, Done
+from harness.engine import Engine, start_engine
+from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.external, pytest.mark.xdist_group("engine")]
 
 PAGE = (Path(__file__).parents[3] / "docs/guides/containers.md").read_text()
-TOKEN = "example-token-$with spaces"
+AWKWARD = f'{OTHER} $five "quoted" #1'
+TOKEN = {".env": f"API_TOKEN={SECRET}\nMAIL=smtp\nPRICE=US$five\n"}
+APP = {
+    "requirements.txt": "python-dotenv\n",
+    "app.py": """\
+import json, os
+from dotenv import load_dotenv
+load_dotenv()
+print(json.dumps({name: os.getenv(name) for name in ("API_TOKEN", "NEW_TOKEN", "DATABASE_URL", "MAIL", "PRICE")}))
+""",
+    "conftest.py": 'from dotenv import load_dotenv\nload_dotenv(".env.test")\nimport app\n',
+}
+OFFLINE = "    network_mode: none\n    stop_signal: SIGKILL\n    working_dir: /app\n"
+SERVICE = f"services:\n  app:\n    image: my-app\n{OFFLINE}"
+MOUNTING = f"{SERVICE}    volumes: ['.:/app']\n"
+RUN = "docker compose run --rm -T app"
 
 
-def _find_block(language: str, containing: str) -> str:
+class Shop(CommandLine):
+    """A project folder whose commands use the engine."""
+
+    def __init__(self, engine: Engine) -> None:
+        super().__init__(engine.make_folder())
+        self.env |= engine.env
+
+    def shell(self, line: str) -> Done:
+        """The engine may belong to another user, and has no network. The tests have no terminal."""
+        line = line.replace("docker run ", "docker run --network none ").replace(" -it ", " ")
+        return super().shell(f"chmod -R a+rX .\n{line}")
+
+    def check(self, line: str) -> str:
+        done = self.shell(line)
+        assert done.status == 0, done.err
+        return done.out.decode()
+
+    def read_values(self, prefix: str = "") -> list[dict[str, str]]:
+        """What the app sees in the container, and what its tests see."""
+        app, tests = self.check(f"{prefix} {RUN} sh -c 'python app.py; python conftest.py'").splitlines()
+        return [json.loads(app), json.loads(tests)]
+
+    def list_secrets(self, advice: str) -> None:
+        """Edit the last service as a warning says."""
+        [(names, line, first)] = re.findall(r"will not get (.*) from it; .* `environment`, as in `((\w+):.*?)`", advice)
+        text = read(self, "compose.yaml")
+        text += "" if "environment:" in text else "    environment:\n"
+        text += "".join(f"      {line.replace(first, name)}\n" for name in names.split(", "))
+        write(self, {"compose.yaml": text})
+
+
+@pytest.fixture(scope="module")
+def engine() -> Iterator[Engine]:
+    with start_engine() as running:
+        yield running
+
+
+@pytest.fixture
+def shop(engine: Engine, own_environment: None) -> Shop:
+    return Shop(engine)
+
+
+def read_twin(engine: Engine, files: Mapping[str, str]) -> list[dict[str, str]]:
+    """The values in a project that keeps its plaintext."""
+    twin = Shop(engine)
+    write(twin, files)
+    twin.check("docker compose build")
+    return twin.read_values()
+
+
+def find_block(language: str, containing: str) -> str:
     (block,) = [each for each in re.findall(rf"^```{language}\n(.*?)^```", PAGE, re.M | re.S) if containing in each]
-    return str(block)
+    return str(block).replace("    image: my-app\n", f"    image: my-app\n{OFFLINE}")
 
 
-@pytest.fixture
-def project(command: CommandLine) -> CommandLine:
-    (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nAPI_TOKEN = {}\n')
-    assert command("set", "API_TOKEN", stdin=TOKEN.encode()).status == 0
-    return command
+def test_a_mounted_project_and_its_tests_keep_their_values(shop: Shop, engine: Engine) -> None:
+    files = {**APP, "compose.yaml": MOUNTING, ".env.test": "DATABASE_URL=postgres://db/test\nMAIL=memory\n"}
+    files[".env"] = f"{TOKEN['.env']}DATABASE_URL=postgres://app:{OTHER}@db/dev\n"
+    advice = import_files(shop, files)
+    assert " ".join(re.findall(r"(?m)^> (.*)", PAGE)) in advice
+    shop.list_secrets(advice)
+    [(keep, undo)] = re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice)
+    shop.check(f"{undo} && {keep}")
+    assert SECRET not in read(shop, ".env")
+    app, tests = shop.read_values("fw run --")
+    assert [app, tests] == read_twin(engine, files)
+    assert (app["API_TOKEN"], tests["DATABASE_URL"], tests["MAIL"]) == (SECRET, "postgres://db/test", "memory")
+    assert "warning" not in shop("check").err
+    assert "start with fw run" in shop.shell(f"{RUN} true").err
 
 
-@pytest.fixture
-def created(command: CommandLine) -> Iterator[list[dict[str, Any]]]:
-    """The containers that the Docker CLI asks for. The mock engine records each request, then rejects it."""
-    require("docker")
-    requests: list[dict[str, Any]] = []
-
-    class Engine(BaseHTTPRequestHandler):
-        def do_HEAD(self) -> None:
-            self.wfile.write(b"HTTP/1.0 200 OK\r\nApi-Version: 1.44\r\nContent-Length: 0\r\n\r\n")
-
-        def do_POST(self) -> None:
-            requests.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-            self.wfile.write(b"HTTP/1.0 500 Mock\r\nContent-Length: 0\r\n\r\n")
-
-    # tmp_path can be too long for a socket's address
-    with tempfile.TemporaryDirectory() as short, socketserver.UnixStreamServer(f"{short}/engine", Engine) as server:
-        command.env["DOCKER_HOST"] = f"unix://{short}/engine"
-        command.env.pop("DOCKER_CONTEXT", None)
-        thread = threading.Thread(target=server.serve_forever)
-        thread.start()
-        yield requests
-        server.shutdown()
-        thread.join()
+def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: Engine) -> None:
+    files = {**APP, **TOKEN, "compose.yaml": MOUNTING}
+    shop.list_secrets(import_files(shop, files))
+    assert shop("set", "API_TOKEN", stdin=AWKWARD.encode()).status == 0
+    assert shop("set", "NEW_TOKEN", stdin=OTHER.encode()).status == 0
+    shop.list_secrets(shop("check").err)
+    files[".env"] = files[".env"].replace(SECRET, f"'{AWKWARD}'\nNEW_TOKEN={OTHER}")
+    assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
-@pytest.fixture
-def compose() -> str:
-    if not PROGRAM.exists():
-        pytest.skip(f"needs docker compose: run `{INSTALL}`")
-    return str(PROGRAM)
+def test_a_build_in_stages_keeps_its_values(shop: Shop, engine: Engine) -> None:
+    files = {**APP, **TOKEN, "compose.yaml": SERVICE.replace("image: my-app", "build: .")}
+    files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"
+    shop.list_secrets(import_files(shop, files))
+    shop.check("fw run -- docker compose build")
+    assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
-def test_docker_run_gets_the_secret(project: CommandLine, created: list[dict[str, Any]]) -> None:
-    project.shell(_find_block("sh", "-e API_TOKEN"))
-    assert [each["Env"] for each in created] == [[f"API_TOKEN={TOKEN}"]]
+def test_forgetting_run_leaves_the_database_its_password(shop: Shop) -> None:
+    compose = SERVICE + '    env_file: .env\n    command: [redis-server, --requirepass, "${DB_PASSWORD}"]\n'
+    advice = import_files(shop, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", "compose.yaml": compose})
+    [line] = re.findall(r"top-level line `(.*)`", advice)
+    assert line in find_block("yaml", "x-fw")
+    write(shop, {"compose.yaml": f"{line}\n{compose}"})
+    shop.check("fw run -- docker compose up -d")
+    for prefix in ("", "fw run --only API_TOKEN --"):
+        assert "start with fw run" in shop.shell(f"{prefix} docker compose up -d").err
+    pings = f"until redis-cli ping; do :; done; redis-cli -a {OTHER} ping"
+    answers = shop.check(f"fw run -- docker compose exec -T app sh -c '{pings}'").split()
+    assert (answers[0], answers[-1]) == ("NOAUTH", "PONG")
 
 
-def test_docker_run_gets_a_secret_that_another_file_sets(command: CommandLine, created: list[dict[str, Any]]) -> None:
-    """With the guide's command, and with the one in the warning of `import`."""
-    files = {
-        ".env": "API_TOKEN=example-token-17-aZ93kQ\nPORT=3000\n",
-        ".env.test": "API_TOKEN=\n",
-        "package.json": '{"dependencies": {"dotenv": "16"}}',
-        "README.md": "docker run --env-file .env my-app\n",
-    }
-    for name, text in files.items():
-        (command.directory / name).write_text(text)
-    [advice] = re.findall(r"`(fw run .*) …`", command("import").err)
-    command.shell(_find_block("sh", "-e API_TOKEN"))
-    command.shell(f"{advice} --env-file .env my-app")
-    from_guide, from_warning = (dict(each.split("=") for each in container["Env"]) for container in created)
-    assert from_guide == {"API_TOKEN": "example-token-17-aZ93kQ"}
-    assert from_warning == {**from_guide, "PORT": "3000"}
+def test_another_env_file_does_not_delete_the_projects_volume(shop: Shop) -> None:
+    files = {".env": f"{TOKEN['.env']}COMPOSE_PROJECT_NAME=dev\n", ".env.ci": "API_TOKEN=x\n"}
+    import_files(shop, {**files, "compose.yaml": f"{SERVICE}    volumes: ['data:/data']\nvolumes:\n  data:\n"})
+    shop.check("fw run -- docker compose create")
+    shop.check("fw run -- docker compose --env-file .env.ci down -v")
+    shop.check("export COMPOSE_ENV_FILES=.env.ci; fw run -- docker-compose down -v")
+    assert "dev_data" in shop.check("docker volume ls -q")
 
 
-def test_compose_gets_the_secret(project: CommandLine, compose: str) -> None:
-    (project.directory / "compose.yaml").write_text(_find_block("yaml", "UPSTREAM_TOKEN"))
-    services = json.loads(project("run", "--", compose, "config", "--format", "json").out)["services"]
-    escaped = TOKEN.replace("$", "$$")  # `config` prints a file that Compose can read again
-    assert services["app"]["environment"] == {"API_TOKEN": escaped}
-    assert services["worker"]["environment"] == {"UPSTREAM_TOKEN": escaped}
-    masked = project("run", "--mask", "--", compose, "config").out.decode()
-    assert "[masked:API_TOKEN]" in masked
-    assert "example-token" not in masked
-    forgotten = project.shell(f"{shlex.quote(compose)} config")
-    assert forgotten.status != 0
-    assert "start Compose with fw run" in forgotten.err
+@pytest.mark.long
+def test_env_file_added_after_the_import_keeps_working(shop: Shop, engine: Engine) -> None:
+    import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING})
+    edited = {"compose.yaml": f"{MOUNTING}    env_file: .env\n"}
+    import_files(shop, edited)
+    assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, **edited})
+    assert "warning" not in shop("check").err
+    write(shop, {"compose.yaml": find_block("yaml", ".:/app")})
+    assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, "compose.yaml": MOUNTING})
+    assert "[masked:API_TOKEN]" in shop.check("fw run --mask -- docker compose config")
 
 
-def test_env_file_keeps_working_after_an_import(command: CommandLine, compose: str) -> None:
-    (command.directory / ".env").write_text("API_TOKEN=example-token-17-aZ93kQ\n")
-    (command.directory / "compose.yaml").write_text("services:\n  app:\n    image: my-app\n    env_file: .env\n")
-    assert command("import").status == 0
-    assert "example-token" not in (command.directory / ".env").read_text()
-    config = json.loads(command("run", "--", compose, "config", "--format", "json").out)
-    assert config["services"]["app"]["environment"] == {"API_TOKEN": "example-token-17-aZ93kQ"}
+@pytest.mark.long
+def test_a_compose_file_in_another_folder(shop: Shop) -> None:
+    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
+    shop.check("mkdir docker; sed 's|.:/app|..:/app|' compose.yaml >docker/dev.yaml; rm compose.yaml")
+    assert SECRET in shop.check("fw run -- docker compose -f docker/dev.yaml run --rm -T app python app.py")
 
 
-def test_a_compose_secret_is_not_in_the_environment(project: CommandLine, compose: str) -> None:
-    (project.directory / "compose.yaml").write_text(_find_block("yaml", "api_token"))
-    config = json.loads(project("run", "--", compose, "config", "--format", "json").out)
-    assert config["secrets"]["api_token"]["environment"] == "API_TOKEN"
-    assert [each["source"] for each in config["services"]["app"]["secrets"]] == ["api_token"]
-    assert "environment" not in config["services"]["app"]
+@pytest.mark.long
+def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) -> None:
+    compose = find_block("yaml", "api_token").replace(OFFLINE, f"{OFFLINE}    command: redis-server\n")
+    import_files(shop, {**TOKEN, "compose.yaml": compose})
+    show = "docker compose exec -T app sh -c 'printenv API_TOKEN; cat /run/secrets/api_token'"
+    assert shop.check(f"fw run -- docker compose up -d; {show}") == SECRET
+    shop("set", "API_TOKEN", stdin=AWKWARD.encode())
+    assert shop.check(find_block("sh", "--force-recreate") + show) == AWKWARD
 
 
-def test_a_vault_on_a_volume_outlives_the_container(command: CommandLine, created: list[dict[str, Any]]) -> None:
-    """Each container is imitated by an empty home directory, and the volume by a directory with Docker's mode."""
-    command.shell(_find_block("sh", "fw-data").replace(" -it ", " "))  # the test has no terminal
-    (container,) = created
-    assert container["HostConfig"]["Binds"] == ["fw-data:/data"]
-    volume = command.directory / "volume"
-    volume.mkdir()
-    volume.chmod(0o755)
-    variables = dict(each.replace("/data", str(volume)).split("=") for each in container["Env"])
-    first, second = (
-        {**variables, "HOME": str(home), "XDG_DATA_HOME": str(home), "XDG_STATE_HOME": str(home)}
-        for home in (command.directory / "first", command.directory / "second")
-    )
-    assert command("set", "token", stdin=TOKEN.encode(), env=first).status == 0
-    assert command("get", "token", env=second).out.decode().rstrip("\n") == TOKEN
+@pytest.mark.long
+def test_docker_run_gets_a_secret_that_another_file_sets(shop: Shop) -> None:
+    files = {**APP, **TOKEN, ".env.test": "API_TOKEN=\n", "README.md": "docker run --env-file .env my-app\n"}
+    [advice] = re.findall(r"`(fw run .*) …`", import_files(shop, files))
+    assert f"API_TOKEN={SECRET}" in shop.check(find_block("sh", "-e API_TOKEN")).split()
+    assert {f"API_TOKEN={SECRET}", "MAIL=smtp"} <= set(shop.check(f"{advice} --env-file .env my-app").split())
+
+
+@pytest.mark.long
+def test_a_build_step_gets_a_build_secret(shop: Shop) -> None:
+    """With Podman's own builder, because its API has no BuildKit."""
+    [step] = re.findall(r"`(RUN .*) npm ci`", PAGE)
+    import_files(shop, {**TOKEN, "Dockerfile": f"FROM my-app\n{step} env\n"})
+    build = find_block("sh", "--secret").replace("docker", "podman").replace("-t my-app", "--network none")
+    assert f"API_TOKEN={SECRET}" in shop.check(build).split()
+
+
+@pytest.mark.long
+def test_a_vault_on_a_volume_outlives_the_container(shop: Shop) -> None:
+    for package in ("factorywager", "cryptography", "apsw", "wcwidth"):
+        shutil.copytree(Path(importlib.util.find_spec(package).origin).parent, shop.directory / package)
+    shutil.copy(importlib.util.find_spec("_cffi_backend").origin, shop.directory)
+    write(shop, {"Dockerfile": "FROM my-app\nCOPY . /packages\nENV PYTHONPATH=/packages FACTORYWAGER_DEBUG=1\n"})
+    shop.check("docker build -t my-dev-image .")
+    start = find_block("sh", "fw-data").strip()
+    shop.check(f"{start} sh -c 'printf {SECRET} | python -m factorywager set token'")
+    assert shop.check(f"{start} python -m factorywager get token").strip() == SECRET
