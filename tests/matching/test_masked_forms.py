@@ -1,4 +1,4 @@
-"""Which spellings of a value are masked, as docs/reference/encodings.md lists them."""
+"""Which spellings of a value are masked, as docs/reference/scanning.md lists them."""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ PARTS: Final = {
     "an HTTP header value": "Basic YXBwOmV4YW1wbGUtNDcxMQ==",
 }
 
-PAGE = Path(__file__).parents[2] / "docs" / "reference" / "encodings.md"
+PAGE = Path(__file__).parents[2] / "docs" / "reference" / "scanning.md"
 
 
 def _table(text: str, head: str, rows: dict[str, str]) -> str:
@@ -71,7 +71,7 @@ def test_the_page_has_these_kinds_and_parts(request: pytest.FixtureRequest) -> N
     if request.config.getoption("--write-pages"):
         PAGE.write_text(made)
     else:
-        assert made == text, "docs/reference/encodings.md differs from this file; --write-pages writes it"
+        assert made == text, "docs/reference/scanning.md differs from this file; --write-pages writes it"
 
 
 def test_every_kind_is_promised() -> None:

@@ -115,7 +115,7 @@ def test_migrate(shell: Shell, shop: Path) -> None:
     page = (GUIDES / "migrate.md").read_text()
     (export,) = re.findall(r"^\$ cat passwords.csv\n(.*?)^\$", page, re.M | re.S)
     (shop / "passwords.csv").write_text(export)
-    follow(page, shell)
+    follow(page, shell, edit=_skip_block)  # tests/stores/interop runs the example for Bun
 
 
 def test_profiles(shell: Shell, shop: Path) -> None:

@@ -1,4 +1,4 @@
-"""`ClientTable`: the list and the table of clients in docs/reference/clients.md, which say what the tests saw."""
+"""`ClientTable`: the list and the table of clients in docs/reference/agents.md, which say what the tests saw."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-PAGE: Final = Path(__file__).parents[3] / "docs/reference/clients.md"
+PAGE: Final = Path(__file__).parents[3] / "docs/reference/agents.md"
 SDKS: Final = Path(__file__).parents[1] / "peers/sdks/node_modules"
 _BEGIN, _END = "<!-- clients -->\n", "<!-- end of clients -->"
 _WORKS: Final = "works | works"

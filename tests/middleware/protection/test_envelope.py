@@ -1,4 +1,4 @@
-"""The stored form of a protected value is the one that "Recovery" in docs/reference/protection.md describes."""
+"""The stored form of a protected value is the one that docs/guides/protect.md describes."""
 
 from __future__ import annotations
 

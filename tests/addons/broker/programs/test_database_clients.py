@@ -1,4 +1,4 @@
-"""Database clients that insist on TLS, with real servers.  They add rows to the table in docs/reference/clients.md."""
+"""Database clients that insist on TLS, with real servers.  They add rows to the table in docs/reference/agents.md."""
 
 from __future__ import annotations
 

@@ -42,16 +42,21 @@ def test_a_reader_of_the_guide_gets_an_agent_that_works(servers: Services) -> No
             (programs / name).chmod(0o755)
         env = {
             "HOME": home,
-            "PATH": f"{programs}:{os.environ['PATH']}",
+            "PATH": f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
             "FACTORYWAGER_STORE": "vault",
             "PYTHONPATH": os.pathsep.join(filter(None, sys.path)),
             "SSL_CERT_FILE": str(servers.authority.file),
         }
+
+        def write_mcp_file(language: str, block: str) -> None:
+            if language == "json":
+                (folder / ".mcp.json").write_text(block)
+
         shell = Shell(env, folder)
         try:
             assert shell.type("fw import --yes").status == 0
-            follow(text, shell, edit=lambda kind, block: None)
+            follow(text, shell, edit=write_mcp_file, statuses={"fw agent run -- sh -c 'fw get GITHUB_TOKEN'": 4})
         finally:
             shell.close()
     assert ("GET", API, "/user") in servers.seen

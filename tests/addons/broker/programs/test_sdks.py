@@ -1,4 +1,4 @@
-"""Real SDKs and HTTP clients behind the broker.  These tests produce the table of clients in docs/reference/clients.md.
+"""Real SDKs and HTTP clients behind the broker.  These tests produce the table of clients in docs/reference/agents.md.
 
 The server is reachable without the broker too, so a client that bypasses it sends the placeholder and gets a 401.
 """

@@ -2,29 +2,41 @@
 
 from __future__ import annotations
 
+import os
 import re
 import sys
+from contextlib import closing
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
-from harness.command_line import CommandLine
-from harness.pages.transcript import check_transcripts
+from harness.pages.journey import follow
 from harness.parts import require
+from harness.shell import Shell
 
 PAGE = Path(__file__).parents[4] / "docs/guides/integrate.md"
 LOGIN = "https://alice:made-up-password@example.com\n"
 
 
 @pytest.mark.long
-def test_the_guide_moves_git_s_credentials_and_writes_them_back(command: CommandLine) -> None:
+def test_the_guide_moves_git_s_credentials_and_writes_them_back() -> None:
     require("git")
-    text, file = PAGE.read_text(), Path(command.env["HOME"], ".git-credentials")
-    command.env.update(GIT_CONFIG_NOSYSTEM="1", PATH=f"{Path(sys.executable).parent}:{command.env['PATH']}")
-    file.write_text(LOGIN)
-    (store_token,) = re.findall(r"`(fw set [^`]*)`", text)
-    assert command.shell(f"printf made-up | {store_token}").status == 0
-    check_transcripts(text, command.shell)
-    assert "made-up-password" not in file.read_text()
-    assert command("integrate", "git", "--undo").status == 0
-    assert file.read_text() == LOGIN
+    text = re.sub(r"(?s)```sh\n.*?```", "", PAGE.read_text())  # that push needs macOS and a remote
+    setup, undo = text.split("## Undo the setup")
+    with TemporaryDirectory(prefix="fw") as home:
+        file = Path(home, ".git-credentials")
+        file.write_text(LOGIN)
+        environment = {
+            "HOME": home,
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "LANG": "C.UTF-8",
+            "FACTORYWAGER_STORE": "vault",
+            "GIT_CONFIG_NOSYSTEM": "1",
+        }
+        with closing(Shell(environment, Path(home))) as shell:
+            # The helper's path is that of the checkout, and can be wider than `follow` allows for `fw`.
+            follow(setup.replace("$ fw integrate", "$ factorywager integrate"), shell, secret="made-up")
+            assert "made-up-password" not in file.read_text()
+            follow(undo.replace("$ fw integrate", "$ factorywager integrate"), shell)
+        assert file.read_text() == LOGIN
