@@ -80,7 +80,8 @@ def test_checkup_finds_credentials_and_its_fixes_remove_them(shell: Shell, home:
         "[default]\naws_access_key_id = AKIAQ3MADEUP7XK2M4ZB\n"
         "aws_secret_access_key = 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\n"
     )
-    follow(read_sections("checkup.md")[""], shell, statuses={"fw checkup": 20})
+    section = read_sections("scan.md")["Check your computer for plaintext credentials"]
+    follow(section, shell, statuses={"fw checkup": 20})
     run_line(shell, "fw import --yes && fw integrate aws")
     assert "unprotected secrets" in run_line(shell, "fw checkup")
 
@@ -92,8 +93,9 @@ def test_a_secret_is_protected_used_and_unprotected(imported: Shell, home: Path)
     # the page describes the first use in words
     run_line(imported, "fw set other --generate --service other")
     run_line(imported, "fw protect other --service other --yes --passphrase-file ~/phrase")
+    run_line(imported, "fw delete other --service other --yes")
     follow(page["Protect a secret"], imported)
-    assert imported.type("fw get STRIPE_KEY --no-input").status == 5
+    follow(page["Use it in a script"], imported, statuses={"fw get STRIPE_KEY --no-input": 5})
     follow(page["Use a protected secret"] + page["Remove the protection"], imported, secret=PASSPHRASE)
     assert run_line(imported, "fw get STRIPE_KEY --no-input") == STRIPE_KEY
 
@@ -108,6 +110,11 @@ def test_scan_finds_a_copy_and_its_hook_rejects_another(imported: Shell) -> None
     assert run_line(imported, "git rev-list --count HEAD") == "1"
 
 
+def test_a_scan_is_incomplete_until_a_short_value_is_excluded(imported: Shell) -> None:
+    run_line(imported, "echo 4711 | fw set door-pin")
+    follow(read_sections("../reference/scanning.md")["Incomplete scans"], imported, statuses={"fw scan .": 21})
+
+
 def test_a_rotation_is_made_undone_and_scheduled(imported: Shell, home: Path) -> None:
     page, manifest = read_sections("rotate.md"), home / "shop/factorywager.toml"
     follow(page["Rotate a secret"], imported)
@@ -118,8 +125,9 @@ def test_a_rotation_is_made_undone_and_scheduled(imported: Shell, home: Path) ->
     def declare_schedule(_language: str, block: str) -> None:
         manifest.write_text(manifest.read_text().replace("SESSION_KEY = {}\n", "") + block)
 
-    follow(page["Scheduled rotation"], imported, edit=declare_schedule)
-    assert re.search(r"^SESSION_KEY .* generated +\d{4}-", run_line(imported, "fw rotate --plan"), re.M)
+    follow(page["Rotate on a schedule"], imported, edit=declare_schedule)
+    follow(read_sections("../reference/rotation.md")[""], imported)
+    assert len(run_line(imported, "fw get SESSION_KEY")) == 64
 
 
 def test_a_backup_is_made_restored_and_scheduled(imported: Shell, home: Path) -> None:
@@ -138,4 +146,5 @@ def test_a_backup_is_made_restored_and_scheduled(imported: Shell, home: Path) ->
 
 
 def test_the_audit_log_shows_who_read_a_secret(imported: Shell) -> None:
-    follow(read_sections("audit.md")["See who used a secret"], imported)
+    page = read_sections("audit.md")
+    follow(page["See who used a secret"] + page["Detect tampering"], imported)

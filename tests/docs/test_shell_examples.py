@@ -46,6 +46,12 @@ _STATUSES: Final = {
     "fw scan": {0, _FOUND},
     "fw scan ~ /etc": {0, _FOUND},
     "fw scan . --unknown": {0, _FOUND},
+    "fw scan . --gitignore": {_FOUND},
+    "fw scan . --exclude '*.log'": {_FOUND},
+    "fw scan . --since 7d": {_FOUND},
+    "fw scan . --places git,history": {_FOUND},
+    "fw scan . --places none": {_FOUND},
+    "fw scan . --earlier": {_FOUND},
     "fw audit prove . --html > report.html": {_FOUND},
 }
 
@@ -64,6 +70,7 @@ _UNTYPED: Final = {
     "printf '%s\\n' \"$values\" | ssh": "the same",
     "fw integrate python": "needs a virtual environment; tests/addons/integrations/start_hooks has one",
     "fw integrate node": "needs an interactive shell; the same tests type at one",
+    "fw agent install cursor": "needs a project; tests/addons/broker/programs/test_guide.py types it",
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
     "fw store backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
     "fw store restore backup.age --key yubikey": "the same",
@@ -139,7 +146,7 @@ def shell(own_environment: None, tmp_path: Path) -> dict[str, str]:
 @pytest.mark.parametrize("page", _WITH_EXAMPLES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_shell_examples_run(page: Path, shell: dict[str, str]) -> None:
     project = Path(shell["HOME"], "project")
-    if page.name == "scan.md":  # its reader has migrated already
+    if page.name in ("scan.md", "scanning.md"):  # its reader has migrated already
         subprocess.run(["factorywager", "migrate", "--all", "--quiet"], env=shell, cwd=project, check=True, timeout=60)
     for line in (line for block in _shell_blocks(page) for line in block if not _untyped(line)):
         if line.startswith("dbus-run-session"):

@@ -123,7 +123,7 @@ def test_the_everyday_commands_store_and_read_a_secret(machine: Machine) -> None
 
 @pytest.mark.long
 def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, tmp_path: Path, github: GitHub) -> None:
-    page, home = parts("leaked.md"), tmp_path / "ada"
+    page, home = parts("../guides/rotate.md"), tmp_path / "ada"
     old, new = (f"ghp_MadeUp{word}MadeUpMadeUpMadeUpMadeUp12Ab" for word in ("Old", "New"))
     github.valid.add(old)
     copies = [home / ".bash_history", home / "shop" / "deploy.log"]
@@ -132,16 +132,18 @@ def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, 
         copy.write_text(f"curl -H 'Authorization: Bearer {old}' https://api.github.com\n")
     if setting == "darwin":  # unlike the real Keychain, its mock keeps the values in plaintext
         (home / ".fwignore").write_text("Library/Keychains/\n")
-    follow(page[""], shell, secret=old)
+    storing, replacing = page["Replace a leaked token"].split("Create a new token")
+    follow(storing, shell, secret=old)
     rotate = "fw rotate github-token --leaked"
-    here = page["Replace and revoke it"].replace(f"$ {rotate}\n", f"$ {rotate} --at {github.url}\n")
+    here = replacing.replace(f"$ {rotate}\n", f"$ {rotate} --at {github.url}\n")
     assert here.count(f"--at {github.url}\n") == here.count("$ fw ")  # no test sends anything to GitHub
     follow(here.replace("https://api.github.com", github.url), shell, secret=new)
     assert github.valid == set()
     assert shell.type("fw get github-token").text == f"{new}\n"
-    shown = follow(page["Remove the copies"], shell, statuses={"fw scan --earlier ~": 20})
+    scanning, checking = page["Remove the leaked copies"].split("Delete the copies")
+    shown = follow(scanning, shell, statuses={"fw scan --earlier ~": 20})
     assert all(copy.name in shown for copy in copies)
-    follow(page["See what is left"], shell)
+    follow(checking, shell)
     assert effort("".join(page.values()), "fw scan --earlier ~").commands <= 3
 
 

@@ -121,7 +121,7 @@ def test_the_quick_start_in_a_clone(bun: Bun, daemon: GnomeKeyring, factorywager
     (folder / ".env").write_text(ENV_FILE)
     factorywager("migrate", cwd=folder)
     assert factorywager("get-token") == "made-up-token\n"  # from another folder
-    (example,) = _read_examples("../reference/migrate.md")
+    (example,) = _read_examples("migrate.md")
     assert _run_script("bun", f"{example}console.log(password)", tmp_path, daemon) == "pa ss/wörd#1\n"
     assert _everything(bun) == {
         "tier-api-token": "made-up-token",
