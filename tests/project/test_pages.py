@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -20,14 +21,18 @@ from factorywager.testing.waiting import eventually
 from harness.command_line import CommandLine
 from harness.default_store import remember_vault
 from harness.loaders import find_node
-from harness.pages.journey import follow
+from harness.pages.journey import follow, parts
 from harness.parts import require
 from harness.servers.ports import free_ports
 from harness.shell import Shell
 
 pytestmark = pytest.mark.long
 
-GUIDES = Path(__file__).parents[2] / "docs/guides"
+DOCS = Path(__file__).parents[2] / "docs"
+GUIDES = DOCS / "guides"
+_LOADERS = Path(__file__).parents[1] / "harness/peers/loaders/node_modules"
+_IGNORED = ".env*\n!.env.example\n.venv\nnode_modules\n"
+_COMMIT = "git add --all && git commit --quiet --message Import"
 
 
 def _list_programs() -> str:
@@ -36,7 +41,7 @@ def _list_programs() -> str:
 
 def _write_files(page: str, directory: Path) -> None:
     """Write each block that the page introduces with "`FILE`:"."""
-    for name, text in re.findall(r"`([\w./]+)`:\n\n```(?:toml|json|ini)\n(.*?)^```", page, re.M | re.S):
+    for name, text in re.findall(r"`([\w./]+)`:\n\n```(?:toml|json|js|ini)\n(.*?)^```", page, re.M | re.S):
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(text)
 
@@ -59,9 +64,11 @@ def shell(shop: Path) -> Iterator[Shell]:
     remember_vault(home / ".local/share/factorywager")
     (home / "bin").mkdir()  # the wheel that provides Node.js has no launcher for npm
     (home / "bin/npm").symlink_to(find_node().parents[1] / "lib/node_modules/npm/bin/npm-cli.js")
+    (home / ".gitconfig").write_text("[user]\nname = Ada\nemail = ada@example.com\n")
     environment = {
         "HOME": str(home),
         "PATH": f"{home / 'bin'}{os.pathsep}{_list_programs()}",
+        "SHELL": "/bin/bash",
         "LANG": "C.UTF-8",
         "npm_config_update_notifier": "false",
         **{name: value for name, value in os.environ.items() if name.startswith(("PYTHONPATH", "COVERAGE_"))},
@@ -77,22 +84,85 @@ def shell(shop: Path) -> Iterator[Shell]:
 def _create_next_app(shop: Path) -> None:
     """The project that the import guide starts with."""
     _write_files((GUIDES / "import.md").read_text(), shop)
-    (shop / ".gitignore").write_text(".env\n")
+    (shop / ".gitignore").write_text(_IGNORED)
     (shop / "package.json").write_text(json.dumps({"scripts": {"dev": "next dev"}, "dependencies": {"next": "15"}}))
+
+
+def _prepare(shell: Shell, line: str) -> None:
+    """Take a step that the page assumes, or describes in words."""
+    shown = shell.type(line)
+    assert shown.status == 0, shown.text
+
+
+def _import_with_staging(shell: Shell, shop: Path) -> None:
+    (shop / ".env.staging").write_text("STRIPE_KEY=example-staging-9Kp4Rt\n")
+    _prepare(shell, "fw import --yes .env .env.staging")
+
+
+def test_rules(shell: Shell, shop: Path) -> None:
+    if not (_LOADERS / "dotenv").exists():
+        pytest.skip("needs dotenv: run `.ci/prepare python3`")
+    page = parts(DOCS / "rules.md")
+    _write_files(page[""], shop)
+    shutil.copytree(_LOADERS / "dotenv", shop / "node_modules/dotenv")
+    (shop / ".gitignore").write_text(_IGNORED)
+    (shop / ".env").write_text("STRIPE_KEY=example-stripe-7Qx2Lm\n")
+    (shop / ".env.example").write_text("STRIPE_KEY=\n")
+    _import_with_staging(shell, shop)
+    preparations = {
+        "After you change a secret": "sed -i /example-typed/d .env",
+        "In tests": "echo STRIPE_KEY=only-for-tests > .env.test && fw import --yes",
+        "In CI": _COMMIT,
+        "Without an import": "git init -q ../blog && cd ../blog && echo API_KEY= > .env.example && fw project init",
+    }
+    for title, text in page.items():
+        _prepare(shell, preparations.get(title, "true"))
+        follow(text, shell, edit=_skip_block)
 
 
 def test_import(shell: Shell, shop: Path) -> None:
     require("node")  # the guide shows the offer of its hook
     _create_next_app(shop)
     original = (shop / ".env").read_text()
-    follow((GUIDES / "import.md").read_text(), shell, edit=_skip_block)
+    undone, imported = (GUIDES / "import.md").read_text().split("## If it is not a secret")
+    follow(undone, shell, edit=_skip_block)
     assert (shop / ".env").read_text() == original
+    (shop / ".env.test").write_text("STRIPE_KEY=only-for-tests\n")
+    _prepare(shell, "fw import --yes")
+    follow(imported, shell, statuses={"fw run -- printenv STRIPE_KEY": 1})
+
+
+def test_import_reference(shell: Shell, shop: Path) -> None:
+    _create_next_app(shop)
+    page, _ = (DOCS / "reference/import.md").read_text().split("## Files encrypted with sops")
+    _write_files(page, shop)
+    _prepare(shell, "fw import --yes")
+    follow(page, shell, edit=_skip_block)
 
 
 def test_run(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
-    assert shell.type("fw import --yes").status == 0
-    follow((GUIDES / "run.md").read_text(), shell, edit=lambda _, text: _append_to_manifest(shop, text))
+    _prepare(shell, "fw import --yes")
+    (shop / "key.json").write_text('{"type": "service_account"}\n')
+    manifest = (shop / "factorywager.toml").read_text()
+    for text in parts(GUIDES / "run.md").values():
+        (shop / "factorywager.toml").write_text(manifest)  # each section stands alone
+        follow(text, shell, edit=lambda _, block: _append_to_manifest(shop, block))
+
+
+def test_run_reference(shell: Shell, shop: Path) -> None:
+    _create_next_app(shop)
+    _import_with_staging(shell, shop)
+    follow((DOCS / "reference/run.md").read_text(), shell)
+
+
+def test_start_hooks(shell: Shell, shop: Path) -> None:
+    _create_next_app(shop)
+    (shop / "app.js").write_text("console.log(process.env.STRIPE_KEY)\n")
+    (shop / "app.py").write_text("import os\nprint(os.environ['STRIPE_KEY'])\n")
+    _import_with_staging(shell, shop)
+    _prepare(shell, "python -m venv --without-pip .venv")
+    follow((GUIDES / "same-commands.md").read_text(), shell)
 
 
 def _append_to_manifest(shop: Path, text: str) -> None:
@@ -101,14 +171,29 @@ def _append_to_manifest(shop: Path, text: str) -> None:
 
 
 def test_projects(shell: Shell, shop: Path) -> None:
-    (shop / ".env.example").write_text("API_KEY=\n")
-    page = (GUIDES / "projects.md").read_text()
-    before, heading, after = page.partition("## Onboard a teammate")
-    declarations: list[str] = []
-    follow(before, shell, edit=lambda _, text: declarations.append(text), statuses={"fw check": 3})
-    follow(heading + after, shell, edit=_skip_block)  # tests/rules/test_service_owners.py keeps repositories apart
-    _append_to_manifest(shop, "".join(declarations))
-    assert re.fullmatch(r"[0-9a-f]{64}\n", shell.type("fw run --quiet -- printenv SESSION_KEY")[0])
+    (shop / ".gitignore").write_text(_IGNORED)
+    (shop / "requirements.txt").write_text("python-dotenv\n")
+    (shop / ".env").write_text("API_KEY=example-dev-7Qx2Lm\nPORT=3000\n")
+    preparations = {
+        "": "fw import --yes",
+        "Use a git worktree": f"fw setup && fw get SESSION_KEY | grep -Ex '[0-9a-f]{{64}}' && {_COMMIT}",
+        "Profiles: development, staging and production": (
+            r"cd ../shop && printf 'API_KEY=example-live-9Kp4Rt\nPORT=8080\n' > .env.production"
+        ),
+        "Create a manifest without an import": (
+            "sed -i /^inherits/d factorywager.toml && fw check --profile production 2>&1 | grep 'STRIPE_KEY is missing'"
+            " && git init -q ../blog && cd ../blog && echo API_KEY= > .env.example"
+        ),
+    }
+    for title, text in parts(GUIDES / "projects.md").items():
+        _prepare(shell, preparations.get(title, "true"))
+        follow(
+            text,
+            shell,
+            secret="example-staging-3Lm8Tc",
+            edit=lambda _, block: _append_to_manifest(shop, block),
+            statuses={"fw check": 3},
+        )
 
 
 def test_migrate(shell: Shell, shop: Path) -> None:
@@ -118,21 +203,17 @@ def test_migrate(shell: Shell, shop: Path) -> None:
     follow(page, shell, edit=_skip_block)  # tests/stores/interop runs the example for Bun
 
 
-def test_profiles(shell: Shell, shop: Path) -> None:
-    declared, _, imported = (GUIDES / "profiles.md").read_text().partition("## Import")
-    _write_files(declared, shop)
-    follow(declared, shell, edit=_skip_block, statuses={"fw check --profile production": 3})
-    assert shell.type("git init -q ../blog && cd ../blog").status == 0
-    follow(imported, shell)
-
-
 def test_monorepos(shell: Shell, shop: Path) -> None:
     require("node")  # the guide shows the offer of its hook
     page = (GUIDES / "monorepos.md").read_text()
     _write_files(page, shop)
     (shop / "apps/web").mkdir()
     (shop / "apps/web/package.json").write_text((shop / "apps/api/package.json").read_text().replace('"api"', '"web"'))
-    follow(page, shell, edit=_skip_block)
+    for title, text in parts(GUIDES / "monorepos.md").items():
+        if title == "Give one app its own value":
+            follow(text, shell, edit=lambda _, block: _append_to_manifest(shop / "apps/api", block))
+        else:
+            follow(text, shell, edit=_skip_block)
 
 
 @pytest.fixture
@@ -148,7 +229,7 @@ def reader(command: CommandLine) -> CommandLine:
 def test_vs_code_configurations_start_the_app_with_its_secrets(reader: CommandLine) -> None:
     """VS Code itself is not run: this starts the command lines that its files specify."""
     (reader.directory / "app.js").write_text("console.log(process.env.API_KEY)")
-    launch = json.loads((reader.directory / ".vscode/launch.json").read_text())["configurations"][-1]
+    launch = json.loads((reader.directory / ".vscode/launch.json").read_text())["configurations"][0]
     (task,) = json.loads((reader.directory / ".vscode/tasks.json").read_text())["tasks"]
     for words in ([launch["runtimeExecutable"], *launch["runtimeArgs"]], [task["command"], *task["args"]]):
         assert reader.shell(shlex.join(words)).out == b"example-key\n"

@@ -11,7 +11,8 @@ from factorywager.project.kinds.registry import KINDS
 from factorywager.project.manifest.grammar import LEASES, ROOT, SECRET, SOURCE, ManifestKey
 
 PATH: Final = Path(__file__).parents[3] / "docs/reference/manifest.md"
-SHORT_EXAMPLE, EXAMPLE = re.findall(r"^```toml\n(.*?)^```", PATH.read_text(), re.M | re.S)
+SHORT_EXAMPLE, *_PARTS = re.findall(r"^```toml\n(.*?)^```", PATH.read_text(), re.M | re.S)
+EXAMPLE: Final = "".join(_PARTS)  # the page says that they form one manifest
 
 # What a summary does not show already: "whether …" is a boolean, and most values are texts.
 _SHAPES: Final[Mapping[str, str]] = {

@@ -70,7 +70,8 @@ def test_the_example_parses_as_documented(shop: CommandLine) -> None:
     assert gcp.file == ("gcp.json", 0o400, "GOOGLE_APPLICATION_CREDENTIALS")
     assert github.foreign_entry == "git:https://github.com"
     assert manifest.scopes == {"web": ["DATABASE_URL", "STRIPE_KEY", "TLS_KEY"], "worker": ["DATABASE_URL"]}
-    assert manifest.origin("DB_HOST", "default") == ["factorywager.toml:36:1"]
+    line = EXAMPLE.splitlines().index('default = "localhost"') + 1
+    assert manifest.origin("DB_HOST", "default") == [f"factorywager.toml:{line}:1"]
     assert Manifest(json.loads(json.dumps(manifest.document))).declarations["DB_HOST"].table == host.table
 
 
@@ -97,7 +98,6 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
         "TLS_KEY": "missing_required",
         "GCP_KEY": "missing_required",
         "OTP": "would_ask",
-        "OLD_TOKEN": "missing_optional",
         "GITHUB_TOKEN": "missing_optional",
         "GITHUB_APP_KEY": "missing_optional",
     }
@@ -133,9 +133,9 @@ def test_a_sealed_file_of_the_example(shop: CommandLine) -> None:
     key = shop.directory / "key.txt"
     subprocess.run([keygen, "-o", key], check=True, capture_output=True, timeout=60)
     subprocess.run(
-        [age, "-e", "-i", key, "-o", shop.directory / "team.env.age"], input=b"OLD_TOKEN=x\n", check=True, timeout=60
+        [age, "-e", "-i", key, "-o", shop.directory / "legacy.env.age"], input=b"LOG_LEVEL=x\n", check=True, timeout=60
     )
     _set(shop, "age-identity", key.read_text())
     own = Path(shop.directory, "factorywager.local.toml")
-    own.write_text('[secrets.OLD_TOKEN]\nchain = ["team"]\n')
-    assert shop("run", "--only", "OLD_TOKEN", "printenv", "OLD_TOKEN").out == b"x\n"
+    own.write_text('[secrets.LOG_LEVEL]\nchain = ["legacy"]\n')
+    assert shop("run", "--only", "LOG_LEVEL", "printenv", "LOG_LEVEL").out == b"x\n"
