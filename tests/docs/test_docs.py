@@ -155,7 +155,7 @@ def test_the_architecture_has_the_layers_that_are_enforced() -> None:
         ("daemon", "troubleshooting.md"),
         ("monorepo", "guides/monorepos.md"),
         ("sandbox", "guides/agents.md"),
-        ("profile", "guides/profiles.md"),
+        ("profile", "guides/projects.md"),
         ("docker", "guides/containers.md"),
         ("debugger", "guides/editors.md"),
         ("gitlab", "start/ci.md"),

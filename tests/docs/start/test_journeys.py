@@ -39,7 +39,7 @@ def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) 
 
 def _follow_project_page(title: str, line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
     page = parts("project.md")
-    if title == "Node":  # the page shows the import of this project
+    if title == "Django":  # the page shows the import of this project
         imported = follow(page[""], shell)
     else:
         imported = shell.type("fw import", [Question("[Y/n/choose]: ", "y")]).text
