@@ -11,7 +11,7 @@ use_directory_urls: false  # links also work in a folder; the search needs a ser
 theme:
   name: material
   font: false  # nothing is loaded from elsewhere
-  features: [navigation.indexes, navigation.tabs, navigation.top, search.suggest, content.code.copy]
+  features: [navigation.indexes, navigation.sections, navigation.tabs, navigation.top, search.suggest, content.code.copy]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -41,83 +41,74 @@ nav:  # docs/site.py adds the pages that are not named here
       - index.md
       - Installation: installation.md
       - Move a project out of .env: start/project.md
-      - Use it in CI: start/ci.md
-      - From Bun.secrets to Python: bun.md
+      - Which value does my app get?: rules.md
       - Concepts: concepts.md
-      - Get help:
-          - Troubleshooting: troubleshooting.md
-          - Stop using FactoryWager: start/leave.md
-      - Evaluate it:
-          - Comparison: comparison.md
-          - Performance: performance.md
+      - From Bun.secrets to Python: bun.md
+      - Troubleshooting: troubleshooting.md
+      - Changelog and upgrade steps: CHANGELOG.md
+      - Stop using FactoryWager: start/leave.md
   - Guides:
-      - Set up a project:
+      - Everyday:
           - Import a project: guides/import.md
-          - The manifest: guides/projects.md
-          - Monorepos: guides/monorepos.md
-      - Run your app:
           - Run a command with secrets: guides/run.md
           - Start your app without fw run: guides/same-commands.md
           - Editors and debuggers: guides/editors.md
+          - Projects, profiles and worktrees: guides/projects.md
+          - Monorepos: guides/monorepos.md
           - Docker and containers: guides/containers.md
-          - Servers and services: guides/servers.md
-          - Short-lived credentials: guides/leases.md
-      - Share and deploy:
+          - Servers, services and SSH: guides/servers.md
           - Share with a team: guides/teams.md
+          - CI: start/ci.md
           - Deploy: guides/deploy.md
-          - Sync two stores: guides/sync.md
-      - Manage secrets:
           - Personal passwords: guides/personal-passwords.md
-          - Move secrets out of other files: guides/migrate.md
-          - git, Docker and npm: guides/integrate.md
           - Back up and restore: guides/backup.md
-      - Run code that you do not trust:
+      - Prevent and fix leaks:
           - Coding agents: guides/agents.md
           - Install packages in a sandbox: guides/sandbox.md
-      - Prevent and fix leaks:
           - Protect secrets: guides/protect.md
-          - Scan for leaked secrets: guides/scan.md
+          - Find plaintext secrets: guides/scan.md
           - Rotate and revoke: guides/rotate.md
+          - Short-lived credentials: guides/leases.md
           - Audit log: guides/audit.md
-      - Use it from Python:
-          - Python library: guides/library.md
+      - Other tools and systems:
+          - Move secrets out of other files: guides/migrate.md
+          - git, Docker and npm: guides/integrate.md
+          - Sync two stores: guides/sync.md
+          - Windows and WSL: guides/powershell.md
+      - Python:
+          - Library: guides/library.md
           - Frameworks: guides/frameworks.md
           - Write a store or driver plugin: guides/providers.md
-      - Work on other systems:
-          - PowerShell: guides/powershell.md
   - Reference:
       - Command line: reference/cli.md
+      - Python API: reference/library.md
+      - factorywager.toml: reference/manifest.md
       - Environment variables: reference/environment.md
       - Errors: reference/errors.md
-      - Projects:
-          - factorywager.toml: reference/manifest.md
-          - How secrets are resolved: rules.md
+      - Features:
           - Import: reference/import.md
           - Run: reference/run.md
-          - Lease issuers: reference/leases.md
-      - Sharing and deployment:
           - Team files: reference/team.md
-      - Secrets and tools:
-          - File formats: reference/formats.md
-      - Agents and sandboxes:
           - Coding agents: reference/agents.md
-      - Security:
-          - Security model: SECURITY.md
           - Scanning: reference/scanning.md
           - Rotation: reference/rotation.md
+          - Lease issuers: reference/leases.md
           - Database TLS: reference/database-tls.md
-      - Python:
-          - API: reference/library.md
+          - File formats: reference/formats.md
       - Stores:
           - stores/index.md
+          - System keyrings: stores/keyrings.md
           - Vault: stores/vault.md
           - OpenBao: stores/openbao.md
           - AWS Secrets Manager: stores/aws.md
+          - Other remote stores: stores/others.md
           - Command: stores/command.md
-      - Platforms and versions:
-          - Supported platforms: reference/platforms.md
+      - Evaluate it:
+          - Security: SECURITY.md
+          - Platforms and limits: reference/platforms.md
           - Compatibility: reference/compatibility.md
-          - Changelog and upgrade steps: CHANGELOG.md
+          - Comparison: comparison.md
+          - Performance: performance.md
   - Development:
       - Contributing: CONTRIBUTING.md
       - Architecture: ARCHITECTURE.md
