@@ -152,7 +152,7 @@ class BaseOperations:
         return self._run_operation(Verb.DELETE, ref.service, (ref.name,), action, ref)
 
     def exists(self, ref: Ref) -> Flow[bool]:
-        return self._run_operation(Verb.EXISTS, ref.service, (ref.name,), verbs.entries.exists, ref)
+        return self._run_operation(Verb.EXISTS, ref.service, (ref.name,), verbs.exists, ref)
 
     def require(self, ref: Ref) -> Flow[Secret]:
         """The entry's value; a missing entry is a `NotFoundError`."""

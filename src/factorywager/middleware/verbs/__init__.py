@@ -12,7 +12,7 @@ from ...errors import ArgumentValueError
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...model import Info
+    from ...model import Info, Ref
     from ...stores.store import Store, Terms
     from . import entries, making, reading
 
@@ -26,6 +26,16 @@ def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[I
     if not isinstance(store, Lists):
         raise ArgumentValueError(f"the {store.name} store does not support listing secrets")
     return (yield from store.list(service, terms))
+
+
+def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
+    """The action of ``exists``, which `get` needs in a project."""
+    if hasattr(store, "exists"):  # `abilities.Probes`, without the import
+        return bool((yield from store.exists(ref, terms)))
+    value = yield from store.get(ref, terms)
+    if value is not None:
+        value.wipe()
+    return value is not None
 
 
 def __getattr__(name: str) -> Any:

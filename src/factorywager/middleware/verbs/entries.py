@@ -45,15 +45,6 @@ def purge(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
     return True
 
 
-def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
-    if isinstance(store, ability.Probes):
-        return (yield from store.exists(ref, terms))
-    value = yield from store.get(ref, terms)
-    if value is not None:
-        value.wipe()
-    return value is not None
-
-
 def watch(store: Store, terms: Terms, service: str | None) -> Flow[Watch]:
     if not isinstance(store, ability.Watches):
         raise ArgumentValueError(f"{describe_store(store.name)} does not support watching for changes")

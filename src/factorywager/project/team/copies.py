@@ -6,11 +6,12 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import AccessDeniedError, FactoryWagerError
 from ...flow import Flow
 from ...model import Ref, Secret
+from ...model.named_tuple import NamedTuple
 from ...model.partial_values import PartialValues
 from ...model.ref import describe_own_store, variable_to_entry_name
 from ...model.reference import format_reference

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 from ...errors import ArgumentValueError, ConflictError, CorruptError, TooLongError
 from ...flow import Deadline, Flow, Work
 from ...model import Foreign, Info, Ref, Secret
-from ..abilities import Diagnosis, Watch
 from ..store import Option, Options, Terms
 from . import advapi, entry
 from .translate import STORE, translate
 
 if TYPE_CHECKING:
     from ...model.partial_values import PartialValues
+    from ..abilities import Diagnosis, Watch
     from ..snapshots import Snapshot
 
 T = TypeVar("T")

@@ -6,7 +6,7 @@ advapi32 returns beyond that.
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
 from ...errors import (
     AccessDeniedError,
@@ -19,6 +19,7 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
+from ...model.named_tuple import NamedTuple
 
 STORE: Final = "credential-manager"
 

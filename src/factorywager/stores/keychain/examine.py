@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from ctypes import byref, c_int64, c_uint32, c_void_p
+from ctypes import byref, c_int64, c_void_p
 from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...flow import Flow
 from ..abilities import Diagnosis
 from .frameworks import Frameworks
+from .items import find_default_keychain
 from .pool import ReleasePool
 from .translate import ERROR_SPECS, check_status
 
-_UNLOCKED: Final = 1  # kSecUnlockStateStatus
 _SIGNING_INFORMATION: Final = 2  # kSecCSSigningInformation
 _AD_HOC: Final = 2  # kSecCodeSignatureAdhoc
 _SINT64: Final = 4  # kCFNumberSInt64Type
@@ -29,18 +29,6 @@ _LIST_HINT = (
 )
 
 
-class DefaultKeychain(NamedTuple):
-    """The keychain that new entries go to.
-
-    Attributes:
-        is_in_search_list: whether programs look for entries there: it is in the user's search list.
-    """
-
-    path: str
-    unlocked: bool
-    is_in_search_list: bool
-
-
 class ProgramSignature(NamedTuple):
     """The signature of this process's program.
 
@@ -52,23 +40,6 @@ class ProgramSignature(NamedTuple):
     identifier: str | None
     team: str | None
     ad_hoc: bool
-
-
-def find_default_keychain(frameworks: Frameworks) -> DefaultKeychain:
-    """The default keychain.
-
-    Raises:
-        UnavailableError: there is no default keychain.
-    """
-    with ReleasePool(frameworks) as pool:
-        found = c_void_p()
-        check_status(frameworks.sec.SecKeychainCopyDefault(byref(found)))
-        keychain = pool.own(found.value)
-        check_status(frameworks.sec.SecKeychainCopySearchList(byref(found)))
-        listed = keychain in pool.read_array(pool.own(found.value))
-        status = c_uint32()
-        check_status(frameworks.sec.SecKeychainGetStatus(keychain, byref(status)))
-        return DefaultKeychain(pool.read_path(keychain), bool(status.value & _UNLOCKED), listed)
 
 
 def read_signature(frameworks: Frameworks) -> ProgramSignature:

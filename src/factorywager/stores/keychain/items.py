@@ -13,10 +13,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from ctypes import byref, c_uint32, c_void_p
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...errors import StoreError
 from ...model import Info, Ref, Secret
+from ...model.named_tuple import NamedTuple
 from .frameworks import Frameworks
 from .pool import ReleasePool
 from .translate import (
@@ -36,6 +37,37 @@ if TYPE_CHECKING:
 Infos = list[Info]  # inside the class, `list` is a method
 Paths = list[str]
 Keychains = list[int]
+
+_UNLOCKED: Final = 1  # kSecUnlockStateStatus
+
+
+class DefaultKeychain(NamedTuple):
+    """The keychain that new entries go to.
+
+    Attributes:
+        is_in_search_list: whether programs look for entries there: it is in the user's search list.
+    """
+
+    path: str
+    unlocked: bool
+    is_in_search_list: bool
+
+
+def find_default_keychain(frameworks: Frameworks) -> DefaultKeychain:
+    """The default keychain.
+
+    Raises:
+        UnavailableError: there is no default keychain.
+    """
+    with ReleasePool(frameworks) as pool:
+        found = c_void_p()
+        check_status(frameworks.sec.SecKeychainCopyDefault(byref(found)))
+        keychain = pool.own(found.value)
+        check_status(frameworks.sec.SecKeychainCopySearchList(byref(found)))
+        listed = keychain in pool.read_array(pool.own(found.value))
+        status = c_uint32()
+        check_status(frameworks.sec.SecKeychainGetStatus(keychain, byref(status)))
+        return DefaultKeychain(pool.read_path(keychain), bool(status.value & _UNLOCKED), listed)
 
 
 class KeychainItems:

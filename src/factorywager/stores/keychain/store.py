@@ -9,13 +9,13 @@ from ...errors import AccessDeniedError, DeadlineError, HistoryWarning, warn
 from ...flow import Abandonable, Flow
 from ...flow.request import wait_for_dialog
 from ...model import Info, Ref, Secret
-from ..abilities import Diagnosis
 from ..store import Option, Options, Terms
 from . import frameworks
-from .items import KeychainItems
+from .items import KeychainItems, find_default_keychain
 from .translate import NOT_THE_OWNER, STORE, format_delete_command
 
 if TYPE_CHECKING:
+    from ..abilities import Diagnosis
     from .frameworks import Frameworks
 
 T = TypeVar("T")
@@ -88,8 +88,6 @@ class KeychainStore:
 
     def reach(self, terms: Terms) -> Flow[str]:
         """Find the default keychain, and nothing else; raises `UnavailableError` if there is none."""
-        from .examine import find_default_keychain
-
         yield from self._run_with_frameworks(find_default_keychain, terms)
         return "found a default keychain"
 

@@ -7,7 +7,7 @@ docs/stores/keyrings.md.
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import Final
 
 from ...errors import (
     AccessDeniedError,
@@ -26,6 +26,7 @@ from ...errors import (
     UnavailableError,
 )
 from ...model import Ref
+from ...model.named_tuple import NamedTuple
 
 STORE: Final = "keychain"
 

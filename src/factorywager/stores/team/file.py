@@ -28,6 +28,7 @@ from typing import Any, Final, TypeAlias
 
 from ...errors import ConflictError, CorruptError
 from ...model import Ref
+from ...model.digests import sha256
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from ...model.stored_format import StoredFormat
@@ -167,8 +168,6 @@ def encode_team_file(contents: TeamFileContents) -> bytes:
 
 def _compute_checksum(envelope: bytes) -> str:
     """Return a checksum, which distinguishes a damaged envelope from one encrypted to other people."""
-    from hashlib import sha256
-
     return sha256(envelope).hexdigest()[:16]
 
 
@@ -266,8 +265,6 @@ def new_key() -> LockedBuffer:
 
 def compute_key_id(key: LockedBuffer) -> str:
     """Return a key's ID: a hash, so that nobody can make another key with the same ID."""
-    from hashlib import sha256
-
     return sha256(b"factorywager team key\0" + key.view).hexdigest()[:32]
 
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from hashlib import blake2b
 from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, CorruptError
+from ...model.digests import blake2b
 from ...model.named_tuple import NamedTuple
 from ...model.stored_format import StoredFormat
 from .file import STORE, LineNames, TeamFileContents, TeamLine

@@ -9,12 +9,12 @@ import json
 import os
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from hashlib import blake2b
 from typing import TYPE_CHECKING, Final
 
 from ...errors import CorruptError, StoreError, UnreadableWarning, warn
 from ...flow import Deadline, Flow, Work
 from ...flow.abandoned_calls import run_after_abandoned_calls
+from ...model.digests import blake2b
 from ...model.home import records_directory
 from ...model.paths import identify_path, make_relative_path
 from ...system.files import lock

@@ -11,6 +11,7 @@ from typing import Final
 from ...errors import ConflictError, NotFoundError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow
 from ...model import Secret
+from ...model.digests import sha256
 from ...model.home import default_vault_directory
 from ...model.paths import identify_path
 from ...system.files import lock
@@ -175,6 +176,4 @@ def read_private_key(path: str) -> Secret:
 
 
 def _digest(text: str) -> str:
-    from hashlib import sha256
-
     return sha256(os.fsencode(text)).hexdigest()[:32]

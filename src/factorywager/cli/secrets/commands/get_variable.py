@@ -13,7 +13,6 @@ from ....model.reference import Reference
 from ....model.settings import FORWARDED_STORE
 from ...project import current
 from .. import naming
-from ..hints import format_command
 from .get import EntryValue, read_entry
 
 if TYPE_CHECKING:
@@ -101,6 +100,8 @@ def _resolve_variable(
         return read_entry(session, Reference(entry_ref))
     resolver.require(outcomes)
     if outcome.value is None:
+        from ..hints import format_command
+
         raise NotFoundError(
             f"the optional variable {declaration.variable} is not set",
             hint=f"run `{format_command(session, 'set', declaration.variable)}` to store a value",
