@@ -7,9 +7,11 @@ from contextlib import chdir
 
 import pytest
 
+from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.formats.classification import find_suspicion
 from factorywager.migration.importing.plaintext import list_plaintext_warnings
+from factorywager.project.dotenv.committed_examples import read_committed_examples
 from factorywager.project.dotenv.file_names import is_example
 from factorywager.project.dotenv.header import HEADER, add_header, remove_header
 from factorywager.project.dotenv.layout import DotenvLayout
@@ -28,7 +30,8 @@ def list_warnings(command: CommandLine) -> list[str]:
     folder, manifest = str(command.directory), read_manifest(command)
     table = DotenvTable(folder)._replace(variables=list(manifest["secrets"]), **manifest["dotenv"])
     with chdir(folder):
-        return run(list_plaintext_warnings(DotenvLayout(table, folder)))
+        examples = run(read_committed_examples(folder, Deadline(60)))
+        return run(list_plaintext_warnings(DotenvLayout(table, folder), examples))
 
 
 @pytest.mark.parametrize(

@@ -6,17 +6,19 @@ from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from ...flow import Deadline, Flow
+from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.settings import describe_own_settings
 from ...project.dotenv.team_lines import describe_retired_plaintext, find_typed_lines
+from ...system.repositories import find_worktree_root
 from .cautions import list_guard_warnings, list_reader_warnings
-from .plaintext import list_plaintext_warnings
+from .plaintext import READ_TIMEOUT, list_plaintext_warnings
 from .readers import RepositorySurvey
 from .start_warnings import describe_broken_starts, list_moved_secrets
 
 if TYPE_CHECKING:
-    from ...flow import Flow
     from ...project.resolver import Resolver
 
 
@@ -28,6 +30,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
     """
     warnings = list(describe_own_settings(resolver.dotenv.settings, resolver.environment))
     survey = cache(RepositorySurvey)  # one walk serves all apps
+    examples: dict[str, CommittedExamples] = {}  # by repository
     for each in chain([resolver], resolver.open_members()):
         try:
             for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:
@@ -39,7 +42,10 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                     warnings += [line.warning for line in hidden]
                     typed = find_typed_lines(each, layout)
                     reported |= {(line.file.path, line.variable) for line in hidden if line.variable in typed}
-                warnings += yield from list_plaintext_warnings(layout, reported)
+                top = find_worktree_root(layout.table.directory) or layout.table.directory
+                if top not in examples:
+                    examples[top] = yield from read_committed_examples(top, Deadline(READ_TIMEOUT))
+                warnings += yield from list_plaintext_warnings(layout, examples[top], reported)
                 governing = each.dotenv.layout_by_variable
                 governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]
                 warnings += list_setter_warnings(layout, governed)

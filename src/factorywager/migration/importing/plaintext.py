@@ -18,7 +18,7 @@ from ...model.paths import format_path
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...project.dotenv.committed_examples import CommittedExamples, may_be_real, read_committed_examples
+from ...project.dotenv.committed_examples import CommittedExamples, may_be_real
 from ...project.dotenv.file_names import is_backup_copy
 from ...project.dotenv.values import is_sample
 from ...project.location import COMMON_DOTENV_NAMES
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvLayout
     from ...project.value_files import ValueFile
 
-_READ_TIMEOUT: Final = 10  # for reading one file, and its committed version
+READ_TIMEOUT: Final = 10  # for reading one file, and its committed version
 _ENV_IN_NAME: Final = r"(?i)(?<![a-z])(?:env|dev\.vars)(?![a-z]|\.(?:py|[cm]?[jt]s|rb|php|go)\b)"
 # Files that projects use in place of .env, with their formats and the way out.
 _OTHER_SECRET_FILES: Final = (
@@ -47,7 +47,9 @@ _OTHER_SECRET_FILES: Final = (
 )
 
 
-def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[tuple[str, str]] = ()) -> Flow[list[str]]:
+def list_plaintext_warnings(
+    layout: DotenvLayout, examples: CommittedExamples, reported: Collection[tuple[str, str]] = ()
+) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does.
 
     Args:
@@ -56,7 +58,6 @@ def list_plaintext_warnings(layout: DotenvLayout, reported: Collection[tuple[str
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
     imported.update(layout.resolve_path(name) for name in COMMON_DOTENV_NAMES)
-    examples = yield from read_committed_examples(layout.table.directory, Deadline(_READ_TIMEOUT))
     files = []
     for path in paths:
         if (file := (yield from _read_file(path, examples, is_selected=path in imported))) is not None:
@@ -216,7 +217,7 @@ def _read_file(path: str, examples: CommittedExamples, *, is_selected: bool) -> 
     with suppress(FactoryWagerError):
         if (source := (yield from _read_source(path, "dotenv"))) is not None:
             in_git = find_worktree_root(os.path.dirname(path)) is not None
-            committed = (yield from read_committed_file(path, Deadline(_READ_TIMEOUT))) if in_git else None
+            committed = (yield from read_committed_file(path, Deadline(READ_TIMEOUT))) if in_git else None
             return ImportFile(
                 path, source, readers=(), committed_content=committed, examples=examples, is_selected=is_selected
             )
@@ -227,7 +228,7 @@ def _read_source(path: str, format_name: str) -> Flow[ValueFile | None]:
     """``None`` for an encrypted file, a pipe, and a file that `import` would reject with its own message."""
     with suppress(FactoryWagerError):
         if os.path.isfile(path):
-            source = yield from value_files.read_value_file(format_path(path), format_name, Deadline(_READ_TIMEOUT))
+            source = yield from value_files.read_value_file(format_path(path), format_name, Deadline(READ_TIMEOUT))
             return None if source.is_encrypted else source
     return None
 

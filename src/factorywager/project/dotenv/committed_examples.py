@@ -41,21 +41,25 @@ class CommittedExamples:
     """
 
     def __init__(self, contents: Mapping[str, bytes]) -> None:
-        self._paths: dict[tuple[str, str], list[str]] = {}
+        self._paths: dict[tuple[str, str], dict[str, str]] = {}  # the first example in each folder
         self._lines: set[bytes] = set()
         for path, raw in contents.items():
             if len(raw) > _MAX_EXAMPLE_SIZE:
                 continue
             self._lines.update(line.strip() for line in raw.splitlines())
+            folder = os.path.normpath(os.path.dirname(path))
             text = decode_file_text(raw)
             comments = [_COMMENT_MARK.sub("", row) for row in text.splitlines() if _COMMENT_MARK.match(row)]
             for line in (line for each in (text, *comments) for line in index_lines(each).values()):
-                self._paths.setdefault((line.name, _unquote(line.text)), []).append(path)
+                self._paths.setdefault((line.name, _unquote(line.text)), {}).setdefault(folder, path)
 
     def find_example(self, name: str, written: str, near: str) -> str | None:
         """The path of the example that gives a variable this value; of several, the closest to the file ``near``."""
-        paths = self._paths.get((name, _unquote(written)), ())
-        return min(paths, key=lambda path: make_relative_path(path, os.path.dirname(near)).count(os.sep), default=None)
+        paths = self._paths.get((name, _unquote(written)), {})
+        folder = os.path.dirname(near)
+        if folder in paths:  # comparing each app's values with every app's example would be quadratic
+            return paths[folder]
+        return min(paths.values(), key=lambda path: make_relative_path(path, folder).count(os.sep), default=None)
 
     def has_line(self, line: bytes) -> bool:
         """Whether an example has this line, such as a comment."""
