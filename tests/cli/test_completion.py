@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine
+from harness.monorepo import create_monorepo
 from harness.terminal import Terminal
 
 # Calls the function that bash itself would call, with what it would set.
@@ -24,6 +25,14 @@ for COMP_LINE; do
   "$function_name" factorywager
   printf '%s\\n' "${COMPREPLY[@]}" ---
 done
+"""
+
+_MANIFEST = """
+[project]
+name = "shop"
+[secrets.AUTH_SECRET]
+[secrets.SMTP_URL]
+[profiles.production]
 """
 
 
@@ -103,6 +112,63 @@ def test_a_locked_vault_offers_no_names_and_asks_nothing(command: CommandLine) -
     phrase.write_text("made up")
     command("vault", "init", "--mode", "passphrase", env={"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)})
     assert _offers("factorywager get mine-", command, FACTORYWAGER_INTERACTIVE="1") == set()
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    assert _offers("factorywager get ", command, FACTORYWAGER_INTERACTIVE="1") == {"AUTH_SECRET", "SMTP_URL"}
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_projects_variables_are_offered_as_they_are_declared(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    (command.directory / "factorywager.production.toml").write_text("[secrets.LIVE_KEY]\n")
+    for name in ("AUTH_SECRET", "undeclared"):
+        assert command("set", name, stdin=b"made-up").status == 0
+    wanted = {
+        "fw get ": {"AUTH_SECRET", "SMTP_URL", "undeclared"},
+        "fw get a": {"auth-secret"},
+        "fw --profile production set L": {"LIVE_KEY"},
+        "fw run --except A": {"AUTH_SECRET"},
+        "fw get --service com.example.tool ": set(),
+        "fw team remove ": set(),
+        "fw store restore factorywager.t": {"factorywager.toml"},
+    }
+    assert _each_offers([*wanted], command) == [*wanted.values()]
+
+
+@pytest.mark.long
+def test_a_teams_monorepo_offers_the_variables_of_its_apps(command: CommandLine) -> None:
+    command.directory /= "shop"
+    create_monorepo(command.directory, 2)
+    for line in ("import --yes", "team init ada", "allow", "team push --yes"):
+        assert command(*line.split()).status == 0
+    assert _offers("fw get APP", command) == {"APP0_TOKEN", "APP1_TOKEN"}
+    command.directory /= "apps/app1"
+    starts = ("get --store team", "team pull", "rotate X --also", "secret restore", "agent run --give", "protect X")
+    for offers in _each_offers([f"fw {start} " for start in starts], command):
+        assert offers == {"APP1_TOKEN", "NEXTAUTH_SECRET"}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("shell", "option", "setup"),
+    [
+        ("bash", "--norc", 'eval "$(fw completion bash)"'),
+        ("zsh", "-f", 'autoload -Uz compinit && compinit -u; eval "$(fw completion zsh)"'),
+        ("fish", "--no-config", "fw completion fish | source"),
+    ],
+    ids=["bash", "zsh", "fish"],
+)
+def test_tab_at_a_terminal_completes_a_variable(shell: str, option: str, setup: str, command: CommandLine) -> None:
+    program, env = _environment(command, shell)
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    command("set", "AUTH_SECRET", stdin=b"made-up")
+    terminal = Terminal([program, option, "-i"], env=env, directory=command.directory)
+    terminal.type(f'{setup}; echo set"up"\n')
+    terminal.expect("setup\n")
+    terminal.type("fw get AU\t\n")
+    terminal.expect("made-up")
+    terminal.type("exit\n")
+    terminal.end()
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

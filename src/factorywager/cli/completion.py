@@ -10,17 +10,20 @@ import re
 import sys
 import warnings
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from typing import Any, Final
 
 from ..errors import FactoryWagerError
-from ..model import Info
 from ..stores.registry import PROVIDERS
 from .command_session import CommandSession
 from .command_tree import DESCRIPTIONS, VISIBLE
 from .options import CommonOptions
 from .output import Output
 from .parser import Completer, add_options
+from .project import current
 from .registry import GROUPS, SPELLINGS, load
+from .secrets.naming import find_manifest
 
 _TIMEOUT = 2.0
 
@@ -33,15 +36,15 @@ def complete() -> None:
     if request := os.environ.get("_ARGCOMPLETE_WORDS"):
         from .powershell_completion import answer_request
 
-        sys.stdout.write(answer_request(build_full_parser(request), request))
+        sys.stdout.write(answer_request(build_line_parser(request), request))
         sys.stdout.flush()
         os._exit(0)
-    parser = build_full_parser(os.environ.get("COMP_LINE", ""))
+    parser = build_line_parser(os.environ.get("COMP_LINE", ""))
     argcomplete.autocomplete(parser, always_complete_options=False)  # options only after a `-`
 
 
-def build_full_parser(line: str = "") -> ArgumentParser:
-    """Build the parser of all visible commands, and of the hidden ones that ``line`` already names. This is slow."""
+def build_line_parser(line: str) -> ArgumentParser:
+    """Build the parser of the commands that ``line`` names, and of the visible ones that may follow."""
     root = ArgumentParser(prog="factorywager", add_help=False)
     add_options(root, CommonOptions, _COMPLETERS)
     commands = root.add_subparsers(metavar="COMMAND")
@@ -53,13 +56,20 @@ def build_full_parser(line: str = "") -> ArgumentParser:
     subparsers = {"": commands}
     for name in (*VISIBLE, *hidden):
         group, _, last = name.rpartition(" ")
+        if not typed.issuperset(group.split()):
+            continue
         summary = DESCRIPTIONS[name].summary if name in VISIBLE else ""
         parser = subparsers[group].add_parser(last, help=summary, add_help=name in GROUPS)
         if name in GROUPS:
             subparsers[name] = parser.add_subparsers(metavar="COMMAND")
-        else:
+        elif typed.issuperset(name.split()):  # importing every command would take most of a second
             command = load(name)
-            add_options(parser, command.Options, _COMPLETERS | getattr(command, "COMPLETERS", {}))
+            completers = _COMPLETERS | getattr(command, "COMPLETERS", {})
+            if SPELLINGS[name] == "vault restore":
+                del completers["name"]  # it is a file
+            elif name in ("team init", "team add", "team remove", "team restrict"):
+                completers["name"] = _complete_nothing  # it is a member or a profile
+            add_options(parser, command.Options, completers)
     return root
 
 
@@ -70,35 +80,40 @@ def _find_hidden_word(name: str) -> str:
 
 
 def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
-    """The names in the service that the line so far selects; in a project, its own and those that all share."""
-    names = dict.fromkeys(info.name for info in _list_secrets(parsed_args))
-    return [name for name in names if _can_offer(name, prefix) and (_options_ended() or not name.startswith("-"))]
+    """The variables of the project and its apps, and the other names in the services that the line so far selects."""
+    names: list[str] = []
+    with _open_session(parsed_args) as session:
+        manifest = find_manifest(session)
+        if manifest is not None:  # first, because the store may be locked
+            names += manifest.declarations
+            for folder in current.project(session).list_member_folders():
+                names += current.load_project(session, (), folder).manifest.declarations
+        for service in filter(None, (*session.services, session.shared_service)):
+            for info in session.run(session.operations.list(service)):
+                declarations = manifest.list_declarations(info.name) if manifest else ()
+                if not any(declaration.variable.startswith(prefix) for declaration in declarations):
+                    names.append(info.name)
+    offers = [name for name in dict.fromkeys(names) if _can_offer(name, prefix)]
+    return [name for name in offers if _options_ended() or not name.startswith("-")]
 
 
 def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
     """The services in the store that the line so far selects."""
-    found = dict.fromkeys(info.service for info in _list_secrets(parsed_args, everywhere=True))
-    return [service for service in found if _can_offer(service, prefix)]
+    services: list[str] = []
+    with _open_session(parsed_args) as session:
+        services += [info.service for info in session.run(session.operations.list(None))]
+    return [service for service in dict.fromkeys(services) if _can_offer(service, prefix)]
 
 
-def _list_secrets(parsed_args: Namespace, *, everywhere: bool = False) -> list[Info]:
+@contextmanager
+def _open_session(parsed_args: Namespace) -> Iterator[CommandSession]:
+    """An error, such as a locked store, ends the block silently: TAB is not the moment for it."""
     option_values: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
     session = CommandSession("completion", CommonOptions(**option_values, timeout=_TIMEOUT, no_input=True), output)
-    try:
-        services = (
-            (None,)
-            if everywhere
-            else session.services
-            if session.shared_service is None
-            else (*session.services, session.shared_service)
-        )
-        return [info for service in services for info in session.run(session.operations.list(service))]
-    except FactoryWagerError:
-        return []  # a locked store offers no names, and TAB is not the moment for an error
-    finally:
-        session.close()
+    with suppress(FactoryWagerError), closing(session):
+        yield session
 
 
 def _options_ended() -> bool:
@@ -136,7 +151,8 @@ def _complete_nothing(**_: object) -> list[str]:
 
 # By the name of the field. A command's module can add or replace some with its own `COMPLETERS`.
 _COMPLETERS: Final[dict[str, Completer]] = {
-    **dict.fromkeys(("name", "names", "pattern", "only", "excepted"), complete_names),
+    **dict.fromkeys(("name", "names", "pattern", "only", "excepted", "besides", "give"), complete_names),
+    **dict.fromkeys(("also", "secret", "adopt", "here", "there", "newer"), complete_names),
     **dict.fromkeys(("service", "to_service"), complete_services),
     **dict.fromkeys(("store", "to_store"), _complete_stores),
     "format": _complete_formats,
@@ -145,23 +161,6 @@ _COMPLETERS: Final[dict[str, Completer]] = {
     "symbols": _complete_from("all", "none"),
     "since": _complete_from("1h", "1d", "7d", "4w"),
     "writers": _complete_from("python-keyring", "keytar", "go-keyring", "keyring-rs"),
-    **dict.fromkeys(
-        (
-            "target",
-            "places",
-            "text",
-            "words",
-            "clear",
-            "value",
-            "token",
-            "host",
-            "port",
-            "user",
-            "password",
-            "database",
-            "version",
-            "timeout",
-        ),
-        _complete_nothing,
-    ),
+    **dict.fromkeys(("target", "places", "text", "words", "clear", "version", "timeout"), _complete_nothing),
+    **dict.fromkeys(("value", "token", "host", "port", "user", "password", "database"), _complete_nothing),
 }
