@@ -66,6 +66,11 @@ VAULT = {"factorywager.stores.vault"}
 CRYPTO = {"cryptography"}
 COMMANDS = {"argparse", "gettext", "locale", "factorywager.cli"}
 CACHE = {"factorywager.middleware.cache", "factorywager.model.arena"}
+WRITING_ONLY = {
+    "factorywager.middleware.verbs.entries",
+    "factorywager.stores.abilities",
+    "factorywager.cli.secrets.hints",
+}
 FACADES = {"factorywager.aio", "factorywager.flow.asynchronous", "factorywager.system.bus.asynchronous"}
 
 
@@ -301,14 +306,65 @@ def test_a_helper_imports_what_a_read_does_and_its_own_protocol(env: dict[str, s
     assert set(_among(imported, DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime"})) <= besides
 
 
+_RUN = """
+import os
+def stop(*_): raise SystemExit
+os.execve = stop
+from factorywager.cli.main import main
+try: raise AssertionError(main(['run', '--', 'true']))
+except SystemExit: pass
+"""
+
+
 def test_what_run_imports_before_it_is_its_command(env: dict[str, str]) -> None:
-    code = "import os, sys\ndef stop(*_): raise SystemExit\nos.execve = stop\nfrom factorywager.cli.main import main\n"
-    code += "try: main(['run', '--', 'true'])\nexcept SystemExit: pass"
-    imported = _imported(code, REFERRING=f"fw://{SERVICE}/token", **env)
+    imported = _imported(_RUN, REFERRING=f"fw://{SERVICE}/token", **env)
     assert "factorywager.system.launch" in imported
     assert sorted(_own(imported) - RUNNING) == []
     unwanted = DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime", "tomllib", "signal"}
     assert _among(imported, unwanted) == []
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+@pytest.mark.parametrize("env", ["vault"], indirect=True)
+def test_what_get_and_run_import_in_a_project_and_in_a_team(env: dict[str, str], tmp_path: Path) -> None:
+    project = tmp_path / "shop"
+    project.mkdir()
+    (project / ".env").write_text("API_TOKEN=madeUpZq8Lm4Vx7Kp2Rt9\nPORT=3000\n")
+    (project / "app.py").write_text("import dotenv, os\ndotenv.load_dotenv()\nos.getenv('API_TOKEN')\n")
+    there = f"import os; os.chdir({str(project)!r})\n"
+    get = _command("get", "API_TOKEN")
+    unwanted = DEAR | BUS | CACHE | FACADES | LIBRARY | WRITING_ONLY | {"datetime", "tomllib"}
+    stages = [
+        (["import --yes"], {"json"}),
+        (["team init ada", "allow", "team push --yes"], {"json", "datetime", "factorywager.stores.abilities"}),
+    ]
+    for lines, needed in stages:
+        steps = [_command(*line.split()) for line in lines]
+        _imported("\n".join([there, *steps, _RUN]), **env)  # which also compiles the manifest
+        for code in (get, _RUN):
+            assert _among(_imported(_WATCHED + there + code, **env), unwanted - needed) == []
+
+
+@pytest.mark.parametrize("store", ["keychain", "credential_manager"])
+def test_what_the_stores_of_macos_and_windows_import(store: str) -> None:
+    imported = _imported(f"{_WATCHED}import factorywager.stores.{store}.store")
+    assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | COMMANDS | CACHE | FACADES | WRITING_ONLY) == []
+
+
+def test_reaching_the_keychain_loads_no_checks_of_doctor() -> None:
+    code = """
+from factorywager.stores.keychain.store import KeychainStore
+KeychainStore._run_with_frameworks = lambda *_: ()
+list(KeychainStore().reach(None))
+"""
+    assert "factorywager.stores.keychain.examine" not in _imported(code)
+
+
+@pytest.mark.parametrize(("line", "commands"), [("fw ", []), ("fw get A", ["get"])])
+def test_tab_imports_only_the_command_on_the_line(line: str, commands: list[str]) -> None:
+    imported = _imported(f"from factorywager.cli.completion import build_line_parser\nbuild_line_parser({line!r})")
+    assert [name for name in imported if ".commands." in name] == [find_module_name(name) for name in commands]
 
 
 def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) -> None:

@@ -10,11 +10,11 @@ import os
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import datetime
-from hashlib import blake2b
 from typing import Final, Literal, TypeAlias
 
 from ...errors import StoreError
 from ...model import Ref
+from ...model.digests import blake2b
 from ...model.home import records_directory
 from ...system.files.private import create_private, make_private_directory, try_remove
 

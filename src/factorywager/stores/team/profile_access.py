@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
-from hashlib import blake2b
 from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AccessDeniedError, ConflictError, UnavailableError
 from ...flow import Flow, Work
+from ...model.digests import blake2b
 from ...model.shell import quote_argument
 from ..store import Terms
 from . import storage
