@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import NamedTuple, TypeAlias
+from collections.abc import Callable, Iterable, Iterator
+from contextvars import ContextVar
+from typing import NamedTuple, TypeAlias, TypeVar
+
+T = TypeVar("T")
 
 
 class Progress(NamedTuple):
@@ -28,3 +31,19 @@ OnProgress: TypeAlias = Callable[[Progress], None]
 
 def ignore_progress(progress: Progress) -> None:
     """The default `OnProgress`: reports nothing."""
+
+
+# Not an argument, because a search starts wherever its result is first needed.
+search_progress: ContextVar[OnProgress] = ContextVar("search_progress", default=ignore_progress)
+
+
+def track_search(folders: Iterable[T]) -> Iterator[T]:
+    """Yield a project's folders, and report every fiftieth to `search_progress`. An empty step marks the end."""
+    report = search_progress.get()
+    try:
+        for done, folder in enumerate(folders, 1):
+            if done % 50 == 0:
+                report(Progress("searching the project's folders", done))
+            yield folder
+    finally:
+        report(Progress(""))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import time
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from ...flow.progress import Progress, search_progress
 
-    from ...flow.progress import Progress
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
     from ..output import Output
 
 _INITIAL_DELAY: Final = 0.5  # seconds; work that takes less shows no progress
@@ -47,6 +49,17 @@ class ProgressLine:
 def make_scan_progress(output: Output) -> ProgressLine:
     """The line of `scan` and `prove`, which do not know beforehand how much there is."""
     return ProgressLine(output, lambda progress: f"{progress.what} ({progress.done:,} searched)", every=0.5)
+
+
+@contextmanager
+def show_search_progress(output: Output) -> Iterator[None]:
+    """Show the line of each `track_search` in the block. It is cleared between them, so the block may prompt."""
+    with ProgressLine(output, lambda step: step.what and f"{step.what} ({step.done:,} searched)") as line:
+        token = search_progress.set(line)
+        try:
+            yield
+        finally:
+            search_progress.reset(token)
 
 
 def make_step_progress(output: Output) -> ProgressLine:

@@ -107,7 +107,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     if manifest.dotenvs or manifest.members:
         from .check_files import collect_warnings
 
-        warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
+        warnings = collect_warnings(session, warnings, offline=options.offline)
     warnings += _check_start_hooks(session, offline=options.offline)
     warnings = _report_warnings(session, warnings, has_resolved=outcomes is not None)
     differing = {} if outcomes is None else dict(current.resolver(session).differing_from_team)

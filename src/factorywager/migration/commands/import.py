@@ -34,6 +34,7 @@ from ...cli.intent import Intent
 from ...cli.options import DryRunOptions, flag, remaining, repeated
 from ...cli.results import Result
 from ...cli.session import Session
+from ...cli.terminal.progress import show_search_progress
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
@@ -113,7 +114,8 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
     try:
         if not named:
             _mention_mcp_configs(session)
-        return _import(session, options, named, migrations)
+        with show_search_progress(session.output):
+            return _import(session, options, named, migrations)
     finally:
         migrations.close()
 

@@ -179,5 +179,7 @@ def _search_by_name(folder: str, names: Collection[str], imported: Collection[st
 
 def _walk(top: str) -> Iterator[str]:
     """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
-    for folder in walk_sources(top, limit=None):
+    from ...flow.progress import track_search
+
+    for folder in track_search(walk_sources(top, limit=None)):
         yield from (os.path.join(folder.path, name) for name in filter(may_set_defaults, folder.files))

@@ -25,6 +25,7 @@ from ....cli.project.profile_list import describe_profiles, list_profiles
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....cli.statuses import EXIT_SCAN_INCOMPLETE
+from ....cli.terminal.progress import show_search_progress
 from ....cli.times import format_iso, parse_duration_option
 from ....model.ref import escape_text
 from ...scan.document import coverage, describe_gaps
@@ -58,7 +59,8 @@ class Options(DryRunOptions, ReadingOptions):
 def run(session: Session, options: Options) -> Result[StatusReport]:
     _require_own_services(session, options)
     found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
-    overview = session.run(found.build())
+    with show_search_progress(session.output):
+        overview = session.run(found.build())
     attention_items, report = overview.needing_attention, overview.report
     for warning in overview.causes:
         session.output.warning(warning)

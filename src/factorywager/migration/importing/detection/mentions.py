@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from ....flow.progress import track_search
 from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
 from .bare_exports import find_export_pipelines
@@ -26,6 +27,8 @@ _SKIPPED_FOLDERS: Final = frozenset({"docs", "fixtures", "__fixtures__", "testda
 _MAX_LINE_LENGTH: Final = 1000  # characters; longer lines are generated
 _MAX_STATEMENT_LINES: Final = 40  # lines
 
+# Skipping the files that only have `process.env` or `os.environ` saves a quarter of `check`'s time in a large tree.
+_DOTENV: Final = re.compile(rb"\.env(?<!process\.env)(?![a-z])")
 _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
 _LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?>(?<=,) \S++)*+\s*")
@@ -78,7 +81,7 @@ def find_mentions(
     needles = {".env" if is_dotenv_name(name) and ".env" in name else name for name in map(os.path.basename, files)}
     targets = _FileIndex(tree, files)
     mentions: dict[str, list[DotenvMention]] = defaultdict(list)
-    for path, text in _read_files(tree, [os.fsencode(each) for each in needles]):
+    for path, text in _read_files(tree, {os.fsencode(os.path.basename(file)) for file in files}):
         is_code = path.rpartition(".")[2] in LANGUAGES
         written = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
@@ -107,10 +110,11 @@ def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Itera
             yield from ((file, place._replace(pipeline=pipeline, other_files=others)) for file in found)
 
 
-def _read_files(tree: RepositoryTree, needles: Collection[bytes]) -> Iterator[tuple[str, str]]:
-    """The path and text of each script, source or configuration file that contains one of these texts."""
+def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tuple[str, str]]:
+    """The path and text of each script, source or configuration file that may mention one of these names."""
+    unusual = [name for name in names if not _DOTENV.search(name)]
     binary: set[str] = set()  # extensions, so that a folder of images or data costs one read
-    for folder in _list_own_folders(tree):
+    for folder in track_search(_list_own_folders(tree)):
         for name in tree.folders[folder]:
             extension = os.path.splitext(name)[1]
             if (
@@ -124,7 +128,7 @@ def _read_files(tree: RepositoryTree, needles: Collection[bytes]) -> Iterator[tu
             raw = tree.read_code(path := os.path.join(folder, name))
             if b"\0" in raw:
                 binary.update([extension] if extension and extension[1:] not in LANGUAGES else ())
-            elif any(each in raw for each in needles):
+            elif _DOTENV.search(raw) or any(each in raw for each in unusual):
                 yield path, decode_text(raw)
 
 

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final
 
+from ....flow.progress import track_search
 from ....model.paths import make_relative_path
 from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
@@ -28,7 +29,7 @@ def find_uses(tree: RepositoryTree) -> list[LoaderUse]:
     """Every use of a dotenv file, those in code and scripts first."""
     uses: list[LoaderUse] = []
     packages: list[PackageManifest] = []
-    for folder, names in tree.folders.items():
+    for folder, names in track_search(tree.folders.items()):
         for name in names:
             if package := read_package(tree, folder, name):
                 packages.append(package)
