@@ -59,7 +59,8 @@ def main() -> int:
         if any(case.reason.startswith("failed") for case in failed):
             print("error: the pages were not updated, because cases failed", file=sys.stderr)
             return 1
-        pages.write(results)
+        write = pages.write_headline if options.only else pages.write
+        write(results)
     return 0
 
 
@@ -72,8 +73,8 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--svg", type=Path, metavar="FILE", help="draw the picture into FILE")
     parser.add_argument("--pages", action="store_true", help="update the tables and the picture of the docs")
     options = parser.parse_args()
-    if options.pages and options.only:
-        parser.error("--pages needs a complete run, so it cannot be used with --only")
+    if options.pages and options.only not in ("", pages.HEADLINE):
+        parser.error(f"--pages needs a complete run, or --only {pages.HEADLINE!r}")
     return options
 
 

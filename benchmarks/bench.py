@@ -36,11 +36,13 @@ _KEYRING_RS = SkippedCase("keyring-rs", "not installed: install it with `npm ins
 
 NAME = make_entry_names(1)[0]
 COMMAND_LINE = "one secret, from the command line"
+FLOOR = "Python with cryptography loaded, from the command line"
 MEMORY = "peak memory of the command line"
 IMPORT = "importing, a whole process"
 
 # What any Python program that reads a secret over D-Bus must import.
 _IMPORTS = "import jeepney.io.blocking, cryptography.hazmat.primitives.ciphers"
+_FLOOR = "import cryptography.hazmat.primitives.ciphers"
 
 
 class Bench(CaseSet):
@@ -107,6 +109,7 @@ class Bench(CaseSet):
         others = Projects(self.stack, plain)
         self.add(peers.make_cold_start_case(launcher, "secret-service", SERVICE, NAME))
         self.add(peers.make_empty_interpreter_case(launcher))
+        self.add(launcher.time("python.floor", FLOOR, "Python", [sys.executable, "-c", _FLOOR]))
         self._add_commands(launcher, ready, others)
         for groups, found in (
             (questions.GROUPS, lambda: questions.cases(self.stack, launcher, own.env, ready)),

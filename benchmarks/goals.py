@@ -29,6 +29,7 @@ _READY = (
 _COMMANDS = (
     Goal("fw get", "keyring get", "library.command", "keyring.command", 0.25),
     Goal("fw get", "Python with only the imports", "library.command", "imports.command", 1.5),
+    Goal("TAB for a variable", "fw get", "library.tab", "library.imported_get", 2.0),
     Goal("fw get, peak memory", "keyring get", "library.memory", "keyring.memory", 0.7),
     *(Goal(f"fw helper {tool}", "fw get", f"library.{tool}_question", "library.command", 1.3) for tool in QUESTIONS),
     Goal("fw run with 50 secrets", "fw get", "library.run_50.process", "library.command", 1.5),

@@ -17,7 +17,7 @@ import remote
 import scaling
 import teams
 import vaults
-from bench import COMMAND_LINE, MEMORY
+from bench import COMMAND_LINE, FLOOR, MEMORY
 from judge import markdown
 from readiness import MEMORY as WAITING
 
@@ -26,18 +26,22 @@ from factorywager.addons.bench import chart, report
 from factorywager.addons.bench.measure import Measurement
 
 PICTURED: Final = ("one secret", "50 secrets", "1,000 secrets asked for at once", COMMAND_LINE)
+HEADLINE: Final = "from the command line"  # selects the groups of docs/performance.md
 
 _TITLE: Final = "Reading secrets from GNOME Keyring (logarithmic; shorter is faster)"
 _ROOT: Final = Path(__file__).parents[1]
-_PAGES: Final = (_ROOT / "docs/performance.md", _ROOT / "benchmarks/README.md")
 
 # What the tables of those pages call a group.  `--json` also has the groups that say the same as another.
-_COMMANDS: Final = {
+_HEADLINE: Final = {
+    FLOOR: "the floor: Python with `cryptography` loaded",
     COMMAND_LINE: "`fw get`",
     running.IMPORTED_GET: "`fw get` in an imported project with 50 secrets",
     running.IMPORTED_RUN: "`fw run` in that project",
+    running.TAB: "TAB for a variable in that project",
     running.TIME: "`fw run` with 50 secrets",
     running.MORE: "`fw run` with 200 secrets",
+}
+_COMMANDS: Final = {
     questions.GIT: "git credential lookup",
     questions.DOCKER: "Docker credential lookup",
     fetching.NEAR: "`git fetch` with nothing to fetch",
@@ -100,8 +104,13 @@ def write(results: Sequence[Measurement]) -> None:
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
     }
-    for page in _PAGES:
-        _replace_parts(page, parts)
+    _replace_parts(_ROOT / "benchmarks/README.md", parts)
+
+
+def write_headline(results: Sequence[Measurement]) -> None:
+    """Rewrite the table of docs/performance.md."""
+    parts = {"machine": report.format_machine_line() + "\n", "headline": _table(results, _HEADLINE, _COMMAND_COLUMNS)}
+    _replace_parts(_ROOT / "docs/performance.md", parts)
 
 
 def _replace_parts(page: Path, parts: Mapping[str, str]) -> None:

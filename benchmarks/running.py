@@ -15,11 +15,12 @@ from projects import Project, Projects
 from readiness import Ready
 
 from factorywager.addons.bench.launcher import Launcher
-from factorywager.addons.bench.measure import Case, SkippedCase
+from factorywager.addons.bench.measure import Case, CaseError, SkippedCase
 
-GROUPS = IMPORTED_GET, IMPORTED_RUN, TIME, MORE, MEMORY = (
+GROUPS = IMPORTED_GET, IMPORTED_RUN, TAB, TIME, MORE, MEMORY = (
     "one of an imported project's 50 secrets, from the command line",
     "a program with an imported project's 50 secrets, from the command line",
+    "TAB for one of an imported project's 50 secrets, from the command line",
     "a program with 50 secrets, from the command line",
     "a program with 200 secrets, from the command line",
     "peak memory of what starts a program",
@@ -58,6 +59,7 @@ def cases(
             words = [ready.programs / "fw", word, *rest]
             yield ready.time(f"library.ready_imported_{word}", group, f"fw {word}, with the daemon", words, directory)
         yield launcher.time(f"library.imported_{word}", group, f"fw {word}", [str(_BIN / "fw"), word, *rest])
+    yield _make_tab_case(stack, env, directory)
 
     for key, who, of, word in (
         ("fnox", "fnox exec", others.fnox, "exec"),
@@ -70,6 +72,20 @@ def cases(
             yield of
         else:
             yield from both(key, TIME, who, of, word)
+
+
+def _make_tab_case(stack: ExitStack, env: Mapping[str, str], directory: Path) -> Case:
+    """The call that a shell makes to complete a variable."""
+    line = "fw get SECRET_2"
+    answer = directory / "offers"
+    request = {"_ARGCOMPLETE": "1", "COMP_LINE": line, "COMP_POINT": str(len(line))}
+    launcher = Launcher({**env, **request, "_ARGCOMPLETE_STDOUT_FILENAME": str(answer)}, str(directory))
+    stack.callback(launcher.stop)
+    case = launcher.time("library.tab", TAB, f"{line}<TAB>", [str(_BIN / "fw")])
+    case.measure(1)
+    if "SECRET_25" not in answer.read_text():
+        raise CaseError("TAB does not offer the project's variables")
+    return case
 
 
 def import_project(directory: Path, size: int, env: Mapping[str, str]) -> None:

@@ -1,4 +1,4 @@
-"""How two commands scale: the time for four times as many secrets is at most four times as long if they are linear."""
+"""How commands scale: a linear one takes at most four times as long for four times as many secrets or apps."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
@@ -16,16 +17,21 @@ from typing import Final
 from judge import Goal
 
 from factorywager.addons.bench.measure import Case, CaseError
+from harness.monorepo import create_monorepo
 
-GROUPS = SYNC, COMPOSE = ("scaling: the first sync to a team file", "scaling: a chain of composed values")
+SYNC, COMPOSE = ("scaling: the first sync to a team file", "scaling: a chain of composed values")
+MONOREPO: Final = {command: f"scaling: fw {command} in a monorepo" for command in ("import", "check", "status")}
+GROUPS: Final = (SYNC, COMPOSE, *MONOREPO.values())
 
 _SECRETS: Final = (100, 400)
 _VALUES: Final = (400, 1600)
+_APPS: Final = (10, 40)
 GOALS: Final = tuple(
     Goal(f"{what}, {large:,}", f"{small:,}", f"library.{key}_{large}", f"library.{key}_{small}", large / small)
     for key, what, (small, large) in (
         ("team_sync", "first fw store sync to a team file", _SECRETS),
         ("compose", "fw check with chained compose values", _VALUES),
+        *((f"monorepo_{command}", f"fw {command} with a monorepo's apps", _APPS) for command in MONOREPO),
     )
 )
 
@@ -44,6 +50,27 @@ def cases(stack: ExitStack) -> Iterator[Case]:
             root = Path(stack.enter_context(TemporaryDirectory(prefix="fw-scaling-")), "user")
             root.joinpath("project").mkdir(parents=True, mode=0o700)
             yield make(root, size)
+    for apps in _APPS:
+        root = Path(stack.enter_context(TemporaryDirectory(prefix="fw-scaling-")), "user")
+        yield from _make_monorepo_cases(root, apps)
+
+
+def _make_monorepo_cases(root: Path, apps: int) -> Iterator[Case]:
+    create_monorepo(root / "project", apps, files=100)
+    original = shutil.copytree(root, root.with_name("original"))
+    _run_fw(root, "import")
+
+    def measure(command: str, count: int) -> list[float]:
+        times = []
+        for _ in range(count):
+            if command == "import":
+                shutil.rmtree(root)
+                shutil.copytree(original, root)
+            times.append(_run_fw(root, command))
+        return times
+
+    for command, group in MONOREPO.items():
+        yield Case(f"library.monorepo_{command}_{apps}", group, f"{apps} apps", partial(measure, command), apps)
 
 
 def _make_sync(root: Path, size: int) -> Case:
