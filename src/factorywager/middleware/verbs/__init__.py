@@ -30,7 +30,7 @@ def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[I
 
 def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
     """The action of ``exists``, which `get` needs in a project."""
-    if hasattr(store, "exists"):  # `abilities.Probes`, without the import
+    if hasattr(store, "exists") and store.exists is not None:  # `abilities.Probes`, without the import
         return bool((yield from store.exists(ref, terms)))
     value = yield from store.get(ref, terms)
     if value is not None:
