@@ -33,7 +33,7 @@ _PREFERS_FILE: Final = (
 )
 _CONTESTED: Final = (
     "the container will not get {all_names} from {file}, and a line under `environment` would override OTHER; keep "
-    "each one in the file with `fw import --except {exceptions}`, after `fw import --undo` if it has moved"
+    "each one in the file with `fw import {except}`, after `fw import --undo` if it has moved"
 )
 
 
@@ -110,7 +110,8 @@ def describe_broken_starts(
         places = [f"{path} ({_join(names)})" if any(names) else path for path, names in warning.places.items()]
         first = next(iter(warning.names))
         words = {"file": _join(warning.files), "names": _join(warning.names), "all_names": ", ".join(warning.names)}
-        advice = text.format(name=first, run=run_command, exceptions=" --except ".join(warning.names), **words)
+        words |= {option: " ".join(f"--{option} {name}" for name in warning.names) for option in ("only", "except")}
+        advice = text.format(name=first, run=run_command, **words)
         yield f"{_join(places)}: {advice}{where}"
 
 
@@ -153,8 +154,8 @@ def _list_problems(
     if start.is_python and _has_python_hook(file.folder):
         return
     missing = [name for name in file.names if name not in start.passed]
-    # Whoever passes some of the secrets may have chosen them, and nothing would end a warning about the others.
-    is_oversight = start.wants_all or len(missing) == len(file.names)
+    # Whoever passes some of the secrets may have chosen them. But a Compose service with its own copy had them all.
+    is_oversight = bool(start.service) or len(missing) == len(file.names)
     if not is_repeat or (start.is_repeated and is_oversight):
         contested = [name for name in missing if start.service and name in file.contested]
         if contested:

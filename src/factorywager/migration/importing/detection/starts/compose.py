@@ -82,7 +82,6 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
                 is_repeated=True,
                 has_own_copy=True,
                 service=service.name,
-                wants_all=any("start with fw run" in str(each.definition.get("environment")) for each in layers),
             )
 
 

@@ -22,7 +22,7 @@ _EDITOR: Final = (
 _PYTHON_EDITOR: Final = f"{_EDITOR}, or run `fw integrate python`"
 _DEV_CONTAINER: Final = (
     'the dev container will not get {names}; add each one to `remoteEnv` as in "{name}": "${{localEnv:{name}}}", '
-    "and start the editor with `{run} --only {name} -- code .`"
+    "and start the editor with `{run} {only} -- code .`"
 )
 
 # A configuration without one of these only opens a browser, or waits for a debugger's connection.

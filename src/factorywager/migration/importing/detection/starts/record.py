@@ -14,7 +14,8 @@ class BrokenStart(NamedTuple):
 
     Attributes:
         text: for the user.  ``{file}`` is the dotenv file, ``{names}`` the missing secrets, ``{name}`` the first of
-            them, and ``{run}`` the start of a `fw run` command.  ``{all_names}`` is never shortened.
+            them, and ``{run}`` the start of a `fw run` command.  ``{all_names}`` is never shortened, and
+            ``{only}`` and ``{except}`` repeat that option for each name.
         evidence: the file that shows it, absolute.
         paths: the dotenv files whose secrets it misses, absolute.
         passed: the variables that it passes on by itself.
@@ -23,7 +24,6 @@ class BrokenStart(NamedTuple):
         has_own_copy: whether it is a container in which the app's loader finds the files.
         is_python: whether the Python start hook gives it the secrets.
         service: its name in a Compose file.
-        wants_all: whether it lists secrets in the form that `import` advises, so that a missing one is an oversight.
     """
 
     text: str
@@ -35,7 +35,6 @@ class BrokenStart(NamedTuple):
     has_own_copy: bool = False
     service: str = ""
     is_python: bool = False
-    wants_all: bool = False
 
 
 def list_files_below(tree: RepositoryTree, path: str) -> list[str]:
