@@ -203,9 +203,8 @@ class Forwarder:
             is_last: whether to close the connection after it.
         """
         client = self._client
-        headers, text = rejection.build_response(
-            dict(_lowercase_names(request.headers)).get(b"accept", b"") if request else b""
-        )
+        request_headers = {name.lower(): value for name, value in request.headers} if request else {}
+        headers, text = rejection.build_response(request_headers.get(b"accept", b""))
         if client.http.their_state is h11.SEND_BODY and send_task is None:
             body = client.http.next_event()
             if not isinstance(body, h11.EndOfMessage):
@@ -345,10 +344,6 @@ def _hash_body(events: Iterable[Event]) -> str:
         if isinstance(event, h11.Data):
             digest.update(event.data)
     return digest.hexdigest()
-
-
-def _lowercase_names(headers: Headers) -> Headers:
-    return [(name.lower(), value) for name, value in headers]
 
 
 def _disable_compression(headers: Headers) -> Headers:

@@ -74,7 +74,7 @@ class Passwords:
         ref = _ref(service, user)
         secret = yield from self._operations.get(ref)
         if secret is not None:
-            return _decode_password(self._operations.text(ref, secret))
+            return self._operations.text(ref, secret).removeprefix(_MARK)
         for entry in (yield from self._list_foreign(service, user)):
             secret = yield from self._operations.get_foreign(entry)
             if secret is not None:
@@ -179,10 +179,6 @@ def _decode_name(name: str) -> str:
     from urllib.parse import unquote
 
     return unquote(name[len(_MARK) :], errors="surrogatepass")
-
-
-def _decode_password(stored: str) -> str:
-    return stored.removeprefix(_MARK)
 
 
 def _by_write_time(entry: Info | Foreign) -> tuple[float, str]:

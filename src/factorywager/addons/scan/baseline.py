@@ -6,7 +6,7 @@ Format 1 computes IDs differently (see `legacy_baseline`), and does not record w
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...flow import Deadline, Flow, Work
@@ -120,7 +120,7 @@ def write(path: str, report: ScanReport) -> Flow[None]:
     from json import dumps
 
     findings = [finding._replace(exposure=None) for finding in report.findings]
-    found = sorted(map(finding_document, findings), key=_sort_key)
+    found = sorted(map(finding_document, findings), key=lambda finding: (finding["id"], finding["offset"]))
     text = dumps({"format": FORMAT.number, "fingerprint_key": report.key_id, "found": found}, indent=2) + "\n"
     yield Work(lambda: write_atomically(str(Path(path).absolute()), text.encode(), 0o644), Deadline(_TIMEOUT))
 
@@ -131,7 +131,3 @@ def check_write(path: str) -> Flow[None]:
     .. versionadded:: 1.4
     """
     yield Work(lambda: check_can_write(str(Path(path).absolute())), Deadline(_TIMEOUT))
-
-
-def _sort_key(finding: dict[str, Any]) -> tuple[str, int]:
-    return finding["id"], finding["offset"]
