@@ -253,7 +253,7 @@ GENERIC_TOKENS: Final = (
                 ("RWRCSwAA", "RWRTY0Iy"),
                 r"RWR(?:CSwAA|TY0Iy)[A-Za-z0-9+/]{60,400}={0,2}",
             ),
-            ("DNSSEC private key", ("Private-key-format:",), r"Private-key-format: v[0-9.]{1,8}"),
+            ("DNSSEC private key", ("Private-key-format:",), r"Private-key-format: v[0-9.]{1,8}(?=[\s\\rn]{1,40}Alg)"),
             (
                 "JSON Web Key",
                 ('"kty"', '"d":', '"k":'),

@@ -197,3 +197,9 @@ def test_our_own_documents_hold_no_secret(found: Callable[[str], bool]) -> None:
     document = {"fingerprint_key": "0a1b2c3d4e5f6a7b", "found": [{"id": "9f86d081884c7d65", "fingerprint": "1b2c3d4e"}]}
     assert not found(json.dumps(document, indent=2))
     assert not found(json.dumps(document))
+
+
+def test_a_dnssec_header_alone_is_no_key(found: Found) -> None:
+    assert not found("out += 'Private-key-format: v1.3\\n';\nout += 'Algorithm: ' + name;")
+    for newline in ("\n", "\r\n", "\\n", "\n    "):
+        assert found(f"Private-key-format: v1.3{newline}Algorithm: 13 (ECDSAP256SHA256)")
