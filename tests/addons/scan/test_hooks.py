@@ -74,13 +74,14 @@ def test_a_merge_is_searched(hooked: Repository) -> None:
     hooked.write("f", "fine")
     assert hooked.commit().status == 0
     hooked.git("checkout --quiet -b other")
-    hooked.write("g", _VALUE)
-    hooked.git("add g")
-    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
+    hooked.write("g", "fine too")
+    assert hooked.commit().status == 0
     hooked.git("checkout --quiet main")
     hooked.write("h", "more")
     assert hooked.commit().status == 0
-    done = hooked.git("merge --no-edit other")
+    assert hooked.git("merge --no-commit other").status == 0
+    hooked.write("g", _VALUE)
+    done = hooked.commit()
     assert done.status != 0
     assert "g:1" in done.out.decode() + done.err
 
@@ -405,3 +406,9 @@ def test_pre_commit_runs_the_hooks(repository: Repository, tmp_path: Path) -> No
     assert repository.git("push --quiet origin main", **env).status != 0
     done_ = repository.git(f"commit --quiet --no-verify --amend --message {os.getpid()}", **env)
     assert done_.status == 0
+    assert repository.git("push --quiet --no-verify origin main").status == 0
+    repository.git("checkout --quiet -b other HEAD~")
+    assert repository.git("merge --no-ff --no-edit main", **env).status == 0
+    repository.write("f", f"{_VALUE}\nan edit")
+    assert repository.commit(**env).status == 0
+    assert repository.git("push --quiet origin other", **env).status == 0

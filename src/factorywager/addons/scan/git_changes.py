@@ -6,7 +6,9 @@
 from __future__ import annotations
 
 import io
+import os
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -14,7 +16,7 @@ from ...errors import ArgumentValueError, PlatformError
 from ...flow.time_slices import Steps
 from .archives import ArchiveSearch
 from .exclusions import INDEX, CommittedRules
-from .finding import ScanTarget
+from .finding import Finding, Findings, ScanTarget
 from .git_objects import parse_staged
 from .locator import FileLocator
 from .names import FileNameLocator
@@ -23,7 +25,6 @@ from .repository import RepositorySearch
 from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
-    from .finding import Findings
     from .scanner import Scanner
 
 # `diff.relative` and `diff.orderFile` are a user's settings; the first would leave out what is in other folders.
@@ -31,6 +32,9 @@ _DIFF_STAGED: Final = (
     *("diff", "--cached", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-ext-diff", "--no-textconv"),
     *("--no-relative", "-O/dev/null", "--ignore-submodules=none", "--diff-filter=d"),
 )
+_LOG_CHANGES: Final = ("log", "-c", "-M", "--root", "--raw", "-z", "--no-abbrev", "--no-relative", "--format=")
+# In `--raw -z` output: a file's blob in each parent and its new blob, then its new path.
+_CHANGE: Final = re.compile(r":+(?:\d{6} )+([0-9a-f ]+) (?:R\d+\0[^\0]+|\w+)\0([^\0]+)\0")
 
 # After this line `git commit --verbose` shows the change, and drops it (git-commit(1), --cleanup).
 _SCISSORS: Final = re.compile(rb"^. -{24} >8 -{24}\r?$", re.MULTILINE)
@@ -71,11 +75,10 @@ class PushedObjects(NamedTuple):
         return "".join([f"{name}\n" for name in self.objects] + [f"^{name}\n" for name in self.there]).encode()
 
     @property
-    def exclusions(self) -> tuple[str, ...]:
-        """The arguments of ``git rev-list`` that exclude the remote's other branches."""
-        if _GLOB & set(self.remote):
-            return ()
-        return ("--not", f"--remotes={self.remote}" if self.remote else "--remotes")
+    def arguments(self) -> tuple[str, ...]:
+        """The arguments of ``git rev-list`` that read `revisions`, and exclude the remote's other branches."""
+        branches = f"--remotes={self.remote}" if self.remote else "--remotes"
+        return ("--ignore-missing", "--stdin", *(() if _GLOB & set(self.remote) else ("--not", branches)))
 
 
 GitChanges = StagedFiles | CommitMessage | PushedObjects
@@ -145,4 +148,45 @@ def search_stage(
             findings.searching = "the pushed commits"
             if objects:
                 repository = RepositorySearch(None, scanner, findings, archives, rules(*objects))
-                yield from repository.search_listed(stage.revisions, stage.exclusions)
+                yield from repository.search_listed(stage.revisions, stage.arguments)
+
+
+def find_old_copies(stage: StagedFiles | PushedObjects, scanner: Scanner) -> Steps[set[Finding]]:
+    """The findings whose file has as many copies in a parent commit. The first pushed version with a copy has none."""
+    findings, earlier = scanner.findings, Findings()
+    blobs = {finding.target.blob for finding in findings.found}
+    scanner.findings = earlier
+    try:
+        versions = yield from _list_versions(stage)
+        parents = {blob: blob for *old, new in versions if new in blobs for blob in old}
+        yield from search_stage(StagedFiles(parents), scanner, earlier, fwignore=False)
+    except PlatformError:  # a partial clone may lack the earlier versions
+        return set()
+    finally:
+        scanner.findings = findings
+    before = Counter(map(_identify_copy, earlier.found))
+    old_copies = set()
+    for (blob, value), count in Counter(map(_identify_copy, findings.found)).items():
+        were_there = [any(before[parent, value] >= count for parent in old) for *old, new in versions if new == blob]
+        if were_there and all(were_there):  # several files can have the same blob
+            old_copies.add((blob, value))
+    return {finding for finding in findings.found if _identify_copy(finding) in old_copies}
+
+
+def _identify_copy(finding: Finding) -> tuple[str | None, str]:
+    return finding.target.blob, finding.fingerprint + finding.kind
+
+
+def _list_versions(stage: StagedFiles | PushedObjects) -> Steps[list[list[str]]]:
+    """For each change of a file, its blob in each parent commit and then its new blob. Follows renames."""
+    if isinstance(stage, PushedObjects):
+        log = yield from read_git_output(*_LOG_CHANGES, *stage.arguments, stdin=stage.revisions)
+        return [blobs.split() for blobs, _ in _CHANGE.findall(log.decode("utf-8", "surrogateescape"))]
+    # `git merge` writes MERGE_HEAD only after its hook has run, but sets GITHEAD_<commit> before (builtin/merge.c).
+    heads = ["HEAD", "MERGE_HEAD", *(name.removeprefix("GITHEAD_") for name in os.environ if "GITHEAD_" in name)]
+    parents = yield from read_git_output("rev-list", "--no-walk", "--ignore-missing", *heads, "--")
+    diffs = []
+    for parent in parents.decode().split():
+        raw = yield from read_git_output(*_DIFF_STAGED, "-M", parent, "--")
+        diffs.append({path: ids.split()[0] for ids, path in _CHANGE.findall(raw.decode("utf-8", "surrogateescape"))})
+    return [[*(diff.get(path, blob) for diff in diffs), blob] for path, blob in stage.objects.items()]

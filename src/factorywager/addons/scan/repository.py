@@ -163,22 +163,22 @@ class RepositorySearch:
         self._count("staged", objects.batch)
         yield from self._search_archives(objects)
 
-    def search_listed(self, wanted: bytes, known: Sequence[str]) -> Steps[None]:
+    def search_listed(self, wanted: bytes, arguments: Sequence[str]) -> Steps[None]:
         """Search everything that these objects lead to: commits, their messages, their trees and files, and tags.
 
         Args:
             wanted: for the standard input of ``git rev-list``.
-            known: arguments that exclude what need not be searched.
+            arguments: those that read it, and exclude what need not be searched.
 
         Raises:
             PlatformError: git failed.
         """
         first = len(self._findings.found)
-        listing = ("rev-list", "--objects", "--no-object-names", "--ignore-missing", "--stdin", *known)
+        listing = ("rev-list", "--objects", "--no-object-names", *arguments)
         objects = yield from self._search_wanted(_ObjectSelection((), listing, wanted), None)
         self._count("git", objects.batch)
         yield from self._search_archives(objects)
-        yield from self._trace(first, ("--ignore-missing", "--stdin", *known), wanted)
+        yield from self._trace(first, arguments, wanted)
 
     def _search_wanted(
         self, wanted: _ObjectSelection, paths: Mapping[str, str] | None, *, around_damage: bool = False
@@ -287,7 +287,12 @@ class RepositorySearch:
     def _size_limit(self) -> int:
         """Return the limit on the total object size in bytes. Only needed above the minimum limit."""
         place = self.directory or os.environ.get("GIT_DIR") or ".git"
-        return _max_unpacked_size(_size_below(f"{place}/objects"))
+        on_disk = 0
+        for directory, _, names in walk_directory(f"{place}/objects"):
+            for name in names:
+                with suppress(OSError):
+                    on_disk += os.lstat(os.path.join(directory, name)).st_size
+        return _max_unpacked_size(on_disk)
 
     def _skip_object(self, name: str, why: str) -> None:
         self._findings.skip(f"{self.directory or '.'}:{name}", why)
@@ -339,16 +344,6 @@ class RepositorySearch:
 
 def _as_lines(names: Iterable[str]) -> bytes:
     return "".join(f"{name}\n" for name in names).encode()
-
-
-def _size_below(path: str) -> int:
-    """The size of the files below a directory, in bytes."""
-    size = 0
-    for directory, _, names in walk_directory(path):
-        for name in names:
-            with suppress(OSError):
-                size += os.lstat(os.path.join(directory, name)).st_size  # many
-    return size
 
 
 def _max_unpacked_size(on_disk: int) -> int:

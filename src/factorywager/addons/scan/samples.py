@@ -15,7 +15,7 @@ commit or push  only in the change that is scanned    only a default password   
 ==============  ====================================  ==========================  =======================
 
 A token in a known issuer's format is dropped only where it occurs in an example file. A default password that belongs
-to another project is always dropped.
+to another project is always dropped. A hook also drops the copies that any file had before (`find_old_copies`).
 """
 
 from __future__ import annotations
@@ -43,15 +43,16 @@ from ...system.git import parse_blobs
 from ...system.repositories import find_worktree_root
 from .exclusions import CommittedRules
 from .finding import Findings
-from .git_changes import PushedObjects, StagedFiles
+from .git_changes import PushedObjects, StagedFiles, find_old_copies
 from .git_objects import parse_additions
 from .program_output import read_git_output
-from .stored_values import DEFAULT_PASSWORD, KEY_IN_EXAMPLE, SAMPLE, SkippedEntry
+from .stored_values import DEFAULT_PASSWORD, KEY_IN_COMMIT, KEY_IN_EXAMPLE, SAMPLE, SkippedEntry
 
 if TYPE_CHECKING:
     from ...model import Ref
     from .finding import Finding
     from .git_changes import GitChanges
+    from .scan import Scope
     from .scanner import Scanner
 
 _MAX_BASES: Final = 20  # commits of the remote whose examples are read; a push has one, and one more for each merge
@@ -73,7 +74,7 @@ class ExampleValues(NamedTuple):
 
 
 def drop_samples(
-    scanner: Scanner, stage: GitChanges | None, repositories: Sequence[str], project_refs: Collection[Ref]
+    scanner: Scanner, scope: Scope, repositories: Sequence[str], project_refs: Collection[Ref]
 ) -> Steps[list[SkippedEntry]]:
     """Remove the findings of sample values, and return their entries.
 
@@ -81,9 +82,12 @@ def drop_samples(
         repositories: the git directories whose examples count, if there is no stage.
         project_refs: the entries of the scanned projects.
     """
-    findings = scanner.findings
-    if not any(finding.refs for finding in findings.found):
+    findings, stage = scanner.findings, scope.stage
+    if not any(finding.refs or scope.is_hook for finding in findings.found):
         return []
+    old_copies: set[Finding] = set()
+    if scope.is_hook and isinstance(stage, StagedFiles | PushedObjects):
+        old_copies = yield from find_old_copies(stage, scanner)
     examples = yield from _find_example_values(scanner, stage, repositories)
     values = scanner.list_stored_values()
     kept = []
@@ -94,11 +98,14 @@ def drop_samples(
             with values[finding.fingerprint].value.bytes as view:
                 text = view.tobytes().decode("utf-8", "replace").strip()
             why = _explain_sample(finding, text, examples, project_refs, is_change=stage is not None)
-        if why is None:
+            if why is None and finding in old_copies and may_be_real(text):
+                why = KEY_IN_COMMIT
+        if why is not None:
+            for ref, member, _ in finding.list_entries():
+                dropped[SkippedEntry(ref, why, member, finding.is_replaced)] = None
+        elif finding not in old_copies:
             kept.append(finding)
-            continue
-        for ref, member, _ in finding.list_entries():
-            dropped[SkippedEntry(ref, why, member, finding.is_replaced)] = None
+    findings.accepted += sum(finding in old_copies for finding in findings.found)
     findings.found = kept
     return list(dropped)
 
@@ -165,19 +172,18 @@ def _find_example_values(
 
 
 def _find_pushed_values(scanner: Scanner, push: PushedObjects) -> Steps[ExampleValues]:
-    revisions = ("--ignore-missing", "--stdin", *push.exclusions)
-    commits = yield from _read_git("rev-list", "--boundary", *revisions, stdin=push.revisions)
+    commits = yield from _read_git("rev-list", "--boundary", *push.arguments, stdin=push.revisions)
     bases = [line[1:] for line in commits.decode().split() if line.startswith("-")]
-    public: list[tuple[str, str]] = []
+    public: list[str] = []
     for base in bases[:_MAX_BASES]:
-        public += (yield from _list_examples(base)).items()
+        public += (yield from _list_examples(base)).values()
     changes = {}
     for status in "AM":
-        log = yield from _read_git(*_LIST_ADDED, f"--diff-filter={status}", *revisions, stdin=push.revisions)
+        log = yield from _read_git(*_LIST_ADDED, f"--diff-filter={status}", *push.arguments, stdin=push.revisions)
         additions = parse_additions(os.fsdecode(log).split("\n"))
         changes[status] = [each.name for each in additions if is_dotenv_example(each.path)]
     return ExampleValues(
-        (yield from _search_blobs(scanner, [blob for _, blob in public])),
+        (yield from _search_blobs(scanner, public)),
         (yield from _search_blobs(scanner, changes["A"])),
         (yield from _search_blobs(scanner, changes["M"])),
     )

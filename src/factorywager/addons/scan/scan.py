@@ -40,7 +40,6 @@ from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, Sk
 from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
-    from ...matching.detector import SecretDetector
     from ...operations import Operations
 
 # Places that need no path.
@@ -70,6 +69,7 @@ class Scope(NamedTuple):
         match_name: whether a pattern of ``only`` or ``excepted`` means an entry.
         add_others: adds what to search for besides the store's values; called only if there is something to search.
         allow_samples: whether to drop the findings of values that a committed example has; see `samples`.
+        is_hook: whether to also drop the copies that a changed file had before.
     """
 
     paths: Sequence[str] = ()
@@ -91,6 +91,7 @@ class Scope(NamedTuple):
     match_name: Callable[[str, Ref], bool] = lambda pattern, ref: fnmatchcase(ref.name, pattern)
     add_others: Callable[[Scope, OtherValues], Flow[None]] | None = None
     allow_samples: bool = False
+    is_hook: bool = False
 
     @property
     def begins(self) -> list[str]:
@@ -104,7 +105,7 @@ class ScanReport(NamedTuple):
     Attributes:
         values: the number of different values that were searched for.
         searched: the number of targets that were searched, by place.
-        accepted: the number of findings that the baseline holds.
+        accepted: the number of findings that the baseline holds, or that a hook found in a parent commit too.
         locked: whether the kernel agreed to keep the values out of swap.
         unsearched: targets that were asked for and could not be searched.
         key_id: identifies the key of fingerprints and identities; ``None`` if that was a key of this run only.
@@ -218,19 +219,20 @@ def scan_with_key(
             scope.baseline.check(fingerprints, key_id)
         if scope.staged:  # before anything is read: an ordinary merge or an empty commit may stage nothing
             scope = scope._replace(stage=(yield from run_in_slices(read_staged(), lambda: None)))
-        if scope.stage == StagedFiles({}):
-            return _empty_report(key_id, perf_counter() - began)
+        has_target = scope.stage != StagedFiles({})
         others = OtherValues()
-        if scope.add_others is not None:
-            yield from scope.add_others(scope, others)
-        gathered = yield from gather_values(operations, scope, others)
         findings = Findings(frozenset() if scope.baseline is None else scope.baseline.identities)
-        for source in gathered.unsearched:
-            findings.fail(*source)
-        locked = yield from run_in_slices(
-            _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
-            lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
-        )
+        gathered, locked = SearchValues([], []), True
+        if has_target:
+            if scope.add_others is not None:
+                yield from scope.add_others(scope, others)
+            gathered = yield from gather_values(operations, scope, others)
+            for source in gathered.unsearched:
+                findings.fail(*source)
+            locked = yield from run_in_slices(
+                _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
+                lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
+            )
     finally:
         fingerprints.wipe()
     return ScanReport(
@@ -249,30 +251,9 @@ def scan_with_key(
         said=findings.masked_inputs,
         searched_for=sorted({ref for stored in gathered.values for ref in stored.refs}),
         earlier=gathered.earlier,
-        needs_values=not scope.unknown,
+        needs_values=has_target and not scope.unknown,
         variables=others.variables,
         keys_in_examples=findings.keys_in_examples,
-    )
-
-
-def _empty_report(key_id: str | None, seconds: float) -> ScanReport:
-    """The report of a search without a target: no value was read."""
-    return ScanReport(
-        findings=[],
-        skipped=[],
-        left_out=[],
-        values=0,
-        searched={},
-        bytes=0,
-        seconds=seconds,
-        accepted=0,
-        locked=True,
-        key_id=key_id,
-        unsearched=[],
-        excluded=[],
-        said=[],
-        searched_for=[],
-        needs_values=False,
     )
 
 
@@ -296,7 +277,11 @@ def _search(
         searcher = Searcher(gathered.values)
         try:
             yield
-            detector = _detector() if scope.unknown else None
+            detector = None
+            if scope.unknown:
+                from ...matching.detector import SecretDetector  # its expressions are for this search only
+
+                detector = SecretDetector()
             earlier = None if scope.baseline is None else scope.baseline.earlier
             scanner = Scanner(searcher, gathered.values, fingerprints, findings, detector, earlier, has_key=has_key)
             try:
@@ -319,12 +304,6 @@ def _search(
     return searcher.locked
 
 
-def _detector() -> SecretDetector:
-    from ...matching.detector import SecretDetector  # its expressions are for this search only
-
-    return SecretDetector()
-
-
 def _check_examples(
     scope: Scope, scanner: Scanner, repositories: Sequence[str], project_refs: Collection[Ref]
 ) -> Steps[list[SkippedEntry]]:
@@ -332,7 +311,7 @@ def _check_examples(
     findings = scanner.findings
     enclosing = [os.path.join(top, ".git") for top in list_worktree_roots(scope.paths)]
     git_directories = list(dict.fromkeys(map(identify_path, [*enclosing, *repositories])))
-    dropped = yield from drop_samples(scanner, scope.stage, git_directories, project_refs)
+    dropped = yield from drop_samples(scanner, scope, git_directories, project_refs)
     if scope.baseline is None:
         findings.keys_in_examples = yield from find_keys_in_examples(
             scope.paths, findings.found, scope.exclude, fwignore=scope.fwignore
@@ -351,7 +330,8 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
     yield from files.search(scope.paths)
     named_repositories = set(files.repositories)
     findings.is_named = False
-    for place, paths in _known_places().items():
+    home = user_home()
+    for place, paths in ({} if home is None else known_places(Path(home), os.environ)).items():
         if place in scope.places:
             findings.searching = _PLACE_LABELS[place]
             yield from files.search(paths, place, asked=False)
@@ -397,8 +377,3 @@ def _fail_if_unsearched(place: str, scope: Scope, findings: Findings) -> None:
 
 
 _PLACE_LABELS: Final = {"history": "histories", "editor": "editor backups", "log": "logs", "trash": "the trash"}
-
-
-def _known_places() -> dict[str, list[str]]:
-    home = user_home()
-    return {} if home is None else known_places(Path(home), os.environ)

@@ -41,6 +41,7 @@ FROM_COMMAND: Final = "comes from a command"
 FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
 SAMPLE: Final = "in a committed example"
 KEY_IN_EXAMPLE: Final = "in a committed example, but may be real"
+KEY_IN_COMMIT: Final = "already committed, but may be real"
 DEFAULT_PASSWORD: Final = "a default password"  # noqa: S105 - a reason
 
 MIN_VALUE_LENGTH: Final = 6  # characters; shorter values occur everywhere by chance

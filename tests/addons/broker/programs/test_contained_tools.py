@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.agents import API, MANIFEST, Workstation
+from harness.agents import API, MANIFEST, TOKEN, Workstation
 from harness.isolated import send_response
 from harness.parts import require
 
@@ -110,3 +110,14 @@ def test_a_credential_helper_needs_a_rule(machine: Workstation) -> None:
     machine.write_file("shop/factorywager.toml", f"{manifest}[secrets.GIT_LOGIN]\n" + hint.replace(" and ", "\n"))
     machine.check("fw", "allow")
     assert "refs/heads/main" in machine.check(*command)
+
+
+@pytest.mark.smoke
+def test_scan_hooks_pass_a_commit_only_in_the_sandbox(machine: Workstation) -> None:
+    machine.check("fw", "scan", "--install-hook")
+    machine.write_file("shop/a", TOKEN)
+    machine.check("git", "add", "a")
+    assert "was rejected" in machine.run("fw", "agent", "run", "--", "git", "commit", "-m", "a").err
+    done = machine.run(*CONTAINED, "git", "commit", "-m", "a")
+    assert done.status == 0, done.err
+    assert done.err.count("fw scan: Skipped") == 1

@@ -86,17 +86,11 @@ def read_stage(session: Session, options: Options) -> git_changes.GitChanges | N
     if options.hook == "commit-msg":
         if len(options.paths) != 1:
             raise ArgumentValueError("expected the path of the commit message file", hint=_HINT)
-        deadline = Deadline(options.timeout)
-        path = options.paths[0]
-        raw = session.run(_read(path, deadline))
-        return git_changes.CommitMessage(raw)
+        message = session.run(read_user_file_flow(options.paths[0], _MESSAGE, Deadline(options.timeout)))
+        return git_changes.CommitMessage(message.raw)
     if options.hook == "pre-push":
         return _read_push(options.paths, Deadline(options.timeout))
     return None
-
-
-def _read(path: str, deadline: Deadline) -> Any:
-    return (yield from read_user_file_flow(path, _MESSAGE, deadline)).raw
 
 
 def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedObjects:
@@ -128,8 +122,8 @@ def advise_next_step(stage: str) -> str:
             f"`git rebase -i`, and push again. {_ACCEPT}"
         )
     return (
-        "The commit was rejected. Remove the values from these files and `git add` them again, or unstage them with "
-        f"`git reset -- FILE`. For a .env file, run `fw import`. {_ACCEPT}"
+        "The commit was rejected. Remove the values from these files and `git add` them again, or unstage a file that "
+        f"you added by mistake with `git reset -- FILE`. For a .env file, run `fw import`. {_ACCEPT}"
     )
 
 

@@ -21,6 +21,7 @@ from ..stored_values import (
     DEFAULT_PASSWORD,
     FORGOTTEN,
     FROM_COMMAND,
+    KEY_IN_COMMIT,
     KEY_IN_EXAMPLE,
     MIN_VALUE_LENGTH,
     ORDINARY,
@@ -86,7 +87,7 @@ def summarize_scan(report: ScanReport, *, is_partial: bool, verbose: bool) -> st
     if gaps and not report.findings and not any(report.searched.values()):
         return f"Nothing was scanned ({gaps})."
     details = "; ".join(filter(None, (searched, gaps)))
-    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    accepted = f"; {format_count(report.accepted, 'known finding')} accepted" if report.accepted else ""
     return f"{state_outcome(report, is_partial=is_partial)} ({details}{accepted})."
 
 
@@ -153,10 +154,10 @@ def _describe_samples(session: Session, report: ScanReport) -> Iterator[str]:
 
 
 def warn_of_keys_in_examples(session: Session, report: ScanReport) -> None:
-    """Warn of the values in committed examples that look real, and are no findings."""
-    if names := _list_skipped(session, report, KEY_IN_EXAMPLE):
+    """Warn of the values in committed files that look real, and are no findings."""
+    if names := _list_skipped(session, report, KEY_IN_EXAMPLE, KEY_IN_COMMIT):
         session.output.warning(
-            f"a committed example already has the value of {names}, which may be a real key; run `fw scan .` to see "
+            f"a committed file already has the value of {names}, which may be a real key; run `fw scan .` to see "
             "where, and rotate it if it is real"
         )
     manifest = find_manifest(session)
@@ -169,8 +170,8 @@ def warn_of_keys_in_examples(session: Session, report: ScanReport) -> None:
             )
 
 
-def _list_skipped(session: Session, report: ScanReport, why: str) -> str:
-    labels = dict.fromkeys(_label_entry(session, report, left.ref) for left in report.left_out if left.why == why)
+def _list_skipped(session: Session, report: ScanReport, *why: str) -> str:
+    labels = dict.fromkeys(_label_entry(session, report, left.ref) for left in report.left_out if left.why in why)
     return join_first(list(labels), _MAX_NAMED) if labels else ""
 
 
@@ -237,7 +238,7 @@ def _list_details(session: Session, report: ScanReport, skipped: Sequence[Skippe
 
 def describe_result(report: ScanReport) -> str:
     """The result with the reasons for every gap, for output that has no ``--verbose``."""
-    accepted = f"; {format_count(report.accepted, 'finding')} accepted by the baseline" if report.accepted else ""
+    accepted = f"; {format_count(report.accepted, 'known finding')} accepted" if report.accepted else ""
     return append_gaps(
         f"{state_outcome(report)} (searched {describe_places(report.searched)}{accepted})", coverage(report)
     )

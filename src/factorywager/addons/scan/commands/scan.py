@@ -33,7 +33,7 @@ from ....cli.times import parse_past_time
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import __version__
 from ....model.plurals import format_count
-from ....model.settings import FORWARDED_STORE
+from ....model.settings import FORWARDED_STORE, is_sandboxed
 from ....model.shell import join_arguments
 from ....model.suggestions import suggest_name
 from ....operations import leaks
@@ -146,11 +146,14 @@ COMPLETERS = {"places": lambda **_: ["all", "none", *PLACES]}
 def run(session: Session, options: Options) -> Result[Scanned]:
     if options.install_hook:
         return scan_hooks.install(session, options)
+    if options.hook is not None and is_sandboxed() and not (options.json or options.sarif):
+        note = "fw scan: Skipped, because the store is not available in the sandbox."
+        return Result(note=[] if options.hook == "commit-msg" else [note])  # once for each commit
     if options.write_baseline is not None:
         session.run(baseline.check_write(options.write_baseline))  # before anything is searched
     known = session.run(baseline.read(options.baseline)) if options.baseline is not None else None
     wanted = build_scope(session, options)._replace(
-        baseline=known, fwignore=not options.no_fwignore, allow_samples=not options.only
+        baseline=known, fwignore=not options.no_fwignore, allow_samples=not options.only, is_hook=bool(options.hook)
     )
     if options.hook is not None or options.staged:
         stage = scan_hooks.read_stage(session, options)
