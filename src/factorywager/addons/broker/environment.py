@@ -37,6 +37,14 @@ _GRPC_PROXY_VARIABLES: Final = (b"grpc_proxy", b"no_grpc_proxy")
 LOOPBACK_NO_PROXY: Final = "localhost,127.0.0.1,::1"  # are reached without the proxy
 _MAX_BUNDLE_BYTES: Final = 1 << 24  # bytes of a file with authorities
 _CERTIFICATE: Final = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
+# Git would save a placeholder over the user's login, or erase a login that fails. So its only helper is one that passes
+# `get` to a second git, without the settings between the marks. That git needs the path to choose the user's helpers.
+# GIT_CONFIG_COUNT is of no use: agents drop variables named *KEY*, and git fails without GIT_CONFIG_KEY_0.
+_READ_ONLY_GIT: Final = (
+    "'fw.begin=' 'credential.helper=' 'credential.helper=fw-read-only' 'credential.useHttpPath=true' "
+    "'alias.credential-fw-read-only=!f() { test $1 = get || return 0; p=$GIT_CONFIG_PARAMETERS; "
+    "GIT_CONFIG_PARAMETERS=${p%%fw.begin*}fw.end${p##*fw.end} git credential fill || echo quit=1; }; f' 'fw.end='"
+)
 
 
 class CaBundle(NamedTuple):
@@ -126,7 +134,9 @@ def build_proxy_environment(
         rules: name servers that the program must not reach without the broker.
     """
     replaced = {*map(os.fsencode, paths)}
+    git_settings = os.fsdecode(environment.get(b"GIT_CONFIG_PARAMETERS", b""))  # as `git -c` passes them on
     variables = {
+        "GIT_CONFIG_PARAMETERS": f"{git_settings} {_READ_ONLY_GIT}".lstrip(),
         "HTTPS_PROXY": proxy,
         "https_proxy": proxy,
         "NODE_USE_ENV_PROXY": "1",  # from Node 24 on

@@ -183,3 +183,17 @@ factorywager-keyring get my-app ada
         "error: the broker can only send credentials to HTTPS servers, not to my-app",
     ], done.err
     assert TOKEN not in done.err
+
+
+@pytest.mark.long
+def test_git_saves_no_placeholder_in_the_user_s_other_helper(shop: Shop) -> None:
+    require("git")
+    store(shop, f"git:https://{OTHER}")
+    home, saved = Path(shop.env["HOME"]), f"https://ada:made-up@{OTHER}\n"
+    (home / ".gitconfig").write_text(f"[credential]\nhelper = !{_HELPER} git\nhelper = store\n")
+    (home / ".git-credentials").write_text(saved)
+    url = f"https://ada@{OTHER}/team/r.git"
+    done = shop.behind("sh", "-ec", f"git clone -q {url}; git -C r fetch; echo url={url} | git credential fill")
+    assert done.status == 0, done.err
+    assert TOKEN not in done.out.decode()
+    assert (home / ".git-credentials").read_text() == saved

@@ -14,10 +14,11 @@ from typing import Final, NamedTuple
 from ....errors import PlatformError
 from ....flow import Deadline, Flow
 from ....model.paths import identify_path
+from ....model.settings import is_behind_broker
 from ....system.processes import Command, RunProcess, find_program
 
 _TIMEOUT: Final = 30.0  # seconds
-_QUERY: Final = ("--includes", "--show-origin", "--null", "--get-regexp", r"^(credential|includeif)\.")
+_QUERY: Final = ("--includes", "--show-origin", "--null", "--get-regexp", r"^(credential|include|includeif)\.")
 _NO_MATCH: Final = 1  # exit status
 _COMMAND_LINE_VARIABLES: Final = ("GIT_CONFIG_COUNT", "GIT_CONFIG_PARAMETERS")
 _URL: Final = re.compile(r"(?:([^:/]+)://)?(?:([^/]*)@)?([^/]*)/?(.*?)/*", re.DOTALL)
@@ -65,9 +66,10 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
     except PlatformError:
         return None
     here = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
-    outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES} | {
-        "GIT_DIR": os.devnull
-    }
+    if is_behind_broker():  # its read-only helper is not one of the user's settings
+        here.pop("GIT_CONFIG_PARAMETERS", None)
+    outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES}
+    outside["GIT_DIR"] = os.devnull
     general = yield from _list_settings(git, outside)
     conditional: list[GitSetting] = []
     pending, seen = _find_includes(general, environment), set()
