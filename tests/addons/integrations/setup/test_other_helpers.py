@@ -253,3 +253,54 @@ def test_terraform_keeps_a_helper_from_its_directory(place: Place) -> None:
     (directory / "helper.tfrc").write_text('credentials_helper "keychain" {}\n')
     done = integrate(place, "terraform")
     assert (done.status, "helper.tfrc" in done.err) == (ConflictError.exit_status, True)
+
+
+WORK_ACCOUNT = '[credential "https://example.com/acme"]\n\tusername = bob\n'
+
+
+def _save_two_accounts(place: Place, level: str, text: str) -> None:
+    _configure(place, level, f"{text}[credential]\n\thelper = store\n")
+    logins = "https://mia:of-mia@example.com\nhttps://bob:of-bob@example.com\n"
+    Path(place.helpers.env["HOME"], ".git-credentials").write_text(logins)
+
+
+@pytest.mark.parametrize(
+    ("level", "text"),
+    [
+        ("gitconfig", f"# mine\n{WORK_ACCOUNT}"),
+        ("gitconfig", f"\ufeff{WORK_ACCOUNT}"),
+        ("include", WORK_ACCOUNT),
+        ("conditional", WORK_ACCOUNT),
+        ("system", "[credential]\n\tusername = bob\n"),
+    ],
+    ids=["own file", "BOM", "include", "conditional", "everywhere"],
+)
+def test_each_repository_keeps_its_account(place: Place, level: str, text: str) -> None:
+    _save_two_accounts(place, level, text)
+    urls = ["https://example.com/acme/r.git", "https://example.com/mia/r.git"]
+    before = [_fill(place, url) for url in urls]
+    assert before[0] == "of-bob"
+    done_by(place, "git")
+    assert [_fill(place, url) for url in urls] == before
+    place.run(["git", "config", "--global", "user.name", "Mia"])
+    done_by(place, "git", "--undo")
+    assert [_fill(place, url) for url in urls] == before
+    assert "= mia" not in (place.home / "gitconfig").read_text()
+
+
+def test_an_account_in_an_earlier_file_is_not_overridden(place: Place) -> None:
+    _save_two_accounts(place, "xdg", WORK_ACCOUNT)
+    assert "move that setting" in integrate(place, "git").err
+    assert _fill(place, "https://example.com/acme/r.git") == "of-bob"
+
+
+def test_skopeo_stays_logged_in_to_docker_hub(place: Place) -> None:
+    ask = [*require("skopeo"), "login", "--get-login", "docker.io"]  # reads only files and helpers
+    document = {"auths": {"https://index.docker.io/v1/": {"auth": basic("ada", "made-up").split()[1]}}}
+    file = place.write("docker/config.json", json.dumps(document))
+    assert place.run(ask) == "ada\n"
+    done_by(place, "docker")
+    assert place.run(ask) == "ada\n"
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"psFormat": "table"}))
+    done_by(place, "docker", "--undo")
+    assert json.loads(file.read_text()) == document | {"psFormat": "table"}

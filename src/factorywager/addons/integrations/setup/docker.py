@@ -27,6 +27,7 @@ PROGRAM: Final = "docker-credential-factorywager"
 SETTING: Final = re.compile(r':\s*"factorywager"')
 
 _HUB: Final = "https://index.docker.io/v1/"
+_HUB_ALIAS: Final = "docker.io"  # the key of the Hub's helper for podman and skopeo
 _OWN: Final = "factorywager"
 _IDENTITY: Final = "<token>"  # docker-credential-helpers has this user name for an identity token
 _LOGIN: Final = {"auth", "username", "password", "identitytoken"}
@@ -54,9 +55,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         for key, login in sorted(logins.items(), key=lambda each: each[0] == registry):
             if isinstance(login, dict) and _host(key) == registry:
                 values |= _extract_login(registry, login, paths[0])
+    added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
+    if helpers.get(_HUB) == _OWN and _HUB_ALIAS not in logins:
+        helpers.setdefault(_HUB_ALIAS, _OWN)
     if helpers == document.get("credHelpers") and not values:
         return ToolChange(texts)
-    added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
     advice = None
     # It can have logins that the file does not list, as Docker Desktop's has.
     if added and document.get("credsStore") not in (None, "", _OWN):
@@ -74,6 +77,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     accounts = {
         name: parse_credential_name("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))
     }
+    if helpers.get(_HUB) == helpers.get(_HUB_ALIAS) == _OWN and _HUB_ALIAS not in map(_host, auths):
+        del helpers[_HUB_ALIAS]
     for registry in [registry for registry, helper in helpers.items() if helper == _OWN]:
         del helpers[registry]
         keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)

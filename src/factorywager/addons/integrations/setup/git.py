@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from itertools import takewhile
 from typing import Final
 from urllib.parse import quote, unquote
 
-from ....errors import ArgumentValueError
+from ....errors import ArgumentValueError, ConflictError
 from ....flow import Flow
 from ....model.credential_request import format_credential_name, parse_credential_name
 from ..helpers.git import normalize_account
@@ -26,7 +27,8 @@ SETTING: Final = re.compile(r"^[^#;\n]*\b(?i:helper)\s*=.*factorywager", re.MULT
 # A line of `git credential-store`, which encodes each part (git's builtin/credential-store.c, store_credential_file).
 _LOGIN: Final = re.compile(r"(https?://)([^:@/]+):([^@/]*)@([^/]+)(?:/(.*))?")
 _PATH: Final = re.compile(rf"/[\w/.+@%:, -]*/{PROGRAM}")  # what a shell reads as it is, but for spaces
-_USER: Final = re.compile(r"^\s*username\s*=", re.MULTILINE | re.IGNORECASE)
+_SECTION_START: Final = re.compile(r"(?:^|(?<=\ufeff))(?=[ \t]*\[)", re.MULTILINE)
+_PIN_MARK: Final = "# the default account, from `fw integrate git`"
 # Our helper without options, and the empty value above it.
 _OWN_LINES: Final = re.compile(
     rf'^(?:[ \t]*helper *= *\n)?[ \t]*helper *= *"?(?:{OWN_HELPER}|[^\n!]*{PROGRAM})"?[ \t]*(?:\n|\Z)', re.MULTILINE
@@ -102,8 +104,7 @@ def change(
             raise error
     values: dict[str, str] = {}
     left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
-    if not _USER.search(text) and not any(each.key == "credential.username" for each in known.general):
-        text = _pin_default_users(text, values)
+    text = _pin_default_users(text, values, known.general, paths[0])
     unused = [
         url for url in stay if not any(is_default_store(each, paths) for each in list_helpers(known.general, url))
     ]
@@ -175,7 +176,7 @@ def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[
         elsewhere: the helpers of git's other files.
     """
     kept, urls, first = "", [], []
-    for section in re.split(r"^(?=[ \t]*\[)", text, flags=re.MULTILINE):
+    for section in _SECTION_START.split(text):
         header, lines = _HEADER.match(section), section.splitlines()[1:]
         url = (header and header[1]) or ""
         if header and _OWN_LINES.search(section):
@@ -186,7 +187,7 @@ def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[
         chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
         helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
         is_copy = helpers and all(each in kept + elsewhere for each in helpers)
-        if urls and chosen and len(users) > 1:  # from `_pin_default_users`
+        if chosen and (_PIN_MARK in section or (urls and len(users) > 1)):  # from `_pin_default_users`
             first += chosen
         elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
             kept += section
@@ -215,15 +216,22 @@ def _quote(value: str) -> str:
     return f'"{escaped}"' if _NEEDS_QUOTES.search(value) else escaped
 
 
-def _pin_default_users(text: str, values: Mapping[str, str]) -> str:
+def _pin_default_users(text: str, values: Mapping[str, str], settings: Sequence[GitSetting], path: str) -> str:
     """Of several accounts for a place, git takes the first line's if a URL names none; the store keeps no order."""
     users: dict[str, list[str]] = {}
     for place, user in filter(None, (parse_credential_name("git", name) for name in values)):
         users.setdefault(place, []).append(user)
-    for place, (first, *more) in users.items():
-        if more and first:  # a login for any user comes first by itself
-            text = append_block(text, f'[credential "{place}"]\n\tusername = {_quote(first)}\n')
-    return text
+    chosen = [each for each in settings if each.key == "credential.username"]
+    comments, *sections = _SECTION_START.split(text)
+    for place, (first, *more) in sorted(users.items(), reverse=True):  # git takes the last match, so hosts go on top
+        # A login for any user comes first by itself.
+        if more and first and not any(covers_url(each.url, place) for each in chosen):
+            for earlier in takewhile(lambda each: each.origin != path, settings):
+                if earlier in chosen and covers_url(place, earlier.url):
+                    problem = f"{earlier.origin}: the default account for {place} would override a `username` there"
+                    raise ConflictError(problem, hint=f"move that setting to {path}, then try again")
+            sections.insert(0, f'[credential "{place}"] {_PIN_MARK}\n\tusername = {_quote(first)}\n')
+    return "".join([comments, *sections])
 
 
 def _asks_by_path(config: GitConfig) -> bool:

@@ -64,8 +64,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         listed = append_block(listed, f"//{place}/:{key}={_reference(place, key)}\n")
     advice = (
         "npm does not support credential helpers, so run it as `fw run npm …` whenever it needs a token. Yarn 1 "
-        "reads the same file and no longer has a token; the same goes for pnpm before 11, except on Linux. To undo "
-        "this, run `fw integrate npm --undo`."
+        "and Bun read the same file and no longer have a token; the same goes for pnpm before 11, except on Linux. "
+        "To undo this, run `fw integrate npm --undo`."
     )
     return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)
 
