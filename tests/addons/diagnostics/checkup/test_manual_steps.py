@@ -107,3 +107,14 @@ def test_git_keeps_its_login_in_the_store_after_the_steps(command: CommandLine, 
     run_line(command, "git credential approve", f"url=https://ada:{VALUE}@git.internal\n")
     assert VALUE in run_line(command, "git credential fill", "url=https://git.internal\n").stdout
     assert command("checkup").status == 0
+
+
+@pytest.mark.smoke
+def test_a_tool_s_own_dotenv_file_is_not_taken_for_a_project(command: CommandLine, laptop: Path) -> None:
+    write_file(laptop / ".gemini/.env", f"GEMINI_API_KEY={VALUE}")
+    write_file(laptop / ".work/shop/.env", f"API_KEY={VALUE[::-1]}")
+    run_line(command, "git init -q .work/shop")
+    tool, checkout = (row["command"] for row in json.loads(command("checkup", "--json").out)["findings"])
+    assert checkout.endswith("fw import")
+    run_line(command, tool)
+    assert run_line(command, "fw run --env-file ~/.gemini/.env -- printenv GEMINI_API_KEY").stdout == f"{VALUE}\n"

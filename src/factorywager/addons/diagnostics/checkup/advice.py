@@ -110,8 +110,10 @@ class _Adviser:
             return self._fix_mcp_file(exposure.files[0])
         if exposure.kind in ("login", "text"):
             return self._fix_login(exposure)
-        # A manifest in the home directory would give its secrets to everything below it.
-        is_project = exposure.kind == "dotenv" and not is_home(identify_path(exposure.project or ""))
+        # A manifest in the home directory would serve everything below it, and one in ~/.TOOL nothing that uses it.
+        folder = exposure.project or ""
+        is_of_tool = shorten_path(folder).startswith(f"~{os.sep}.") and not os.path.lexists(f"{folder}/.git")
+        is_project = exposure.kind == "dotenv" and not is_of_tool and not is_home(identify_path(folder))
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
     def _format_options(self, preview: FixPreview) -> str:
