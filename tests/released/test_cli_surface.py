@@ -13,6 +13,9 @@ from released.cli_surface import spread, surface
 
 HERE = Path(__file__).parent
 
+# Programs that resolve a file's path, such as Google's Node client, could not open a memory file.
+GONE_FROM_ALL = {"run: --files is memory by default", "agent run: --files is memory by default"}
+
 # Facts that do not hold any more, by commit, with the reason.
 GONE: dict[str, set[str]] = {
     "6cf2ae4": {
@@ -75,6 +78,6 @@ def today() -> set[str]:
 def test_today_takes_and_prints_what_a_released_commit_did(commit: str, today: set[str]) -> None:
     released = spread((HERE / commit / "cli.txt").read_text().splitlines())
     assert len(released) > 500
-    assert released - today == GONE[commit]
+    assert released - today - GONE_FROM_ALL == GONE[commit]
     places = {fact.partition(" may be ")[0] for fact in released if ": json " in fact and " may be " in fact}
     assert {fact for fact in today - released if fact.partition(" may be ")[0] in places} == WIDER[commit]

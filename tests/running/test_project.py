@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -178,8 +179,10 @@ def test_a_value_is_a_private_file_while_the_command_runs(with_key: CommandLine,
 
 def test_a_file_without_a_name_cannot_be_changed(with_key: CommandLine) -> None:
     code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
-    done = with_key("run", sys.executable, "-c", code)
-    reading = with_key("run", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)")
+    done = with_key("run", "--files=memory", sys.executable, "-c", code)
+    reading = with_key(
+        "run", "--files=memory", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)"
+    )
     assert reading.status != 0
     assert "PermissionError" in done.err + reading.err
 
@@ -206,7 +209,7 @@ def _started(project: CommandLine, *options: str) -> tuple[subprocess.Popen[byte
     return process, int(pid), path
 
 
-@pytest.mark.parametrize("options", [["--files", "memory"], ["--files", "folder"], ["--files", "folder", "--mask"]])
+@pytest.mark.parametrize("options", [["--files", "memory"], [], ["--files", "folder", "--mask"]])
 def test_files_vanish_when_run_is_killed(with_key: CommandLine, options: list[str]) -> None:
     process, pid, path = _started(with_key, *options)
     assert os.path.exists(path)
@@ -214,6 +217,44 @@ def test_files_vanish_when_run_is_killed(with_key: CommandLine, options: list[st
     process.communicate(timeout=WAIT_TIMEOUT)
     eventually(lambda: not lives(pid), "the command is killed with run")
     eventually(lambda: not os.path.exists(path) and not os.path.exists(os.path.dirname(path)), "its file is gone")
+
+
+def test_node_can_resolve_the_path_of_a_file(with_key: CommandLine) -> None:
+    """As google-auth-library does."""
+    code = "fs.readFileSync(fs.realpathSync(process.env.TLS_KEY), 'utf8')"
+    assert with_key("run", *require("node"), "-p", code).out.decode().strip() == KEY
+
+
+@pytest.mark.parametrize("mount", ["ro", "size=4k"], ids=["read-only", "full"])
+def test_without_a_usable_folder_a_memory_file_is_passed(with_key: CommandLine, mount: str) -> None:
+    script = f"mount -t tmpfs -o {mount} t /dev/shm || exit; echo >/dev/shm/x; $0 -m factorywager run printenv TLS_KEY"
+    argv = [*require("unshare"), "-rm", "sh", "-c", script, sys.executable]
+    env = with_key.env | {"XDG_RUNTIME_DIR": ""}
+    assert subprocess.check_output(argv, env=env, cwd=with_key.directory, timeout=60).startswith(b"/proc/")
+
+
+def test_the_next_run_removes_only_abandoned_files(with_key: CommandLine) -> None:
+    with TemporaryDirectory(dir="/dev/shm") as runtime:
+        with_key.env["XDG_RUNTIME_DIR"] = runtime
+        unlocked = Path(runtime, "fw-run-0123456789/key")  # as 1.7 makes it
+        unlocked.parent.mkdir()
+        unlocked.touch()
+        starting = Path(runtime, "fw-run-012345678")
+        starting.mkdir()
+        process, _, path = _started(with_key)
+        try:
+            assert with_key("run", "test", "-f", path).status == 0
+            process.send_signal(signal.SIGSTOP)
+            os.waitpid(process.pid, os.WUNTRACED)
+            for child in Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split():
+                os.kill(int(child), signal.SIGKILL)
+        finally:
+            process.kill()
+            process.communicate(timeout=WAIT_TIMEOUT)
+        assert os.path.exists(path)
+        eventually(lambda: with_key("run", "test", "-f", path).status == 1, "the file is gone")
+        assert unlocked.exists()
+        assert starting.exists()
 
 
 def _traces() -> list[str]:

@@ -50,7 +50,7 @@ def test_a_program_reads_its_file(project: CommandLine, option: str) -> None:
 def test_it_reads_nothing_else_of_run(project: CommandLine) -> None:
     project.env["ONLY_OF_RUN"] = "here"
     look = 'head -c 0 /proc/$PPID/mem 2>&- || echo closed; grep -c ONLY_OF_RUN "${KEY%/fd/*}/environ"'
-    assert _as_a_user(project, f"$0 -m factorywager run sh -c '{look}'") == "closed\n0\n"
+    assert _as_a_user(project, f"$0 -m factorywager run --files memory sh -c '{look}'") == "closed\n0\n"
 
 
 def test_a_program_reads_the_link_of_env_file(project: CommandLine) -> None:

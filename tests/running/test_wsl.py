@@ -77,8 +77,8 @@ def test_a_secret_as_a_file_has_a_path_that_windows_can_open(command: CommandLin
     program = command.directory / "app.exe"  # a mock
     program.write_text("#!/bin/sh\nprintenv WSLENV KEY_FILE\n")
     program.chmod(0o755)
-    assert command("run", "--", "printenv", "KEY_FILE").out.startswith(b"/proc/")
-    listed, path = command("run", "--", "./app.exe").out.split()
+    assert command("run", "--files=memory", "--", "printenv", "KEY_FILE").out.startswith(b"/proc/")
+    listed, path = command("run", "--files=memory", "--", "./app.exe").out.split()
     assert (listed, os.path.basename(path)) == (b"KEY_FILE/wp", b"key.pem")
 
 

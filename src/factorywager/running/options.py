@@ -59,12 +59,11 @@ class Options(ScopedOptions):
     sandbox: bool = flag(
         "--sandbox", help="sandbox a package install (project files and the public network only, no secrets)"
     )
-    files: str = option(
+    files: str | None = option(
         "--files",
         "WHERE",
-        "how to provide secrets that are passed as files: memory or folder",
+        "how to provide secrets that are passed as files: folder (default, if one is in memory) or memory",
         choices=("memory", "folder"),
-        default="memory",
     )
     allow_disk: bool = flag(
         "--allow-disk",

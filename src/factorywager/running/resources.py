@@ -48,7 +48,7 @@ class RunRequest(NamedTuple):
     mask_with: str | None
     mask_report: bool
     is_sandboxed: bool
-    file_backing: str
+    file_backing: str | None
     is_for_hook: bool = False
 
 
@@ -170,9 +170,12 @@ class RunResources:
             if needs_name or self.request.is_sandboxed or not hasattr(os, "memfd_create"):
                 self.open_folder(variables)
             else:
-                from ..system.supervision.files import MemoryFiles
+                from ..system.supervision.files import FolderFiles, MemoryFiles
 
-                self.value_files = MemoryFiles()
+                try:  # a memory file's path does not survive realpath(3), which Google's Node client calls
+                    self.value_files = MemoryFiles() if self.request.file_backing == "memory" else FolderFiles()
+                except (PlatformError, OSError):
+                    self.value_files = MemoryFiles()
         if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
             from ..addons.leases.renewal import LeaseRenewal
 

@@ -1,8 +1,8 @@
 """Temporary files for secrets, which are removed when the program exits, even if we are killed.
 
 A *memory file* (memfd_create(2)) is on no file system: its path refers to a descriptor, which is closed when we exit.
-It is sealed, so that it cannot be changed. A *folder* is used on macOS, and for programs that need a file name or
-resolve the path. It is on a tmpfs or a `ram_disk`, and a helper process removes it after we exit.
+It is sealed, so that it cannot be changed. A *folder* is on a tmpfs or a `ram_disk`, and a helper process removes it
+after we exit. If that process is killed too, the next one that makes a folder on the tmpfs removes it.
 """
 
 # pathlib has no calls on descriptors
@@ -13,7 +13,7 @@ import os
 import stat
 import sys
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -21,6 +21,7 @@ from ...errors import PlatformError
 from ...model.paths import identify_path
 from ..files.descriptor import DEFAULT_FILE_ERRORS
 from ..files.private import write_all
+from ..files.reading import open_no_follow
 from ..files.writing import write_atomically
 from .child import run_after_exit
 from .named_pipe import make_exists_error
@@ -33,6 +34,7 @@ if sys.platform == "win32":
 
 # Editors and tmux make sockets in the folder.  On macOS such a path has at most 103 bytes, of which TMPDIR takes 57.
 _PREFIX: Final = "fw-run-"
+_NAME_LENGTH: Final = len(_PREFIX) + 9  # 1.7 and earlier use ten digits, and do not lock their folders
 _SHARED: Final = "/dev/shm"  # noqa: S108 - a tmpfs for everyone: what is made there is private
 _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
 
@@ -166,7 +168,7 @@ class FolderFiles:
     """
 
     def __init__(self, environment: Mapping[str, str] = os.environ, base: str | None = None) -> None:
-        name = _PREFIX + os.urandom(5).hex()
+        name = (_PREFIX + os.urandom(5).hex())[:_NAME_LENGTH]
         # The imports are here, because the process that removes the folder must import nothing (`child`).
         if base is None and sys.platform == "darwin":
             from tempfile import gettempdir
@@ -185,10 +187,15 @@ class FolderFiles:
 
             self._path = os.path.join(base or _find_memory_directory(environment), name)
             self._begin(partial(rmtree, self._path, ignore_errors=True))  # with what the program may have put there
+            with suppress(OSError):  # a network drive may have no locks
+                fcntl.flock(_open_folder(self._path, self._cleanup), fcntl.LOCK_SH)
+                if base is None:
+                    _remove_abandoned(os.path.dirname(self._path), rmtree)
 
     def _begin(self, remove: Callable[[], None]) -> None:
-        self._remove = remove
-        self._held = run_after_exit(remove)  # before there is a folder, or a kill in between would leave it
+        self._cleanup = ExitStack()
+        self._cleanup.callback(os.close, run_after_exit(remove))  # before there is a folder, which a kill would leave
+        self._cleanup.callback(remove)
         os.mkdir(self._path, 0o700)
 
     def put(self, name: str, value: bytes, mode: int) -> str:
@@ -199,16 +206,34 @@ class FolderFiles:
 
     def close(self) -> None:
         """Remove the folder."""
-        self._remove()
-        os.close(self._held)
+        self._cleanup.close()
+
+
+def _open_folder(path: str, cleanup: ExitStack) -> int:
+    descriptor = open_no_follow(path)
+    cleanup.callback(os.close, descriptor)
+    return descriptor
+
+
+def _remove_abandoned(base: str, remove: Callable[[str], None]) -> None:
+    """Remove the user's folders that have files, but no lock. An empty one may be about to be locked."""
+    for name in os.listdir(base):
+        if name.startswith(_PREFIX) and len(name) == _NAME_LENGTH:
+            with suppress(OSError), ExitStack() as cleanup:
+                folder = _open_folder(f"{base}/{name}", cleanup)
+                if os.fstat(folder).st_uid == os.geteuid() and os.listdir(folder):
+                    fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    remove(f"{base}/{name}")
 
 
 def _find_memory_directory(environment: Mapping[str, str]) -> str:
     mounts = _mounts()
     for directory in (environment.get("XDG_RUNTIME_DIR", ""), _SHARED):
         try:
-            status = os.stat(directory)
+            status, space = os.stat(directory), os.statvfs(directory)
         except (OSError, ValueError):
+            continue
+        if space.f_blocks and not space.f_bavail:  # it is full
             continue
         is_private = status.st_uid == os.geteuid() and not status.st_mode & 0o077
         is_shared = directory == _SHARED and status.st_uid == 0 and status.st_mode & stat.S_ISVTX
