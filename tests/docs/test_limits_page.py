@@ -24,10 +24,6 @@ CONSTANTS = {
     "value in the vault": "stores.vault.entries:MAX_VALUE_SIZE",
     "output of a store": "stores.programs:_MAX_OUTPUT_SIZE",
     "matching one value": "project.patterns:TIME_LIMIT",
-    "file of a `file` source": "project.sources.file_source:_MAX_BYTES",
-    "all `compose` values": "model.filters:_MAX_LENGTH",
-    "`.fwignore`": "addons.scan.exclusions:MAX_IGNORE_FILE_SIZE",
-    "HTTP headers": "addons.broker.streams:MAX_HEAD_BYTES",
     "request body": "addons.broker.forwarding:_MAX_SIGNED_BODY",
 }
 
