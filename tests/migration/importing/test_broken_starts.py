@@ -296,3 +296,17 @@ def test_setup_does_not_advise_itself_for_tracked_samples(command: CommandLine) 
     write(command, samples)
     said = command("setup").err
     assert ("commit the .env that `fw import` rewrote" in said, "`fw setup" in said) == (True, False)
+
+
+def test_check_names_a_new_secret_that_a_service_does_not_list(command):
+    compose = f"{SERVICE}{MOUNT}    environment:\n      API_TOKEN: ${{API_TOKEN}}\n"
+    import_files(command, {**APP, **TOKEN, "compose.yaml": compose})
+    assert command("set", "NEW_TOKEN", stdin=OTHER.encode()).status == 0
+    assert "will not get NEW_TOKEN" in command("check").err
+    write(command, {"compose.yaml": f'{compose}      NEW_TOKEN: ""\n'})
+    assert "warning" not in command("check").err
+
+
+def test_the_advice_for_a_dev_container_passes_each_secret(command):
+    files = {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", ".devcontainer/devcontainer.json": '{"image": "a"}'}
+    assert "`fw run --only API_TOKEN --only DB_PASSWORD -- code .`" in import_files(command, {**APP, **files})
