@@ -117,6 +117,19 @@ def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: 
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
+def test_a_mounted_project_is_told_of_a_profiles_settings(shop):
+    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
+    import_files(shop, {".env.staging": f"API_TOKEN={OTHER}\nMAIL=relay\n"}, ".env.staging")
+    start = "fw run --profile staging --"
+    assert "the container takes MAIL from .env, not from staging" in shop.shell(f"{start} docker compose ps").err
+    assert shop.shell(f"{start} true").err == ""
+    write(shop, {"compose.yaml": f"{read(shop, 'compose.yaml')}      MAIL:\n"})
+    done = shop.shell(f"{start} {RUN} python app.py")
+    values = json.loads(done.out)
+    assert (values["API_TOKEN"], values["MAIL"]) == (OTHER, "relay")
+    assert "warning:" not in done.err
+
+
 def test_a_build_in_stages_keeps_its_values(shop: Shop, engine: Engine) -> None:
     files = {**APP, **TOKEN, "compose.yaml": SERVICE.replace("image: my-app", "build: .")}
     files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"

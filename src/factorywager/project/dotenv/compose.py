@@ -6,10 +6,11 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import CorruptError
-from ...formats.compose import is_default_file, list_definitions, list_env_files, list_variables
+from ...formats.compose import is_default_file, list_definitions, list_env_files, list_values, list_variables
 from ...model.paths import get_current_directory
 from .modes import add_lifecycle_scripts, find_scripts
 
@@ -67,13 +68,8 @@ def replaces_dotenv(argv: Sequence[str], environment: Mapping[str, str]) -> bool
 
 def is_passed_by_compose(layout: DotenvLayout, name: str) -> bool:
     """Whether each service with a base file as its ``env_file`` also lists a variable under ``environment``."""
-    from ...formats.yaml_tree import read_documents
-
     base_paths = {file.path for file in layout.imported if file.mode is None}
-    services = []
-    for path, text in layout.read_yaml_files().items():
-        with suppress(CorruptError):  # Compose reports it
-            services += [(path, *service) for service in list_definitions(read_documents(text, path), "services")]
+    services = _list_services(layout)
     listing = [(path, service) for path, service, definition in services if name in list_variables(definition)]
     always_listing = {service for path, service in listing if is_default_file(path)}
     return bool(listing) and all(
@@ -82,3 +78,34 @@ def is_passed_by_compose(layout: DotenvLayout, name: str) -> bool:
         for file in list_env_files(definition)
         if "$" in file or os.path.normpath(os.path.join(path, os.pardir, file)) in base_paths
     )
+
+
+def is_read_in_container(layout: DotenvLayout, name: str) -> bool:
+    """Whether a service lists secrets under ``environment``, but takes this variable from its own copy of the file."""
+    if all(loader.name.startswith("compose") for loader in layout.loaders):
+        return False
+    services = _list_services(layout)
+    listing = {service for _, service, definition in services if name in list_variables(definition)}
+    for _, service, definition in services:
+        has_secrets = not set(layout.table.variables).isdisjoint(list_variables(definition))
+        is_mounted = any(str(volume).startswith((".:", "./:")) for volume in list_values(definition, "volumes"))
+        is_advised = "start with fw run" in str(definition.get("environment"))  # `import` has found a copy
+        if service not in listing and has_secrets and (is_mounted or is_advised):
+            return True
+    return False
+
+
+def _list_services(layout: DotenvLayout) -> list[tuple[str, str, Mapping[str, Any]]]:
+    """The file, name and definition of each service nearby."""
+    return [
+        (path, *service) for path, text in layout.read_yaml_files().items() for service in _parse_services(path, text)
+    ]
+
+
+@lru_cache  # each of a profile's variables asks
+def _parse_services(path: str, text: str) -> Sequence[tuple[str, Mapping[str, Any]]]:
+    from ...formats.yaml_tree import read_documents
+
+    with suppress(CorruptError):  # Compose reports it
+        return list(list_definitions(read_documents(text, path), "services"))
+    return []

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
 
+_LIST_IN_COMPOSE = "list each one, without a value, in the service's `environment`"
+
 
 class _Problem(NamedTuple):
     """Why a program does not get a profile's value, and the title of the loader that takes another one, if any."""
@@ -127,9 +129,16 @@ def _find_problem(
     where = ".env" if base is None else format_path(base.path)
     if base_form == "value" and is_expanded_again(layout.loaders, value):
         return _Problem(f"your dotenv loader would expand its $, because {where} sets it too; remove that line")
+    return _find_base_reader(layout, name, argv, where, is_written=is_written, has_base_value=base_form == "value")
+
+
+def _find_base_reader(
+    layout: DotenvLayout, name: str, argv: Sequence[str], where: str, *, is_written: bool, has_base_value: bool
+) -> _Problem | None:
+    """Find a loader or container that takes a variable from the base file ``where``, although `run` sets it."""
     profile = layout.profiles[-1]
     for loader in layout.loaders:
-        if not (loader.ignores_environment or (loader.overrides and base_form == "value")):
+        if not (loader.ignores_environment or (loader.overrides and has_base_value)):
             continue
         from .compose import is_passed_by_compose, list_involved_loaders
 
@@ -138,7 +147,7 @@ def _find_problem(
         if loader.name == "compose-env-file":
             if is_passed_by_compose(layout, name):
                 continue
-            fix = "list each one, without a value, in the service's `environment`"
+            fix = _LIST_IN_COMPOSE
         elif loader.overrides:
             fix = "load that file without overriding the environment"
         elif is_written and loader.name != "wrangler":  # the app's own code calls these
@@ -146,6 +155,11 @@ def _find_problem(
         else:
             fix = f"point it at the file that `fw export --secrets --profile {profile} --format dotenv -o FILE` writes"
         return _Problem(f"from {where}, not from {profile}; {fix}", loader.title)
+    if any("compose" in word for word in argv):
+        from .compose import is_read_in_container
+
+        if is_read_in_container(layout, name):
+            return _Problem(f"from {where}, not from {profile}; {_LIST_IN_COMPOSE}", "the container")
     return None
 
 
