@@ -50,6 +50,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             raise setting_conflict_error(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
         if registry in elsewhere:
             raise _other_helper_error(paths[0], document["credsStore"], registry)
+        _reject_path_logins(paths[0], registry, logins)
         helpers[registry] = _OWN
         # as for docker, the host itself counts more than a URL: what is stored last does
         for key, login in sorted(logins.items(), key=lambda each: each[0] == registry):
@@ -115,6 +116,17 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 def _host(registry: str) -> str:
     """The name of a registry among the helpers: only a login in the file may have a URL.  Podman has paths in both."""
     return registry if registry == _HUB or "://" not in registry else registry.partition("://")[2].partition("/")[0]
+
+
+def _reject_path_logins(path: str, registry: str, logins: dict[str, Any]) -> None:
+    """Podman and skopeo ask a helper only about the host, so they would lose a login for ``HOST/PATH``."""
+    prefix = f"{registry.partition('/')[0]}/"
+    for key, login in logins.items():
+        if login and "://" not in key and key.startswith(prefix):
+            raise ConflictError(
+                f"{path}: {key} has its own credentials, but a credential helper serves only whole registries",
+                hint="log out of that path first, or specify the other registries: `fw integrate docker REGISTRY`",
+            )
 
 
 def _find_in_creds_store(document: dict[str, Any], logins: dict[str, Any], helpers: dict[str, str]) -> set[str]:

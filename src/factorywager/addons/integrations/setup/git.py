@@ -221,13 +221,13 @@ def _pin_default_users(text: str, values: Mapping[str, str], settings: Sequence[
     users: dict[str, list[str]] = {}
     for place, user in filter(None, (parse_credential_name("git", name) for name in values)):
         users.setdefault(place, []).append(user)
-    chosen = [each for each in settings if each.key == "credential.username"]
+    usernames = [setting for setting in settings if setting.key == "credential.username"]
     comments, *sections = _SECTION_START.split(text)
     for place, (first, *more) in sorted(users.items(), reverse=True):  # git takes the last match, so hosts go on top
         # A login for any user comes first by itself.
-        if more and first and not any(covers_url(each.url, place) for each in chosen):
+        if more and first and not any(covers_url(setting.url, place) for setting in usernames):
             for earlier in takewhile(lambda each: each.origin != path, settings):
-                if earlier in chosen and covers_url(place, earlier.url):
+                if earlier in usernames and covers_url(place, earlier.url):
                     problem = f"{earlier.origin}: the default account for {place} would override a `username` there"
                     raise ConflictError(problem, hint=f"move that setting to {path}, then try again")
             sections.insert(0, f'[credential "{place}"] {_PIN_MARK}\n\tusername = {_quote(first)}\n')
