@@ -127,6 +127,7 @@ def test_a_projects_variables_are_offered_as_they_are_declared(command: CommandL
         "fw get ": {"AUTH_SECRET", "SMTP_URL", "undeclared"},
         "fw get a": {"auth-secret"},
         "fw --profile production set L": {"LIVE_KEY"},
+        "fw run --profile p": {"production"},
         "fw run --except A": {"AUTH_SECRET"},
         "fw get --service com.example.tool ": set(),
         "fw team remove ": set(),

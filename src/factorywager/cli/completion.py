@@ -105,6 +105,12 @@ def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[
     return [service for service in dict.fromkeys(services) if _can_offer(service, prefix)]
 
 
+def _complete_profiles(parsed_args: Namespace, **_: object) -> list[str]:
+    with _open_session(parsed_args) as session:
+        return list(current.load_project(session, ()).profiles)
+    return []
+
+
 @contextmanager
 def _open_session(parsed_args: Namespace) -> Iterator[CommandSession]:
     """An error, such as a locked store, ends the block silently: TAB is not the moment for it."""
@@ -155,6 +161,7 @@ _COMPLETERS: Final[dict[str, Completer]] = {
     **dict.fromkeys(("also", "secret", "adopt", "here", "there", "newer"), complete_names),
     **dict.fromkeys(("service", "to_service"), complete_services),
     **dict.fromkeys(("store", "to_store"), _complete_stores),
+    "profile": _complete_profiles,
     "format": _complete_formats,
     "span": _complete_from("15m", "1h", "8h", "1d", "7d"),
     "expires": _complete_from("30d", "90d", "180d", "52w"),
