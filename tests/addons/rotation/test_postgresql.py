@@ -120,6 +120,7 @@ def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
     ],
 )
 @pytest.mark.parametrize("is_option", [False, True])
+@pytest.mark.external
 def test_the_server_that_psql_reaches_is_changed(server, address, is_option):
     password = parse_login(Role(server, {}).renew()).password
     folder = str(server.socket_folder)
@@ -139,6 +140,7 @@ def test_the_server_that_psql_reaches_is_changed(server, address, is_option):
         assert (_psql(first), _psql(second)) == (False, True)
 
 
+@pytest.mark.external
 def test_a_socket_of_another_machine_leaves_the_tcp_address(server, tmp_path):
     ref = store("login", f"{Role(server, {}).renew()}?host={tmp_path}/project:region:name")
     run(rotations().rotate(RotationTask(ref, "postgresql", {})))
@@ -146,6 +148,7 @@ def test_a_socket_of_another_machine_leaves_the_tcp_address(server, tmp_path):
 
 
 @pytest.mark.parametrize("port", ["x", "99999", "{0},{0}"])
+@pytest.mark.external
 def test_a_port_that_psql_rejects_changes_nothing(server, port):
     url = Role(server, {}).renew()
     ref = store("login", f"{url}?port={port.format(server.port)}")

@@ -274,6 +274,8 @@ def _parts(parsed: object, chance: random.Random) -> Iterator[str]:
             yield from (part for _ in range(times) for part in _parts(inner, chance))
         elif kind is _constants.SUBPATTERN:
             yield from _parts(what[3], chance)
+        elif kind is _constants.ASSERT:  # a lookahead at the end of the pattern
+            yield from _parts(what[1], chance)
         elif kind is _constants.BRANCH:
             yield from _parts(chance.choice(what[1]), chance)
         else:

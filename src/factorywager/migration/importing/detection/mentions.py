@@ -128,7 +128,7 @@ def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tupl
             raw = tree.read_code(path := os.path.join(folder, name))
             if b"\0" in raw:
                 binary.update([extension] if extension and extension[1:] not in LANGUAGES else ())
-            elif _DOTENV.search(raw) or any(each in raw for each in unusual):
+            elif _DOTENV.search(raw) or any(file_name in raw for file_name in unusual):
                 yield path, decode_text(raw)
 
 
