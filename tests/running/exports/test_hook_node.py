@@ -182,7 +182,8 @@ def test_a_new_worktree_says_once_to_run_setup_which_helps(command: CommandLine,
     else:
         write(command, {"factorywager.toml": _MANIFEST})
         command("set", "API_TOKEN", stdin=SECRET.encode())
-    commit(command, "factorywager.toml")
+    write(command, {".gitignore": ".env\n"})
+    commit(command, "factorywager.toml", ".gitignore")
     _turn_on(command)
     assert not _is_answered(command, "git worktree add -q ../tree; cd ../tree")
     assert "Node" not in _run_shell(command, f"cd ../tree; {_SHOW}")[1]
