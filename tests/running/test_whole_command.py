@@ -151,3 +151,25 @@ def test_ctrl_c_that_the_command_reads_as_a_key_does_not_end_the_script(shop: Co
     terminal.type("\x03")
     assert terminal.end() == 0
     assert "DEPLOYED" in terminal.screen
+
+
+_LATE_SUPERVISOR = """
+import os
+from factorywager.cli.main import program
+from factorywager.system.supervision.supervisor import Supervisor
+
+poll = Supervisor._poll_status
+Supervisor._poll_status = lambda self: os.waitid(os.P_PID, self._child, os.WEXITED | os.WNOWAIT) and poll(self)
+program()
+"""
+
+
+def test_ctrl_c_ends_the_script_if_the_command_dies_first(shop):
+    """On a busy machine, fw can see the command's status before its own signal."""
+    job = "nohup sleep 600 > /dev/null 2>&1 & echo $! > pid; echo asking; read -r a"
+    line = shlex.join([sys.executable, "-c", _LATE_SUPERVISOR, "run", "--watch", "sh", "-c", job])
+    terminal = Terminal([*require("bash"), "-c", f"{line}; echo DEPLOYED"], env=shop.env, directory=shop.directory)
+    terminal.expect("asking")
+    terminal.type("\x03")
+    assert terminal.end() == -signal.SIGINT
+    assert not lives(int((shop.directory / "pid").read_text()))

@@ -177,6 +177,7 @@ class Supervisor:
             if status is not None:
                 if self._session is not None:
                     self._session.note_end(status)
+                self._take_shared_signal(status)
                 return status
             if self._reload_policy is not None and self._reload_policy.is_due():
                 self._reload(self._reload_policy)
@@ -188,6 +189,13 @@ class Supervisor:
                     # The user is ending the program.
                     self.should_restart, self._kill_at, self._is_ending = False, None, True
                 self._forward_signal(number, sender, probe)
+
+    def _take_shared_signal(self, status: int) -> None:
+        """Ctrl-C reaches us and the program at once, so the program may die of it before we have read ours."""
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) in signal.sigpending() & _TERMINATING_SIGNALS:
+            _, sender = _wait_for_signal({os.WTERMSIG(status)})
+            if not self._is_echo(sender):
+                self.should_restart, self._kill_at, self._is_ending = False, None, True
 
     def _is_echo(self, sender: int) -> bool:
         """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
