@@ -147,7 +147,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     if options.install_hook:
         return scan_hooks.install(session, options)
     if options.hook is not None and is_sandboxed() and not (options.json or options.sarif):
-        note = "fw scan: Skipped, because the store is not available in the sandbox."
+        note = "Skipped `fw scan`, because the store is not available in the sandbox."
         return Result(note=[] if options.hook == "commit-msg" else [note])  # once for each commit
     if options.write_baseline is not None:
         session.run(baseline.check_write(options.write_baseline))  # before anything is searched
