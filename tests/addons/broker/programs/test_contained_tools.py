@@ -120,4 +120,4 @@ def test_scan_hooks_pass_a_commit_only_in_the_sandbox(machine: Workstation) -> N
     assert "was rejected" in machine.run("fw", "agent", "run", "--", "git", "commit", "-m", "a").err
     done = machine.run(*CONTAINED, "git", "commit", "-m", "a")
     assert done.status == 0, done.err
-    assert done.err.count("fw scan: Skipped") == 1
+    assert done.err.count("Skipped `fw scan`") == 1
