@@ -25,15 +25,18 @@ HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 @given(data=st.data())
 @pytest.mark.external
 def test_every_shape_is_known_by_a_mark(token: TokenKind, data: st.DataObject) -> None:
-    shape = st.from_regex(re.compile(token.pattern, re.ASCII), fullmatch=True)
+    # A DNSSEC header must be followed by the key's next line, which is no part of the match.
+    context = "\nAlgorithm: 13" if token.name == "DNSSEC private key" else ""
+    pattern = token.pattern.partition("(?=")[0] if context else token.pattern
+    shape = st.from_regex(re.compile(pattern, re.ASCII), fullmatch=True)
     # a value is known without the space around it, and only if it is no word with a weak mark
     value = data.draw(shape.filter(lambda text: text == text.strip() and token.is_plausible(text)))
     assert any(mark in value for mark in token.marks)
-    found = re.search(token.expression.encode(), f" {value} ".encode())
+    found = re.search(token.expression.encode(), f" {value}{context} ".encode())
     assert found is not None
     assert found[0] == value.encode()
-    assert identify_token(f"prefix {value} suffix") is not None
-    assert find_suspicion("whatever", value) is not None
+    assert identify_token(f"prefix {value}{context} suffix") is not None
+    assert find_suspicion("whatever", value + context) is not None
 
 
 @pytest.mark.parametrize(
