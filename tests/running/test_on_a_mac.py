@@ -50,11 +50,16 @@ def test_the_volume_goes_when_run_is_killed(project: CommandLine) -> None:
     project.env["TMPDIR"] = os.environ["HOME"]
     argv = [*ON_A_MAC, "run", "sh", "-c", 'echo "$TLS_KEY"; exec sleep 600']
     process = subprocess.Popen(argv, cwd=project.directory, env=project.env, stdout=subprocess.PIPE)
-    folder = Path(line(process).decode().strip()).parent
-    assert folder.resolve().parent == Path("/dev/shm")
-    process.kill()
-    process.communicate(timeout=WAIT_TIMEOUT)  # which the command would hold up
-    eventually(lambda: not os.path.lexists(folder) and not Path("/dev/shm", folder.name).exists(), "it is gone")
+    try:
+        folder = Path(line(process).decode().strip()).parent
+        volume = folder.resolve()
+        assert volume.parent == Path("/dev/shm")
+        assert project("run", "true").status == 0  # as other tests do meanwhile
+        assert (folder / "tls.key").exists()
+    finally:
+        process.kill()
+        process.communicate(timeout=WAIT_TIMEOUT)  # which the command would hold up
+    eventually(lambda: not os.path.lexists(folder) and not volume.exists(), "it is gone")
 
 
 def test_without_a_volume_nothing_is_written(project: CommandLine) -> None:

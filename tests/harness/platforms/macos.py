@@ -41,12 +41,13 @@ F_FULLFSYNC = 51  # <sys/fcntl.h>
 # (`psignal_internal` in ``kern_sig.c``).
 FORGOTTEN = {signal.SIGCHLD, signal.SIGWINCH, signal.SIGIO, signal.SIGURG}
 
+# A volume is not named like its mount point: a parallel `fw run` on Linux would remove it as an abandoned folder.
 _DISKUTIL = """#!/bin/sh
 [ ! -w "${0%/*}" ] || echo "$*" >> "$0.calls"
 case "$*" in
 "image attach "*) [ ! -e "$0.old" ] && echo /dev/disk4 || exit 1;;
-"mount "*) rmdir "$6" && mkdir -m 700 "/dev/shm/${6##*/}" && ln -s "/dev/shm/${6##*/}" "$6";;
-"quiet eject "*) rmdir "/dev/shm/${3##*/}"; rm "$3"; mkdir "$3";;
+"mount "*) rmdir "$6" && mkdir -m 700 "/dev/shm/volume-${6##*/}" && ln -s "/dev/shm/volume-${6##*/}" "$6";;
+"quiet eject "*) rmdir "/dev/shm/volume-${3##*/}"; rm "$3"; mkdir "$3";;
 esac
 """
 
