@@ -40,6 +40,7 @@ from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, Sk
 from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
+    from ...matching.detector import SecretDetector
     from ...operations import Operations
 
 # Places that need no path.
@@ -219,20 +220,19 @@ def scan_with_key(
             scope.baseline.check(fingerprints, key_id)
         if scope.staged:  # before anything is read: an ordinary merge or an empty commit may stage nothing
             scope = scope._replace(stage=(yield from run_in_slices(read_staged(), lambda: None)))
-        has_target = scope.stage != StagedFiles({})
+        if scope.stage == StagedFiles({}):
+            return _empty_report(key_id, perf_counter() - began)
         others = OtherValues()
+        if scope.add_others is not None:
+            yield from scope.add_others(scope, others)
+        gathered = yield from gather_values(operations, scope, others)
         findings = Findings(frozenset() if scope.baseline is None else scope.baseline.identities)
-        gathered, locked = SearchValues([], []), True
-        if has_target:
-            if scope.add_others is not None:
-                yield from scope.add_others(scope, others)
-            gathered = yield from gather_values(operations, scope, others)
-            for source in gathered.unsearched:
-                findings.fail(*source)
-            locked = yield from run_in_slices(
-                _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
-                lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
-            )
+        for source in gathered.unsearched:
+            findings.fail(*source)
+        locked = yield from run_in_slices(
+            _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
+            lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
+        )
     finally:
         fingerprints.wipe()
     return ScanReport(
@@ -251,9 +251,30 @@ def scan_with_key(
         said=findings.masked_inputs,
         searched_for=sorted({ref for stored in gathered.values for ref in stored.refs}),
         earlier=gathered.earlier,
-        needs_values=has_target and not scope.unknown,
+        needs_values=not scope.unknown,
         variables=others.variables,
         keys_in_examples=findings.keys_in_examples,
+    )
+
+
+def _empty_report(key_id: str | None, seconds: float) -> ScanReport:
+    """The report of a search without a target: no value was read."""
+    return ScanReport(
+        findings=[],
+        skipped=[],
+        left_out=[],
+        values=0,
+        searched={},
+        bytes=0,
+        seconds=seconds,
+        accepted=0,
+        locked=True,
+        key_id=key_id,
+        unsearched=[],
+        excluded=[],
+        said=[],
+        searched_for=[],
+        needs_values=False,
     )
 
 
@@ -277,11 +298,7 @@ def _search(
         searcher = Searcher(gathered.values)
         try:
             yield
-            detector = None
-            if scope.unknown:
-                from ...matching.detector import SecretDetector  # its expressions are for this search only
-
-                detector = SecretDetector()
+            detector = _detector() if scope.unknown else None
             earlier = None if scope.baseline is None else scope.baseline.earlier
             scanner = Scanner(searcher, gathered.values, fingerprints, findings, detector, earlier, has_key=has_key)
             try:
@@ -302,6 +319,12 @@ def _search(
     finally:
         gathered.wipe()
     return searcher.locked
+
+
+def _detector() -> SecretDetector:
+    from ...matching.detector import SecretDetector  # its expressions are for this search only
+
+    return SecretDetector()
 
 
 def _check_examples(
@@ -330,8 +353,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
     yield from files.search(scope.paths)
     named_repositories = set(files.repositories)
     findings.is_named = False
-    home = user_home()
-    for place, paths in ({} if home is None else known_places(Path(home), os.environ)).items():
+    for place, paths in _known_places().items():
         if place in scope.places:
             findings.searching = _PLACE_LABELS[place]
             yield from files.search(paths, place, asked=False)
@@ -377,3 +399,8 @@ def _fail_if_unsearched(place: str, scope: Scope, findings: Findings) -> None:
 
 
 _PLACE_LABELS: Final = {"history": "histories", "editor": "editor backups", "log": "logs", "trash": "the trash"}
+
+
+def _known_places() -> dict[str, list[str]]:
+    home = user_home()
+    return {} if home is None else known_places(Path(home), os.environ)
