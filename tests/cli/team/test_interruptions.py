@@ -123,6 +123,29 @@ def test_a_killed_resolution_is_finished_by_the_same_command(team):
         assert (read_as(bob, alice), len(alice.read_team()["exposed"])) == (NEW, 1), number
 
 
+def resolve_late_push(person):
+    """A push after `restrict` has read the main file conflicts, like that of a colleague who has not pulled."""
+    assert person.fw(GET).status == 12
+    person.do("team resolve API_KEY alice --profile production")
+
+
+def test_a_push_in_the_middle_of_a_restriction_is_a_conflict(team):
+    alice, bob, _ = team
+    alice.do("set API_KEY --profile production --yes", NEW)
+    states = iterate_fresh_states(alice)
+    next(states)
+    alice.do("team restrict production")
+    path = alice.directory / "factorywager.production.team"
+    built_before_the_push = path.read_bytes()
+    next(states)
+    alice.do(PUSH)
+    path.write_bytes(built_before_the_push)
+    alice.do("team restrict production")
+    resolve_late_push(alice)
+    assert_finished(alice, ["alice"])
+    assert (alice.do(GET), read_as(bob, alice)) == (f"{NEW}\n", "")
+
+
 @pytest.mark.parametrize("line", ["team restrict production", "team remove bob"])
 def test_a_push_beside_a_change_of_members_is_kept_or_fails(team, line):
     alice, bob, _ = team
@@ -134,6 +157,8 @@ def test_a_push_beside_a_change_of_members_is_kept_or_fails(team, line):
             changed, pushed = pool.map(alice.fw, (line, PUSH))
         if changed.status != 0:
             alice.do(line)
+        if "restrict" in line and pushed.status == 0 and alice.read_team()["conflicts"]:
+            resolve_late_push(alice)
         assert_finished(alice, ["alice"])
         assert alice.do(GET) == f"{NEW if pushed.status == 0 else LIVE}\n", (changed, pushed)
         assert read_as(bob, alice) == ""

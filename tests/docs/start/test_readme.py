@@ -175,8 +175,11 @@ def test_a_value_is_replaced(machine: Machine) -> None:
 
 @pytest.mark.settings("windows")
 @pytest.mark.timeout(900)
-def test_the_windows_commands_install_and_run_the_demo(machine: Machine, tmp_path: Path) -> None:
+def test_the_windows_commands_install_and_run_the_demo(
+    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """pip runs under Wine, with wheels that were downloaded for it."""
+    monkeypatch.setattr("harness.terminal.WAIT_TIMEOUT", 600)  # building and installing can take minutes there
     clone, wheels = tmp_path / "ada" / "clone", tmp_path / "wheels"
     for folder in ("src", "docs/man"):
         shutil.copytree(README.parent / folder, clone / folder, ignore=shutil.ignore_patterns("__pycache__"))
