@@ -33,6 +33,19 @@ def list_variables(service: Mapping[str, Any]) -> list[str]:
     return [str(entry).partition("=")[0] for entry in entries]
 
 
+def list_mounts(service: Mapping[str, Any]) -> list[str]:
+    """Return the relative host paths under a service's ``volumes``, in the short or the long syntax."""
+    volumes = list_values(service, "volumes")
+    sources = (expand_defaults(each.get("source") if isinstance(each, dict) else each) for each in volumes)
+    return [source.partition(":")[0] for source in sources if source.startswith(".")]
+
+
+def expand_defaults(word: object) -> str:
+    """A value as Compose reads it if no variable is set; empty if it is not text."""
+    text = word if isinstance(word, str) else ""
+    return re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", re.sub(r"\$\{?PWD\}?", ".", text))
+
+
 def is_default_file(path: str) -> bool:
     """Whether Compose reads a file without being given its name."""
     return re.fullmatch(r"(?:docker-)?compose(?:\.override)?\.ya?ml", os.path.basename(path)) is not None

@@ -206,10 +206,23 @@ def test_only_a_file_that_compose_merges_stops_it(other: str, is_named: bool) ->
     assert len(list_unguarded(files)) == is_named
 
 
-def list_unguarded(files: Mapping[str, str]) -> list[str]:
+@pytest.mark.parametrize(
+    ("written", "is_named"),
+    [
+        ("env_file: .env", False),
+        ("command: a $API_TOKEN $OLD_TOKEN", False),
+        ("command: a $API_TOKEN", True),
+        ("command: a $API_TOKEN ${OLD_TOKEN:-maybe-its-value}", True),
+    ],
+)
+def test_compose_is_not_named_again_for_a_later_secret(written, is_named):
+    assert len(list_unguarded({"compose.yaml": f"{SERVICE}    {written}\n"}, "OLD_TOKEN")) == is_named
+
+
+def list_unguarded(files: Mapping[str, str], *moved_earlier: str) -> list[str]:
     top = Path.cwd()
     write_files(top, {**TOKEN, **files})
-    moved = MovedSecrets(str(top / ".env"), str(top), ["API_TOKEN"], [], "fw run")
+    moved = MovedSecrets(str(top / ".env"), str(top), ["API_TOKEN", *moved_earlier], [], "fw run")
     return list(describe_compose_fallback(RepositorySurvey(str(top)), moved, {"API_TOKEN": SECRET}))
 
 
@@ -220,6 +233,26 @@ def list_unguarded(files: Mapping[str, str]) -> list[str]:
 def test_the_warning_needs_no_question(command: CommandLine, option: str) -> None:
     said = import_files(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT}, option)
     assert said.count("warning") == said.count("warning: compose.dev.yaml (app)") == 1
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("volume", "is_named"),
+    [
+        ("'.:/app'", True),
+        ("'${PWD}:/app'", True),
+        ("'./.env:/app/.env:ro'", True),
+        ("{type: bind, source: ., target: /app}", True),
+        ("'./src:/app/src'", False),
+        ("'data:/app'", False),
+    ],
+)
+def test_run_warns_if_a_mount_hides_a_profiles_setting(command, volume, is_named):
+    service = f"{SERVICE}    environment: [API_TOKEN]\n    volumes: [{volume}]\n"
+    import_files(command, {**APP, **TOKEN, "compose.yaml": service})
+    import_files(command, {".env.staging": f"API_TOKEN={OTHER}\nPORT=80\n"}, ".env.staging")
+    done = command("run", "--profile", "staging", "--", "echo", "docker", "compose", "up")
+    assert (done.status, "the container takes PORT from .env" in done.err) == (0, is_named)
 
 
 def test_the_advice_for_a_service_names_every_secret(command: CommandLine) -> None:

@@ -118,28 +118,45 @@ def describe_broken_starts(
 def describe_compose_fallback(survey: RepositorySurvey, file: MovedSecrets, values: Mapping[str, str]) -> Iterator[str]:
     """A warning if Compose without `fw run` would replace running containers with ones that lack these secrets.
 
+    Only the import that first takes a secret away from a Compose file warns about that file.
+
     Args:
         values: those of the secrets that move now.  A default that equals one does no harm.
     """
-    texts = survey.read_compose_files(file.path)
-    stopping = [path for path, text in texts.items() if set(_REQUIRED.findall(text)).intersection(file.names)]
-    stopping += list_incomplete_compose_files(survey, file.path, set(file.names) - set(file.contested))  # once edited
-    stopping += filter(is_default_file, texts if any(map(is_default_file, stopping)) else ())
+    env_file_users = survey.find_env_file_users(file.path)
     places: dict[str, None] = {}
     names: dict[str, None] = {}
-    for path, text in texts.items():
-        used = values if path in survey.find_env_file_users(file.path) else map("".join, _USED.findall(text))
-        is_beside = file.path == os.path.join(os.path.dirname(path), ".env")
-        for name in () if path in stopping else used:
-            can_require = is_beside or (is_within(path, file.folder) and name not in file.contested)
-            if can_require and values.get(name) and f"${{{name}:-{values[name]}}}" not in text:
-                places[format_path(path)] = names[name] = None
+    for path, text in _read_unguarded_compose_files(survey, file).items():
+        used = [*values, *file.names] if path in env_file_users else map("".join, _USED.findall(text))
+        secrets = [name for name in used if name in file.names and _can_require(path, name, file)]
+        if any(name not in values and f"${{{name}:-" not in text for name in secrets):
+            continue
+        for name in secrets:
+            if values.get(name) and f"${{{name}:-{values[name]}}}" not in text:
+                places[format_path(path)] = None
+                names[name] = None
     if names:
         password = max(names, key=lambda name: "PASS" in name)
         yield (
             f"{_join(places)}: without `fw run`, Compose will recreate containers with an empty or default value for "
             f"{_join(names)}; to make it stop, add the top-level line `x-fw: ${{{password}:?start with fw run}}`"
         )
+
+
+def _read_unguarded_compose_files(survey: RepositorySurvey, file: MovedSecrets) -> dict[str, str]:
+    """The text of each Compose file that starts without `fw run`, even once the other advice has been followed."""
+    texts = survey.read_compose_files(file.path)
+    guarded = [path for path, text in texts.items() if set(_REQUIRED.findall(text)).intersection(file.names)]
+    guarded += list_incomplete_compose_files(survey, file.path, set(file.names) - set(file.contested))
+    if any(map(is_default_file, guarded)):  # Compose reads these together
+        guarded += filter(is_default_file, texts)
+    return {path: text for path, text in texts.items() if path not in guarded}
+
+
+def _can_require(compose_path: str, name: str, file: MovedSecrets) -> bool:
+    """Whether ``${NAME:?}`` in a Compose file is satisfied under `fw run`."""
+    is_beside = file.path == os.path.join(os.path.dirname(compose_path), ".env")
+    return is_beside or (is_within(compose_path, file.folder) and name not in file.contested)
 
 
 def list_incomplete_compose_files(survey: RepositorySurvey, path: str, names: set[str]) -> list[str]:

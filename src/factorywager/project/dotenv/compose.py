@@ -10,8 +10,9 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import CorruptError
-from ...formats.compose import is_default_file, list_definitions, list_env_files, list_values, list_variables
+from ...formats.compose import is_default_file, list_definitions, list_env_files, list_mounts, list_variables
 from ...model.paths import get_current_directory
+from ..location import is_within
 from .modes import add_lifecycle_scripts, find_scripts
 
 if TYPE_CHECKING:
@@ -86,9 +87,10 @@ def is_read_in_container(layout: DotenvLayout, name: str) -> bool:
         return False
     services = _list_services(layout)
     listing = {service for _, service, definition in services if name in list_variables(definition)}
-    for _, service, definition in services:
+    for path, service, definition in services:
         has_secrets = not set(layout.table.variables).isdisjoint(list_variables(definition))
-        is_mounted = any(str(volume).startswith((".:", "./:")) for volume in list_values(definition, "volumes"))
+        mounts = {os.path.normpath(os.path.join(path, os.pardir, mount)) for mount in list_mounts(definition)}
+        is_mounted = any(is_within(file.path, mount) for file in layout.imported for mount in mounts)
         is_advised = "start with fw run" in str(definition.get("environment"))  # `import` has found a copy
         if service not in listing and has_secrets and (is_mounted or is_advised):
             return True

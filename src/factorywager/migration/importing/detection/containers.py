@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from ....errors import CorruptError
-from ....formats.compose import list_definitions, list_values
+from ....formats.compose import expand_defaults, list_definitions, list_values
 from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
 from ....model.paths import make_relative_path
 from .paths import parse_dotenv_path
@@ -58,12 +58,6 @@ def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
                 yield LoaderUse("compose", path, _locate(folder, list_values(included, "env_file")))
         for _, service in list_definitions([document], "services"):
             yield from _find_service_uses(path, service)
-
-
-def expand_defaults(word: object) -> str:
-    """A value as Compose reads it if no variable is set; empty if it is not text."""
-    text = word if isinstance(word, str) else ""
-    return re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", re.sub(r"\$\{?PWD\}?", ".", text))
 
 
 def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:

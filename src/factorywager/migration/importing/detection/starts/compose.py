@@ -9,10 +9,18 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from .....errors import CorruptError
-from .....formats.compose import is_default_file, list_definitions, list_env_files, list_values, list_variables
+from .....formats.compose import (
+    expand_defaults,
+    is_default_file,
+    list_definitions,
+    list_env_files,
+    list_mounts,
+    list_values,
+    list_variables,
+)
 from .....formats.yaml_tree import blank_yaml_comments, read_documents
 from .....project.dotenv.lines import index_lines
-from ..containers import expand_defaults, read_compose_text
+from ..containers import read_compose_text
 from ..tree import RepositoryTree, join_paths
 from .images import BUILD_ADVICE, list_copied_files
 from .record import BrokenStart, list_files_below
@@ -70,7 +78,7 @@ def find_service_starts(tree: RepositoryTree, services: Sequence[ComposeService]
             continue
         passed = {name for each in layers for name in list_variables(each.definition)}
         passed.update(name for path in env_files for name in index_lines(tree.read_text(path)))
-        mounts = _list_mounts(service)
+        mounts = join_paths(service.folder, list_mounts(service.definition))
         for file in _list_visible_files(tree, service, mounts, is_app_known=bool(env_files)):
             is_mounted = any(file in list_files_below(tree, mount) for mount in mounts)
             yield BrokenStart(
@@ -135,9 +143,3 @@ def _is_complete(definition: Mapping[str, Any]) -> bool:
 
 def _list_env_files(service: ComposeService) -> tuple[str, ...]:
     return join_paths(service.folder, map(expand_defaults, list_env_files(service.definition)))
-
-
-def _list_mounts(service: ComposeService) -> tuple[str, ...]:
-    volumes = list_values(service.definition, "volumes")
-    sources = (expand_defaults(each.get("source") if isinstance(each, dict) else each) for each in volumes)
-    return join_paths(service.folder, (each.partition(":")[0] for each in sources if each.startswith(".")))
