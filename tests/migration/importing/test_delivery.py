@@ -268,3 +268,10 @@ def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) ->
     assert clone("set", "API_KEY", stdin=SECRET.encode()).status == 0
     done = clone("run", "--", "printenv", "API_KEY", env={"DATABASE_URL": "of-ci"})
     assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")
+
+
+def test_explain_lists_the_environment_first_if_it_wins(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_TOKEN={SECRET}\n"})
+    assert b"2. the environment ($API_TOKEN) was not checked" in command("project", "explain", "API_TOKEN").out
+    command.env["API_TOKEN"] = OTHER
+    assert b"1. the environment ($API_TOKEN) has the value" in command("project", "explain", "API_TOKEN").out

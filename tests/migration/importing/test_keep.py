@@ -258,3 +258,11 @@ def test_repeat_finishes_after_a_kill_at_any_write(tmp_path):
         assert "MAP_TOKEN" not in user.do("list") + user.do("list --profile production")
         shutil.rmtree(tmp_path / "root")
     assert number > 4
+
+
+def test_import_does_not_suggest_a_file_for_its_kept_secret(command: CommandLine) -> None:
+    assert "fw import .env.production" in import_files(command, FILES, "--except", "MAP_TOKEN")
+    import_files(command, {}, ".env.production")
+    assert "Import more files" not in import_files(command, {}, ".env.production")
+    added = {".env": f"{read(command, '.env')}NEW_TOKEN={OTHER}x\n"}
+    assert "Import more files:   fw import .env\n" in import_files(command, added, ".env.production")

@@ -22,6 +22,7 @@ from .finding import (
     is_app,
     locate_file,
 )
+from .kept import find_kept_variables
 from .readers import RepositorySurvey
 from .reading import ImportFile
 from .targets import ImportTarget, ServiceDefaults, choose_manifest_folder, find_project, find_target
@@ -99,6 +100,11 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
 
     taken = {file.source.path for file in gathered.files}
     examples = gathered.files[0].examples
+    kept = {
+        os.path.normpath(os.path.join(target.folder, file)): find_kept_variables(target.project, target.dotenv_table)
+        for target, _ in gathered.folders
+        for file in target.dotenv_table.files
+    }
     found = []
     for path in gathered.survey.files:
         is_other = is_within(path, gathered.root.folder) and is_active_dotenv(path) and identify_path(path) not in taken
@@ -110,7 +116,7 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
             continue  # importing it says what is wrong
         own_values = [each for each in source.values if examples.find_example(each.key, each.value, path) is None]
         if (
-            any(find_secret_reason(source, each) for each in own_values)
+            any(find_secret_reason(source, each) for each in own_values if each.key not in kept.get(path, ()))
             and (yield from read_committed_file(path, deadline)) is None
         ):
             found.append(source.given_path or "")

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from .documents import Explanation, LocationExplanation, SourceExplanation
 
 _HIDDEN = "(hidden because the variable is a secret)"
+_NOT_CHECKED = "was not checked"
 _MAX_AUDIT_RECORDS = 10_000  # of the audit log, the latest ones
 _OMITTED_KEYS = ("profile", "absent")  # keys that are not about the value itself
 
@@ -225,7 +226,7 @@ def _explain_sources(
                 outcome.state, "has the value"
             )
         else:
-            state = "was not checked"
+            state = _NOT_CHECKED
         sources.append(
             {"source": source.source, "place": place, "state": state, "goes_on": source.continues_on_failure}
         )
@@ -263,10 +264,11 @@ def _format_explanation(document: Explanation) -> list[str]:
     if not document["declared"]:
         return [*lines, "", f"{name} is a setting: it is not declared in the manifest. Edit the file to change it."]
     if document["links"]:
+        # For an imported secret, the environment comes first, wherever the chain has it.
+        sources = sorted(document["links"], key=lambda each: each["state"] == _NOT_CHECKED)
         lines += ["", "Sources, in order:"]
         lines += [
-            f"  {number}. {describe_place(each['place'])} {each['state']}"
-            for number, each in enumerate(document["links"], 1)
+            f"  {number}. {describe_place(each['place'])} {each['state']}" for number, each in enumerate(sources, 1)
         ]
     lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
     for each in document["keys"]:
