@@ -21,7 +21,7 @@ from harness.parts import require
 from harness.shell import Question, Shell
 
 from .test_readers import CONFIG, package, write_files
-from .workshop import OTHER, SECRET, commit, import_files, run_env, write
+from .workshop import OTHER, SECRET, commit, import_files, read, run_env, write
 
 APP = {"package.json": package("dotenv"), "app.js": f"{CONFIG}()"}
 TOKEN = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
@@ -253,6 +253,35 @@ def test_run_warns_if_a_mount_hides_a_profiles_setting(command, volume, is_named
     import_files(command, {".env.staging": f"API_TOKEN={OTHER}\nPORT=80\n"}, ".env.staging")
     done = command("run", "--profile", "staging", "--", "echo", "docker", "compose", "up")
     assert (done.status, "the container takes PORT from .env" in done.err) == (0, is_named)
+
+
+@pytest.mark.external
+def test_a_profiles_compose_file_counts_only_if_it_is_used(command):
+    service = f"{SERVICE}{MOUNT}    environment: [API_TOKEN]\n"
+    import_files(command, {**APP, **TOKEN, "compose.yaml": service})
+    import_files(command, {".env.staging": f"API_TOKEN={OTHER}\nPORT=80\n"}, ".env.staging")
+    write(
+        command, {"compose.staging.yaml": "# add -f compose.staging.yaml\nservices:\n  app:\n    environment: [PORT]\n"}
+    )
+
+    def is_warned(line):
+        done = command("run", "--profile", "staging", "--", "echo", *line.split())
+        assert done.status == 0
+        return "in compose.staging.yaml" in done.err
+
+    assert is_warned("docker compose up")
+    assert not is_warned("docker compose -f compose.yaml -f compose.staging.yaml up")
+    assert not is_warned("./compose.sh")
+    command.env["COMPOSE_FILE"] = "compose.yaml:compose.staging.yaml"
+    assert not is_warned("docker compose up")
+    del command.env["COMPOSE_FILE"]
+    write(command, {"compose.yaml": service + "    extends: {file: compose.staging.yaml, service: app}\n"})
+    assert not is_warned("docker compose up")
+    write(
+        command,
+        {"compose.yaml": service, ".env": f"{read(command, '.env')}COMPOSE_FILE=compose.yaml:compose.staging.yaml\n"},
+    )
+    assert not is_warned("docker compose up")
 
 
 def test_the_advice_for_a_service_names_every_secret(command: CommandLine) -> None:

@@ -118,13 +118,16 @@ def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: 
 
 
 def test_a_mounted_project_is_told_of_a_profiles_settings(shop):
-    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
+    shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING, ".env.test": "MAIL=memory\n"}))
     import_files(shop, {".env.staging": f"API_TOKEN={OTHER}\nMAIL=relay\n"}, ".env.staging")
     start = "fw run --profile staging --"
     assert "the container takes MAIL from .env, not from staging" in shop.shell(f"{start} docker compose ps").err
     assert shop.shell(f"{start} true").err == ""
-    write(shop, {"compose.yaml": f"{read(shop, 'compose.yaml')}      MAIL:\n"})
-    done = shop.shell(f"{start} {RUN} python app.py")
+    write(shop, {"compose.staging.yaml": "services:\n  app:\n    environment:\n      MAIL:\n"})
+    _, tests = shop.read_values("fw run --")
+    assert tests["MAIL"] == "memory"
+    run = RUN.replace("compose", "compose -f compose.yaml -f compose.staging.yaml")
+    done = shop.shell(f"{start} {run} python app.py")
     values = json.loads(done.out)
     assert (values["API_TOKEN"], values["MAIL"]) == (OTHER, "relay")
     assert "warning:" not in done.err

@@ -283,7 +283,8 @@ class ImportReport:
             command = f"fw import {quote_argument(path)} --only {' --only '.join(names)}{self._session.store_option}"
             yield (
                 f"{path} keeps {join_names(names)} in plaintext, as an earlier import did in another file; "
-                f"to move {'it' if len(names) == 1 else 'them'}, run `{add_profile_option(command, self._profile)}`"
+                f"to move {'it' if len(names) == 1 else 'them'}, run `{add_profile_option(command, self._profile)}`, "
+                "which ends the exception for every file"
             )
 
     def _is_unmovable(self, candidate: ImportCandidate) -> bool:

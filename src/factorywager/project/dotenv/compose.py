@@ -61,8 +61,7 @@ def may_use_env_file(layout: DotenvLayout, argv: Sequence[str]) -> bool:
 
 def replaces_dotenv(argv: Sequence[str], environment: Mapping[str, str]) -> bool:
     """Whether a command is Compose, and is told which files to read in place of ``.env``."""
-    words = " ".join(word.replace(" ", "_") for word in argv)
-    command = re.search(_COMPOSE_OPTIONS, words)
+    command = _match_compose_command(argv)
     is_disabled = environment.get("COMPOSE_DISABLE_ENV_FILE", "").lower() in ("1", "true")
     return bool(command and (" --env-file" in command[1] or environment.get("COMPOSE_ENV_FILES") or is_disabled))
 
@@ -81,11 +80,12 @@ def is_passed_by_compose(layout: DotenvLayout, name: str) -> bool:
     )
 
 
-def is_read_in_container(layout: DotenvLayout, name: str) -> bool:
+def is_read_in_container(layout: DotenvLayout, name: str, argv: Sequence[str], environment: Mapping[str, str]) -> bool:
     """Whether a service lists secrets under ``environment``, but takes this variable from its own copy of the file."""
     if all(loader.name.startswith("compose") for loader in layout.loaders):
         return False
-    services = _list_services(layout)
+    unused = _find_unused_files(layout, argv, environment)
+    services = [each for each in _list_services(layout) if each[0] not in unused]
     listing = {service for _, service, definition in services if name in list_variables(definition)}
     for path, service, definition in services:
         has_secrets = not set(layout.table.variables).isdisjoint(list_variables(definition))
@@ -95,6 +95,23 @@ def is_read_in_container(layout: DotenvLayout, name: str) -> bool:
         if service not in listing and has_secrets and (is_mounted or is_advised):
             return True
     return False
+
+
+def _find_unused_files(layout: DotenvLayout, argv: Sequence[str], environment: Mapping[str, str]) -> set[str]:
+    """The Compose files that nothing names. There are none for a script, which may name any."""
+    if not _match_compose_command(argv):
+        return set()
+    unused = layout.read_yaml_files()
+    texts = [*argv, environment.get("COMPOSE_FILE", ""), *(file.text for file in layout.imported)]
+    while texts:
+        text = re.sub(r"#.*", "", texts.pop())
+        named = [path for path in unused if is_default_file(path) or os.path.basename(path) in text]
+        texts += map(unused.pop, named)  # for `include` and `extends`
+    return set(unused)
+
+
+def _match_compose_command(argv: Sequence[str]) -> re.Match[str] | None:
+    return re.search(_COMPOSE_OPTIONS, " ".join(word.replace(" ", "_") for word in argv))
 
 
 def _list_services(layout: DotenvLayout) -> list[tuple[str, str, Mapping[str, Any]]]:

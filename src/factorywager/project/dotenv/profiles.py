@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from ...model.named_tuple import NamedTuple
@@ -77,7 +77,7 @@ def report_undelivered(
     for name in names:
         if not is_wanted(name) or not layout.is_set_by_profile(name):
             continue
-        problem = _find_problem(layout, name, delivered.get(name), request.argv, is_member=is_member)
+        problem = _find_problem(layout, name, delivered.get(name), request, is_member=is_member)
         if problem is None:
             continue
         primary = layout.find_primary_file(name)
@@ -113,7 +113,7 @@ def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
 
 
 def _find_problem(
-    layout: DotenvLayout, name: str, value: str | None, argv: Sequence[str], *, is_member: bool
+    layout: DotenvLayout, name: str, value: str | None, request: DeliveryRequest, *, is_member: bool
 ) -> _Problem | None:
     base = layout.find_base_file(name)
     base_line = layout.find_base_line(name)
@@ -129,11 +129,11 @@ def _find_problem(
     where = ".env" if base is None else format_path(base.path)
     if base_form == "value" and is_expanded_again(layout.loaders, value):
         return _Problem(f"your dotenv loader would expand its $, because {where} sets it too; remove that line")
-    return _find_base_reader(layout, name, argv, where, is_written=is_written, has_base_value=base_form == "value")
+    return _find_base_reader(layout, name, request, where, is_written=is_written, has_base_value=base_form == "value")
 
 
 def _find_base_reader(
-    layout: DotenvLayout, name: str, argv: Sequence[str], where: str, *, is_written: bool, has_base_value: bool
+    layout: DotenvLayout, name: str, request: DeliveryRequest, where: str, *, is_written: bool, has_base_value: bool
 ) -> _Problem | None:
     """Find a loader or container that takes a variable from the base file ``where``, although `run` sets it."""
     profile = layout.profiles[-1]
@@ -142,7 +142,7 @@ def _find_base_reader(
             continue
         from .compose import is_passed_by_compose, list_involved_loaders
 
-        if loader not in list_involved_loaders(layout, argv):
+        if loader not in list_involved_loaders(layout, request.argv):
             continue
         if loader.name == "compose-env-file":
             if is_passed_by_compose(layout, name):
@@ -155,11 +155,13 @@ def _find_base_reader(
         else:
             fix = f"point it at the file that `fw export --secrets --profile {profile} --format dotenv -o FILE` writes"
         return _Problem(f"from {where}, not from {profile}; {fix}", loader.title)
-    if any("compose" in word for word in argv):
+    if any("compose" in word for word in request.argv):
         from .compose import is_read_in_container
 
-        if is_read_in_container(layout, name):
-            return _Problem(f"from {where}, not from {profile}; {_LIST_IN_COMPOSE}", "the container")
+        if is_read_in_container(layout, name, request.argv, request.environment):
+            # In the usual file, those lines would override .env.test with development's values.
+            fix = f"{_LIST_IN_COMPOSE} in compose.{profile}.yaml, and add that file with `-f` only for this profile"
+            return _Problem(f"from {where}, not from {profile}; {fix}", "the container")
     return None
 
 

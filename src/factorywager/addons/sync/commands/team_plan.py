@@ -219,7 +219,7 @@ class TeamPlanner:
             )
         raise NotFoundError(
             f"{typed_name} is neither in your store nor in {TEAM_FILE_NAME}",
-            hint="run `fw list` to see the project's secrets",
+            hint="run `fw list` to see the project's secrets; for one of another profile, add `--profile`",
         )
 
     def _explain_skip(self, secret: PlannedSecret) -> str | None:
