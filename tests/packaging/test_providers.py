@@ -133,9 +133,9 @@ def test_the_driver_serves_the_command_line_and_the_library(env: dict[str, str],
 def test_both_pass_the_public_suites(env: dict[str, str], tmp_path: Path) -> None:
     for name in ("test_directory.py", "test_door.py"):
         (tmp_path / name).write_text(_block(name))
-    done = _run(
-        "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", "--rootdir", str(tmp_path), str(tmp_path), **env
-    )
+    # Without --basetemp, pytest ends by deleting the folders of earlier runs, which can be large.
+    folders = ["--rootdir", str(tmp_path), "--basetemp", str(tmp_path / "temp"), str(tmp_path)]
+    done = _run("-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *folders, **env)
     assert done.returncode == 0, done.stdout
     passed = re.search(r"^(\d+) passed", done.stdout, re.M)
     assert passed is not None, done.stdout

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from factorywager.errors import ArgumentValueError
@@ -17,7 +19,8 @@ def _converse(machine: Workstation, line: str) -> str:
     """Start an interactive Codex in tmux, let it carry out one step, and close its terminal; return the result."""
     require("tmux")
     # `kill-server` returns before the server has ended, and a new session on its socket would end with it.
-    tmux = ("tmux", "-L", f"terminal{len(machine.model.requests)}")
+    # The socket is in /tmp, which parallel tests share.
+    tmux = ("tmux", "-L", f"terminal-{os.getpid()}-{len(machine.model.requests)}")
     model = machine.model
     model.steps, model.results = [_STEP], []
 
