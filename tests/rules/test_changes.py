@@ -601,7 +601,18 @@ def test_a_teammate_without_the_profiles_file_is_told(ann):
     ann.shell("git add -A; git commit -qm Production")
     bob.shell("git pull -q; cp .env.example .env")
     bob.do("allow --profile production")
-    assert "not found" not in bob.fw("run --profile production -- true").err  # as in a CI job
+    assert ".env.production not found" in bob.fw("run --profile production -- true").err  # as in a CI job
     bob.do("allow")
     bob.do("setup")
     assert ".env.production not found" in bob.fw("run --profile production -- true").err
+
+
+@pytest.mark.long
+def test_the_shell_fills_a_line_until_a_teammate_pulls(ann):
+    import_shop(ann, "dotenv_values")
+    bob = share_with_bob(ann)
+    bob.do("setup")
+    bob.env["API_TOKEN"] = NEW
+    assert start_app(bob)[0]["API_TOKEN"] == NEW
+    bob.do("team pull API_TOKEN")
+    assert start_app(bob)[0]["API_TOKEN"] == OLD

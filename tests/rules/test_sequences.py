@@ -62,3 +62,7 @@ def test_new_walks_with_each_loader(app, tmp_path_factory):
 
 def test_an_old_branch_may_miss_a_deleted_secret(tmp_path):
     assert "switch to an old branch" in check_walk(tmp_path, "python", 345482).steps
+
+
+def test_a_teammates_shell_reaches_the_container(tmp_path):
+    assert "set a variable in the shell" in check_walk(tmp_path, "compose", 425187).steps
