@@ -85,7 +85,7 @@ def is_read_in_container(layout: DotenvLayout, name: str, argv: Sequence[str], e
     if all(loader.name.startswith("compose") for loader in layout.loaders):
         return False
     unused = _find_unused_files(layout, argv, environment)
-    services = [each for each in _list_services(layout) if each[0] not in unused]
+    services = [(path, service, keys) for path, service, keys in _list_services(layout) if path not in unused]
     listing = {service for _, service, definition in services if name in list_variables(definition)}
     for path, service, definition in services:
         has_secrets = not set(layout.table.variables).isdisjoint(list_variables(definition))
