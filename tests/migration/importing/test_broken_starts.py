@@ -244,6 +244,7 @@ def test_the_warning_needs_no_question(command: CommandLine, option: str) -> Non
         ("'./.env:/app/.env:ro'", True),
         ("{type: bind, source: ., target: /app}", True),
         ("'./src:/app/src'", False),
+        ("'./.env.staging:/app/.env'", False),
         ("'data:/app'", False),
     ],
 )
@@ -253,6 +254,7 @@ def test_run_warns_if_a_mount_hides_a_profiles_setting(command, volume, is_named
     import_files(command, {".env.staging": f"API_TOKEN={OTHER}\nPORT=80\n"}, ".env.staging")
     done = command("run", "--profile", "staging", "--", "echo", "docker", "compose", "up")
     assert (done.status, "the container takes PORT from .env" in done.err) == (0, is_named)
+    assert done.err.count("PORT") == is_named
 
 
 @pytest.mark.external

@@ -84,13 +84,14 @@ def is_read_in_container(layout: DotenvLayout, name: str, argv: Sequence[str], e
     """Whether a service lists secrets under ``environment``, but takes this variable from its own copy of the file."""
     if all(loader.name.startswith("compose") for loader in layout.loaders):
         return False
+    base_paths = [file.path for file in layout.imported if file.mode is None]
     unused = _find_unused_files(layout, argv, environment)
     services = [(path, service, keys) for path, service, keys in _list_services(layout) if path not in unused]
     listing = {service for _, service, definition in services if name in list_variables(definition)}
     for path, service, definition in services:
         has_secrets = not set(layout.table.variables).isdisjoint(list_variables(definition))
         mounts = {os.path.normpath(os.path.join(path, os.pardir, mount)) for mount in list_mounts(definition)}
-        is_mounted = any(is_within(file.path, mount) for file in layout.imported for mount in mounts)
+        is_mounted = any(is_within(base_path, mount) for base_path in base_paths for mount in mounts)
         is_advised = "start with fw run" in str(definition.get("environment"))  # `import` has found a copy
         if service not in listing and has_secrets and (is_mounted or is_advised):
             return True
