@@ -74,7 +74,8 @@ def engine() -> Iterator[Engine]:
 
 
 @pytest.fixture
-def shop(engine: Engine, own_environment: None) -> Shop:
+def shop(engine: Engine, own_environment: None, monkeypatch: pytest.MonkeyPatch) -> Shop:
+    monkeypatch.setattr("harness.command_line._PATIENCE", 240)  # a build can take over a minute
     return Shop(engine)
 
 
