@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import cProfile
 import json
 import re
-import time
 import tomllib
 
 import pytest
@@ -79,13 +79,10 @@ def test_copies_of_a_file_of_values_are_left_out(command: CommandLine) -> None:
 
 
 def test_add_costs_no_more_than_its_share_of_a_long_file() -> None:
-    def seconds(count: int) -> float:
+    def count_calls(count: int) -> int:
         text = "".join(f'[secrets.V{at}]\nabout = "x"\nrequired = false\n' for at in range(count))
-        took = []
-        for _ in range(3):
-            began = time.process_time()
+        with cProfile.Profile() as profile:  # it counts the calls within the TOML parser too
             add_declarations(text, {"NEW": {}})
-            took.append(time.process_time() - began)
-        return min(took)
+        return sum(entry.callcount for entry in profile.getstats())
 
-    assert seconds(1200) < 8 * seconds(300)  # 4 times, if it is linear; 16 times with the square
+    assert count_calls(1200) < 8 * count_calls(300)  # 4 times, if it is linear; 16 times with the square
