@@ -84,7 +84,8 @@ def _parse_path(text: str, options: Mapping[str, Any]) -> str:
 
     if not text or "\0" in text or "\n" in text:
         raise InvalidValueError("must be a file path")
-    if options.get("absolute") and not PurePath(text).is_absolute():
+    is_absolute = text.startswith("/") or PurePath(text).is_absolute()  # on Windows, it may be for a container
+    if options.get("absolute") and not is_absolute:
         raise InvalidValueError("must be an absolute path")
     return text
 

@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, flag
-from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, colorize, fit_line, rewrite_as_options
+from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, adapt_program_name, colorize, fit_line, rewrite_as_options
 from ....cli.results import Result
 from ....cli.secrets.naming import list_duplicate_spellings
 from ....cli.session import Session
@@ -108,10 +108,12 @@ def _format_section(title: str, findings: Sequence[Diagnosis]) -> list[str]:
     below = width + 13 if width < 28 else 11  # where a narrow terminal shows what does not fit
     for finding in findings:
         begin = f"  {finding.state:<7}  "
-        line = fit_line(
-            begin + escape_text(f"{finding.what:<{width}}  {rewrite_as_options(finding.detail)}"), below, STDOUT
-        )
+        line = fit_line(begin + escape_text(f"{finding.what:<{width}}  {_adapt_advice(finding.detail)}"), below, STDOUT)
         lines.append(f"  {colorize(begin.strip(), _COLOURS[finding.state])}{line.removeprefix(begin.rstrip())}")
         if finding.hint:
-            lines.append(fit_line(" " * (width + 13) + escape_text(rewrite_as_options(finding.hint)), below, STDOUT))
+            lines.append(fit_line(" " * (width + 13) + escape_text(_adapt_advice(finding.hint)), below, STDOUT))
     return lines
+
+
+def _adapt_advice(text: str) -> str:
+    return adapt_program_name(rewrite_as_options(text))

@@ -19,7 +19,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import DryRunOptions, flag, optional, remaining
-from ....cli.output import STDOUT
+from ....cli.output import STDOUT, adapt_program_name
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.session import Session
@@ -265,4 +265,4 @@ def _describe_state(tool: str, integrated: bool, startable: bool) -> str:
         return "yes"
     if tool in AGENTS:
         return "yes, but the MCP server does not start"
-    return "yes, but it does not work; run `fw doctor`"
+    return adapt_program_name("yes, but it does not work; run `fw doctor`")
