@@ -8,6 +8,7 @@ import shlex
 import pytest
 
 from factorywager.cli.command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, VISIBLE, format_example
+from factorywager.cli.output import adapt_program_name
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import GROUPS, SPELLINGS, load
 from harness.command_line import CommandLine
@@ -23,7 +24,26 @@ def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatc
     for name in ("", "--all", *DESCRIPTIONS):
         assert main(["help", *name.split()]) == main([*name.split(), "--help"]) == 0
     lines = [line.strip() for line in capfd.readouterr().out.splitlines() if len(line) > columns]
-    assert [line for line in lines if " " in line] == []  # one word is left to the terminal, to be copied whole
+    commands = {adapt_program_name(command) for name in COMMANDS for command in _list_shown_commands(name)}
+    # A word or a command is left to the terminal, to be copied whole.
+    assert [line for line in lines if " " in line and line not in commands] == []
+
+
+def _list_shown_commands(name: str) -> list[str]:
+    return [format_example(name), *re.findall(r"^    (\S.*)", load(name).__doc__, re.M)]
+
+
+def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch, capfd) -> None:
+    from factorywager.cli.main import main
+
+    monkeypatch.setenv("COLUMNS", "40")
+    for name in COMMANDS:
+        assert main(["help", *name.split()]) == 0
+        lines = [line.strip() for line in capfd.readouterr().out.splitlines()]
+        for command in _list_shown_commands(name):
+            assert adapt_program_name(command) in lines
+            assert " #" not in command
+        assert not re.search(r"^(eval|fw|factorywager) .*(  | # )", load(name).__doc__, re.M)
 
 
 def test_help_knows_the_width_of_its_terminal(command: CommandLine) -> None:

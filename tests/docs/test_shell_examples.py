@@ -86,10 +86,8 @@ _UNTYPED: Final = {
     "fw project forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
     "fw secret edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
     "fw secret otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
-    "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
-    "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
-    ".venv/bin/python -m pytest": "this is that run",
-    ".ci/run": "the same",
+    "python3 -m venv .venv && .venv/bin/pip install -q": "installs from an index; test_package.py installs the wheel, "
+    "and tests/addons/demo runs the demo",
     "uv tool install --compile-bytecode": "installs from an index",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
@@ -101,7 +99,7 @@ _UNTYPED: Final = {
 
 def _lines(block: str) -> list[str]:
     whole = block.replace("\\\n", " ")
-    return [re.sub(r"\s+#.*$", "", line).strip() for line in whole.splitlines() if line.strip()]
+    return [line.strip() for line in whole.splitlines() if line.strip()]
 
 
 def _shell_blocks(page: Path) -> list[list[str]]:
@@ -192,6 +190,16 @@ def test_every_block_says_what_it_is() -> None:
 def test_examples_show_only_what_a_terminal_shows(page: Path) -> None:
     """No mark for the Enter key, and no ellipsis in place of output. `harness.pages.journey` needs neither."""
     assert re.findall(r"^.*⏎.*$|^ *…$", page.read_text(), re.M) == []
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_no_command_has_a_comment(page: Path) -> None:
+    """At the prompts of zsh and cmd.exe, a pasted `#` starts no comment."""
+    text = page.read_text()
+    blocks = re.findall(r"^ *```(?:sh|powershell)\n(?!#!)(.*?)^ *```", text, re.M | re.S)
+    lines = [line for block in blocks for line in block.splitlines()]
+    lines += re.findall(r"^ *\$ .*|^    (?:fw|factorywager|eval) .*|`(?:fw|factorywager) [^`]*`", text, re.M)
+    assert [line for line in lines if re.search(r"(^|\s)#", line)] == []
 
 
 def _command_lines() -> list[object]:

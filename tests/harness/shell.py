@@ -78,3 +78,11 @@ class Shell:
         self._terminal.expect(PROMPT)
         self._terminal.expect("\x07$ ")
         return len(self._terminal.screen), int(self._terminal.screen.rpartition(PROMPT)[2].partition("\x07")[0])
+
+
+class Zsh(Shell):
+    """zsh without any configuration, as on a new Mac: `#` starts no comment, and a glob without a match fails."""
+
+    def _start_shell(self, env: Mapping[str, str], directory: Path) -> Terminal:
+        argv = [*require("zsh"), "-f", "-i", "--no-zle", "--no-prompt-cr", "--no-prompt-sp"]
+        return Terminal(argv, env={**env, "PS1": f"{PROMPT}%?\a$ ", "PS2": ""}, directory=directory, size=SIZE)

@@ -91,7 +91,7 @@ def format_group_help(group: str) -> str:
     if group not in DESCRIPTIONS:
         member = next(name for name in NAMES if name.startswith(f"{group} "))
         group = DISPLAY_NAMES.get(member, "store sync").rpartition(" ")[0]
-    usage = "\n".join(wrap_lines(f"usage: fw {group} COMMAND [OPTIONS]", terminal_width(), 8))
+    usage = "\n".join(wrap_lines(adapt_program_name(f"usage: fw {group} COMMAND [OPTIONS]"), terminal_width(), 8))
     more = reflow(f"Run `fw help {group} COMMAND` for details.")
     return "\n".join([f"{usage}\n", _format_subcommands(group), more])
 
@@ -108,6 +108,7 @@ def _format_commands(title: str, names: Sequence[str]) -> str:
 
 def _format_section(title: str, rows: Mapping[str, str]) -> str:
     """Rows in two columns below their title, or each summary below its name if the terminal is too narrow."""
+    rows = {adapt_program_name(name): adapt_program_name(summary) for name, summary in rows.items()}
     name_width = max(10, *map(len, rows))
     fits_beside = (
         name_width + max(map(len, rows.values())) < terminal_width() - 4 or name_width < terminal_width() // 2 - 4
@@ -123,10 +124,12 @@ def _format_section(title: str, rows: Mapping[str, str]) -> str:
 
 def reflow(text: str) -> str:
     """Paragraphs as wide as the terminal; a line in two columns stays one, and goes on below its second column."""
-    return "\n\n".join(_reflow_paragraph(part) for part in text.strip().split("\n\n")) + "\n"
+    return "\n\n".join(_reflow_paragraph(part) for part in adapt_program_name(text).strip().split("\n\n")) + "\n"
 
 
 def _reflow_paragraph(text: str) -> str:
+    if text.startswith(" "):  # commands, which could not be pasted if they were wrapped
+        return text
     if _COLUMN_SEPARATOR not in text:
         return "\n".join(wrap_lines(text.replace("\n", " "), terminal_width()))
     lines: list[str] = []
@@ -147,15 +150,14 @@ def print_command_help(typed: str, *, full: bool) -> int:
 
     command, name = load(typed), get_display_name(SPELLINGS[typed])
     purpose, _, details = (command.__doc__ or "").strip().partition("\n\n")
-    parts = [reflow(adapt_program_name(purpose))]
+    parts = [reflow(purpose)]
     if name in DESCRIPTIONS:
-        example = wrap_lines(adapt_program_name(f"  {format_example(name)}"), terminal_width(), 6)
-        parts.append("\n".join(["example:", *example, ""]))
+        parts.append(f"example:\n  {format_example(name)}\n")
     if full and details:
-        parts.append(reflow(adapt_program_name(details)))
+        parts.append(reflow(details))
     parser = build_parser(adapt_program_name(f"fw {typed}"), command.Options, "\n".join(parts), has_common=full)
     more = f"Run `fw help {name}` for {'details and ' if details else ''}common options, such as --json."
-    write(adapt_program_name(parser.format_help() + ("" if full else f"\n{reflow(adapt_program_name(more))}")).encode())
+    write(adapt_program_name(parser.format_help() + ("" if full else f"\n{reflow(more)}")).encode())
     return 0
 
 

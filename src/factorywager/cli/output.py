@@ -264,7 +264,7 @@ def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
         return line
     from ..system.terminal.width import terminal_width, wrap_lines
 
-    return "\n".join(wrap_lines(line, terminal_width(descriptor), indent))
+    return "\n".join(wrap_lines(line, terminal_width(descriptor), indent, keeps_commands=True))
 
 
 def format_sentence(clause: str) -> str:

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from ..system.terminal.width import terminal_width, wrap_lines
 from .options import CommonOptions, OptionField
+from .output import adapt_program_name
 
 Completer = Callable[..., list[str]]
 
@@ -23,7 +24,7 @@ class _Formatter(argparse.RawDescriptionHelpFormatter):
 
     def _split_lines(self, text: str, width: int) -> list[str]:
         """The values of an option have hyphens, and are copied from here."""
-        return textwrap.wrap(" ".join(text.split()), width, break_on_hyphens=False)
+        return textwrap.wrap(adapt_program_name(" ".join(text.split())), width, break_on_hyphens=False)
 
 
 def build_parser(

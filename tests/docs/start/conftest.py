@@ -1,4 +1,4 @@
-"""Machines of people who have installed the program and nothing else, in four settings."""
+"""Machines of people who have installed the program and nothing else, in five settings."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from harness.mocks.issuers import GitHub
 from harness.pages.journey import README
 from harness.platforms.powershell import PowerShell, locate_profile
 from harness.platforms.windows_shell import WindowsShell
-from harness.shell import Shell
+from harness.shell import Shell, Zsh
 
 _GIT = """\
 [user]
@@ -34,14 +34,16 @@ _OTHER_SETTINGS = ("powershell", "darwin", "windows")
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Run each journey in every setting, or in those of its ``settings`` mark.
 
-    Outside bash on Linux, a journey is left to ``.ci/full`` unless it has the ``smoke`` mark.
+    Outside bash and zsh on Linux, a journey is left to ``.ci/full`` unless it has the ``smoke`` mark.
     """
     if "setting" not in metafunc.fixturenames:
         return
     chosen = metafunc.definition.get_closest_marker("settings")
     slow = [pytest.mark.long] + ([] if metafunc.definition.get_closest_marker("smoke") else [pytest.mark.release])
     names = chosen.args if chosen else ("bash", *_OTHER_SETTINGS)
-    metafunc.parametrize("setting", [pytest.param(name, marks=slow if name != "bash" else ()) for name in names])
+    metafunc.parametrize(
+        "setting", [pytest.param(name, marks=slow if name in _OTHER_SETTINGS else ()) for name in names]
+    )
 
 
 @pytest.fixture
@@ -72,6 +74,8 @@ def machine(
         remember_vault(Path(data, "factorywager"))  # the pages show no fallback notice
         if setting == "bash":
             return Shell(environment, directory)
+        if setting == "zsh":
+            return Zsh(environment, directory)
         if has_hook:
             guide = (README.parent / "docs/guides/powershell.md").read_text()
             locate_profile(environment).write_text(re.search(r"^factorywager hook .*", guide, re.M)[0])

@@ -15,9 +15,10 @@ from pathlib import Path
 import pytest
 
 from harness.loaders import MODULES
-from harness.pages.journey import README, Command, follow, parts, read_steps
+from harness.pages.journey import README, follow, parts
 from harness.parts import require
 from harness.platforms.newest_windows_python import PLATFORM
+from harness.release import copy_project
 from harness.shell import Question, Shell
 
 from . import projects
@@ -29,8 +30,8 @@ Machine = Callable[..., Shell]
 IMPORT, YES = Question("[Y/n/choose]: ", ""), Question("[y/N]: ", "y")
 
 
-def _find_block(language: str, containing: str, page: Path = README) -> str:
-    blocks = re.findall(rf"^```{language}\n(.*?)^```$", page.read_text(), re.M | re.S)
+def _find_block(language: str, containing: str) -> str:
+    blocks = re.findall(rf"^```{language}\n(.*?)^```$", README.read_text(), re.M | re.S)
     (block,) = [block for block in blocks if containing in block]
     return block
 
@@ -41,7 +42,10 @@ def _find_env_file(when: str) -> str:
 
 
 def _list_commands(part: str) -> list[str]:
-    return [re.sub(r" +# .*", "", step.line) for step in read_steps(parts(README)[part]) if isinstance(step, Command)]
+    """The commands in a section's blocks and table, exactly as a reader copies them."""
+    text = parts(README)[part]
+    blocks = re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S)
+    return [*"".join(blocks).splitlines(), *re.findall(r"^\| `(.*?)` \|", text, re.M)]
 
 
 def _type(shell: Shell, line: str, *questions: Question) -> str:
@@ -65,7 +69,7 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
 
 
 @pytest.mark.smoke
-@pytest.mark.settings("bash")
+@pytest.mark.settings("zsh")
 def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "ada" / "shop"
     projects.node(folder)
@@ -85,7 +89,7 @@ def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path
 
 
 @pytest.mark.smoke
-@pytest.mark.settings("bash")
+@pytest.mark.settings("zsh")
 def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine, tmp_path: Path) -> None:
     require("make")
     folder = tmp_path / "ada" / "shop"
@@ -103,8 +107,8 @@ def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine
 
 
 @pytest.mark.smoke
-@pytest.mark.settings("bash")
-def test_the_everyday_commands_do_what_their_comments_say(machine: Machine, tmp_path: Path) -> None:
+@pytest.mark.settings("zsh")
+def test_the_everyday_commands_do_what_the_table_says(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "ada" / "shop"
     projects.node(folder)
     shell = machine("ada", "shop")
@@ -120,7 +124,8 @@ def test_the_everyday_commands_do_what_their_comments_say(machine: Machine, tmp_
     assert f"STRIPE_KEY={SECRET}\n" in (folder / ".env").read_text()
 
 
-@pytest.mark.settings("bash")
+@pytest.mark.smoke
+@pytest.mark.settings("zsh")
 def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "alice" / "shop"
     alice, nina = machine("alice", "shop"), machine("nina")
@@ -150,6 +155,29 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     assert nina.type("fw get STRIPE_KEY --profile production").status == 4
     _type(alice, deploying, YES)
     assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
+
+
+@pytest.mark.release
+@pytest.mark.settings("zsh")
+@pytest.mark.timeout(900)
+def test_the_pasted_commands_install_import_and_run(
+    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("harness.terminal.WAIT_TIMEOUT", 600)  # compiling the bytecode takes a while
+    home, tools = tmp_path / "ada", Path(sys.executable).parent
+    projects.node(home / "shop")
+    copy_project(home / "clone")
+    for program in ("uv", "npm", "node"):  # not their folder, which has another `fw`
+        projects.write_program(home, program, f'exec "{tools / program}" "$@"')
+    index = {name: value for name, value in os.environ.items() if re.match("(?i)UV_|SSL_|.*_PROXY$", name)}
+    path = f"{home}/.local/bin:{home}/bin:{os.defpath}"
+    shell = machine("ada", "clone", **index | {"PATH": path, "PYTHONPATH": "", "UV_PYTHON": sys.executable})
+    (installing,), (importing, running) = _list_commands("Install"), _list_commands("")
+    _type(shell, installing)
+    _type(shell, "cd ../shop")
+    _type(shell, importing, IMPORT)
+    assert SECRET not in (home / "shop/.env").read_text()
+    assert f"port 3000, key {SECRET}\n" in _type(shell, running)
 
 
 def test_the_demo_runs(machine: Machine) -> None:
@@ -190,6 +218,6 @@ def test_the_windows_commands_install_and_run_the_demo(
     download = [sys.executable, "-m", "pip", "download", "-q", "-d", wheels, *PLATFORM, *wanted]
     subprocess.run(download, check=True, timeout=300)
     shell = machine("ada", "clone", PIP_NO_INDEX="1", PIP_FIND_LINKS=f"Z:{wheels}".replace(os.sep, "\\"))
-    commands = _find_block("powershell", " demo", README.parent / "docs/installation.md")
+    commands = _find_block("powershell", " demo")
     shown = follow(f"```sh\n{commands}```\n", shell)
     assert "API_TOKEN = made-up-to…" in shown

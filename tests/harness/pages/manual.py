@@ -135,6 +135,8 @@ def _paragraphs(text: str) -> str:
 
 
 def _paragraph(text: str) -> str:
+    if text.startswith(" "):
+        return "".join([".EX\n", *(f"{escaped(line.strip())}\n" for line in text.splitlines()), ".EE\n"])
     columns = [_TWO_COLUMNS.match(line) for line in text.splitlines()]
     if all(columns):
         return "".join(_item(f"\\fB{escaped(found[1])}\\fP", escaped(found[2])) for found in columns if found)

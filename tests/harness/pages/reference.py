@@ -10,6 +10,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
+from itertools import pairwise
 from pathlib import Path
 from textwrap import fill
 from typing import Any, Final
@@ -136,15 +137,16 @@ def _section(name: str) -> str:
     purpose, *others = (load(name).__doc__ or "").strip().split("\n\n")
     usage = [_usage(name, fields)] if any(not field.flags for field in fields) else []
     parts = [*usage, fill(" ".join(purpose.split()), _WIDTH, break_on_hyphens=False) + "\n"]
-    parts += [_two_columns(each) for each in others if _COLUMNS.match(each)]
+    for before, paragraph in pairwise(["", *others]):
+        if paragraph.startswith(" "):  # commands, after the sentence that introduces them
+            parts += [f"{before}\n", f"{paragraph}\n"]
+        elif _COLUMNS.match(paragraph):
+            parts.append(_two_columns(paragraph))
     return "\n".join([*parts, *_rows_of(name, fields)])
 
 
 def _two_columns(text: str) -> str:
-    """Command lines with a comment; a table of anything else."""
     rows: list[tuple[str, str]] = _COLUMNS.findall(text)
-    if re.search(r"\b(fw|factorywager) ", rows[0][0]):
-        return "".join(f"    {line}  # {comment.removeprefix('# ')}\n" for line, comment in rows)
     return "\n".join(["| | |", "|---|---|", *(f"| `{left}` | {right} |" for left, right in rows), ""])
 
 

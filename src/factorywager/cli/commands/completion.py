@@ -1,9 +1,21 @@
 """Print a shell completion script for commands, options and secret names.
 
-eval "$(fw completion bash)"                                          in ~/.bashrc
-eval "$(fw completion zsh)"                                           in ~/.zshrc, after compinit
-fw completion fish | source                                           in ~/.config/fish/config.fish
-factorywager completion powershell | Out-String | Invoke-Expression   in $PROFILE
+For bash, add this to ~/.bashrc, or on a Mac to ~/.bash_profile:
+
+    eval "$(fw completion bash)"
+
+For zsh, to ~/.zshrc, which may already have the first line:
+
+    autoload -Uz compinit && compinit
+    eval "$(fw completion zsh)"
+
+For fish, to ~/.config/fish/config.fish:
+
+    fw completion fish | source
+
+For PowerShell, to $PROFILE:
+
+    factorywager completion powershell | Out-String | Invoke-Expression
 """
 
 from __future__ import annotations

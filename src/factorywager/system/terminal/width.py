@@ -31,15 +31,15 @@ def display_width(text: str) -> int:
     return wcswidth(text.translate(_NO_CONTROLS))
 
 
-def wrap_lines(text: str, available: int, indent: int = 0) -> list[str]:
+def wrap_lines(text: str, available: int, indent: int = 0, *, keeps_commands: bool = False) -> list[str]:
     """Lines of at most ``available`` columns, broken at spaces, the further ones ``indent`` columns to the right.
 
-    A command in back quotes stays whole if one line can hold it.  A longer word is left for the terminal to break, so
-    that it can be copied in one piece.
+    A command in back quotes stays whole if one line can hold it, or with ``keeps_commands``.  A longer word is left for
+    the terminal to break, so that it can be copied in one piece.
     """
     lines = [""]
     used = -1  # nothing stands before the first piece, not even a space
-    for piece in _split_words(text, available - indent):
+    for piece in _split_words(text, display_width(text) if keeps_commands else available - indent):
         size = display_width(piece)
         if used <= indent or used + 1 + size <= available:  # another line would have no more room
             lines[-1] += piece if used < 0 else f" {piece}"
