@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 from unittest.mock import patch
 
 from factorywager.cli.output import is_new_notice
 from factorywager.model.settings import Settings
+from factorywager.stores.credential_manager.translate import translate
 from factorywager.stores.default_store import describe_fallback
+
+# Why a quick test has none: see plugin/user_keyring.py.
+_REASONS = {"darwin": "cannot load the macOS Keychain libraries", "win32": translate(127).message}
+_NO_KEYRING = _REASONS.get(sys.platform, "no D-Bus session bus found")
 
 
 def dismiss_fallback_notice(env: Mapping[str, str]) -> None:
     """Make the user of this environment one who has already seen the notice that there is no keyring."""
     with patch.dict(os.environ, env, clear=True):
-        is_new_notice(describe_fallback("no D-Bus session bus found", Settings.current()), mark_seen=True)
+        is_new_notice(describe_fallback(_NO_KEYRING, Settings.current()), mark_seen=True)
 
 
 def remember_vault(home: Path) -> None:

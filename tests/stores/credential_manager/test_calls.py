@@ -19,6 +19,8 @@ from factorywager.stores.credential_manager.store import CredentialManagerStore
 from factorywager.stores.credential_manager.translate import CODES, NOT_FOUND
 from harness.caller import in_threads
 
+pytestmark = pytest.mark.external
+
 
 class Library:
     """advapi32 with some of its functions replaced."""

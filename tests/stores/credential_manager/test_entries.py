@@ -14,6 +14,8 @@ from harness.caller import Caller
 
 from .raw import DOMAIN_PASSWORD, Credentials
 
+pytestmark = pytest.mark.external
+
 
 @pytest.fixture
 def secrets(store: CredentialManagerStore, open_secrets: Callable[..., Caller]) -> Caller:

@@ -11,6 +11,8 @@ import pytest
 from factorywager.errors import AccessDeniedError
 from factorywager.system.files.private import create_private, read_private
 
+pytestmark = pytest.mark.external
+
 _READ, _NO_SHARING, _OPEN_EXISTING = 0x80000000, 0, 3  # CreateFileW
 
 

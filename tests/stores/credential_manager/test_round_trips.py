@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -9,6 +10,8 @@ from factorywager.flow import Deadline, blocking
 from factorywager.model import Ref, Secret
 from factorywager.stores.credential_manager.store import CredentialManagerStore
 from factorywager.stores.store import Options, Terms
+
+pytestmark = pytest.mark.external
 
 _CHARACTERS = st.characters(exclude_categories=("Cs",), exclude_characters="\0")
 # Wine's registry takes 246 units for both together, Windows more

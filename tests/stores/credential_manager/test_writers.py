@@ -13,6 +13,8 @@ from factorywager.stores.credential_manager import advapi
 from factorywager.stores.credential_manager.store import CredentialManagerStore
 from harness.samples import ODD_TEXTS
 
+pytestmark = pytest.mark.external
+
 VALUE = "密码🔒 made up"
 
 

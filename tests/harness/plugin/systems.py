@@ -1,0 +1,35 @@
+"""Skips what macOS or Windows lacks: ``@pytest.mark.linux("/proc")`` and ``@pytest.mark.posix("file modes")``."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+_APPLIES: Final = {"linux": sys.platform == "linux", "posix": sys.platform != "win32"}
+_TESTS: Final = Path(__file__).parents[2]
+# These cannot even be imported elsewhere.
+_PATHS: Final = {
+    _TESTS / "addons/sandbox": "linux",  # namespaces
+    _TESTS / "addons/broker/test_guards.py": "posix",  # the broker's own process
+    _TESTS / "cli/daemon": "posix",  # fork and Unix sockets
+    _TESTS / "platforms": "posix",  # the imitations of other systems
+    _TESTS / "running/test_allow_disk.py": "posix",  # folders in memory
+}
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "linux(feature): needs a feature that macOS and Windows lack")
+    config.addinivalue_line("markers", "posix(feature): needs a feature that Windows lacks")
+
+
+def pytest_ignore_collect(collection_path: Path) -> bool | None:
+    return (collection_path in _PATHS and not _APPLIES[_PATHS[collection_path]]) or None
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    for system, applies in _APPLIES.items():
+        if not applies and (mark := item.get_closest_marker(system)):
+            item.add_marker(pytest.mark.skip(reason=f"needs {mark.args[0]}"))
