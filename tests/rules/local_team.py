@@ -29,6 +29,7 @@ from harness import protection
 from harness.colleagues import DEVELOPMENT, LIVE
 from harness.command_line import Done
 from harness.default_store import remember_vault
+from harness.homes import build_home_variables
 from harness.in_process import run_in_process
 from harness.team import SOMEBODY
 
@@ -108,7 +109,11 @@ class Member:
         self._team = team
         self.home = team.root / name
         self.directory = team.directory
-        self.env = {"HOME": str(self.home), "FACTORYWAGER_HOME": str(self.home / "fw"), "PATH": os.environ["PATH"]}
+        self.env = {
+            **build_home_variables(self.home),
+            "FACTORYWAGER_HOME": str(self.home / "fw"),
+            "PATH": os.environ["PATH"],
+        }
         self.env |= {"XDG_RUNTIME_DIR": str(self.home / "fw"), "NO_COLOR": "1"}
         remember_vault(self.home / "fw")
 

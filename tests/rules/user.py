@@ -11,6 +11,7 @@ import tempfile
 from pathlib import Path
 
 from harness.command_line import Done
+from harness.homes import build_home_variables
 from harness.parts import require
 from harness.preloaded import Preloaded
 from harness.protection import PASSPHRASE
@@ -46,7 +47,7 @@ class User:
         self.home = self.directory = home
         (home / "run").mkdir(0o700, parents=True, exist_ok=True)
         self.env = {
-            "HOME": str(home),
+            **build_home_variables(home),
             "PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin",
             "XDG_RUNTIME_DIR": str(home / "run"),
             **{name: value for name, value in os.environ.items() if name.startswith("COVERAGE_")},
