@@ -8,7 +8,7 @@ from typing import Final
 
 LOCAL_SUFFIX: Final = ".local"
 
-_USUAL_NAMES: Final = (".env", ".env.local")
+USUAL_NAMES: Final = (".env", ".env.local")
 _SAMPLE_WORDS: Final = ("example", "sample", "template")
 # The further ones count only as a whole part of a name: schema-registry.env is not an example.
 _COPIED_WORDS: Final = (*_SAMPLE_WORDS, "dist", "tmpl", "tpl")
@@ -70,12 +70,12 @@ def _normalize_prefix(file: str) -> str:
 
 def is_backup_copy(file: str) -> bool:
     """Whether a file's name marks it as an old copy of another one, which no program reads."""
-    return file not in _USUAL_NAMES and re.fullmatch(_COPY_PATTERN, file) is not None
+    return file not in USUAL_NAMES and re.fullmatch(_COPY_PATTERN, file) is not None
 
 
 def parse_profile(file: str) -> str | None:
     """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
-    found = None if file in _USUAL_NAMES or is_backup_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
+    found = None if file in USUAL_NAMES or is_backup_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
     return found and found[1]
 
 
