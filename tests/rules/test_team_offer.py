@@ -167,7 +167,7 @@ def test_a_new_variable_is_declared_and_shared(alice, bob, line):
 
 
 def test_mine_keeps_a_new_variable_to_oneself(alice, bob):
-    assert "run `fw team push NEW_KEY`" in answer(alice, "set NEW_KEY", ADD, "mine")
+    assert "for you only" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW
     finish(alice, "set NEW_KEY", OTHER)
     assert alice.fw("get NEW_KEY --store team").status != 0

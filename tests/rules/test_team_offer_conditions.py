@@ -214,7 +214,7 @@ def test_enter_asks_again(load, line):
     assert load().alice.answer(line, NEW, "", "n").status != 0
 
 
-def test_a_start_is_silent_about_a_chosen_value_until_the_team_s_changes(load):
+def test_a_start_is_silent_about_a_chosen_value(load):
     team = load()
     alice = team.alice
     assert "warning" not in alice.answer(SET, NEW, "mine").err
@@ -223,7 +223,7 @@ def test_a_start_is_silent_about_a_chosen_value_until_the_team_s_changes(load):
         assert DIFFERS in alice.fw(line).err
     assert json.loads(alice.do("check --json"))["differs_from_team"] == ["API_KEY"]
     change_in_team(team)
-    assert [DIFFERS in alice.fw(START).err for _ in range(2)] == [True, True]
+    assert alice.fw(START).err == ""
     alice.answer(SET, NEW)
     assert (alice.fw(START).err, alice.read(""), alice.read(IN_TEAM)) == ("", NEW, OTHER)
 

@@ -12,6 +12,7 @@ from ..operations.follow import reject_reserved_service
 from ..project.dotenv.lines import get_shadowed_entry_name
 from ..project.inventory import take_inventory
 from ..project.outcome import ValueStatus, wipe_outcomes
+from ..project.team.copies import update_shadowed_value
 from .checkout import open_resolver
 from .write_back import FileWithPlaceholders, Placeholder, StoredEntry
 
@@ -157,5 +158,7 @@ def _read_stored(
         for place in inventory.list_places(name):
             is_wanted = place.ref is not None and place.ref.name == entry if name in shadowed else place.is_used
             if is_wanted and place.kind != "dotenv" and (value := (yield from inventory.read_value(place))):
+                if name in shadowed:
+                    value = yield from update_shadowed_value(resolver, name, value)
                 found[name] = value
                 break

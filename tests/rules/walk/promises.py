@@ -152,7 +152,7 @@ class Promises:
         for entry, value in outcome.stored.items():
             is_renewed = (person.name, entry) in self._chosen and "warning" not in outcome.text
             if is_renewed or "for you only" in outcome.text:
-                self._chosen[person.name, entry] = value, self._history.list_values(entry, person.view) - {None}
+                self._chosen[person.name, entry] = value
 
     def _is_on_current_main(self, person, outcome):
         is_current = outcome.seen | person.fetched <= person.view and self._history.has_latest_roster(person.view)
@@ -256,7 +256,7 @@ class Promises:
             entry = Entry(outcome.profile, name)
             shared = history.list_values(entry, view) - {None}
             value = variables.get(name)
-            if not shared or value in shared or self._chosen.get((person.name, entry)) == (value, shared):
+            if not shared or value in shared or self._chosen.get((person.name, entry), "") == value:
                 continue
             if entry.profile == PRODUCTION and PRODUCTION not in self._profiles.get(value, ()):
                 self._report(DEVELOPMENT_VALUE, f"{person.name}'s app got {value} for {name}")

@@ -1,18 +1,37 @@
-"""A hint for values that are missing from a project but are in its team file."""
+"""Advice on values that only the team file has, or only the user."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from ...cli.secrets.team_changes import get_team_copy_updater
 from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError, join_hint
+from ...model import Ref
 from ...project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
 from ...stores.team.file import STORE
 
 if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.manifest.compiled import Manifest
+    from ..importing.planning import FolderPlan
+
+
+def report_unshared(session: Session, plan: FolderPlan) -> None:
+    """Say what an import's new declarations mean for the other members and CI."""
+    names = ", ".join(plan.unshared)
+    if plan.is_personal:
+        session.output.note(f"Declared {names} as optional, because the team has no value.")
+        updater = get_team_copy_updater(session)
+        for move in plan.moves:
+            if updater is not None and move.found.key in plan.unshared:
+                updater.keep_personal(Ref(plan.target.get_profile_service(move.file.mode), move.entry))
+    else:
+        session.output.warning(
+            f"the manifest now requires {names}, which your teammates and CI lack; share it with `fw team push`, or "
+            "give its declaration `required = false`"
+        )
 
 
 def suggest_team_file(session: Session, manifest: Manifest, missing: Sequence[str]) -> str | None:

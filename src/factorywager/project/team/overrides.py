@@ -2,7 +2,7 @@
 
 A member who never had a copy of a secret shares no history with the team file, so `fw team push` could not tell their
 change from a conflict. An ``override`` record tells it. A ``choice`` record adds that the user means to keep the value
-to themselves, so that starts do not mention it.
+to themselves, so that starts do not mention it, whatever the team's value becomes.
 
 A record holds only the modification time that the team's entry had at that moment. It is a cache: without it, the push
 reports a conflict, and starts warn.
@@ -33,10 +33,10 @@ def record_override(store: str, own: Ref, team_modified: datetime, kind: RecordK
         create_private(path, team_modified.isoformat().encode())
 
 
-def is_override(store: str, own: Ref, team_modified: datetime, kind: RecordKind = "override") -> bool:
+def is_override(store: str, own: Ref, team_modified: datetime) -> bool:
     """Whether the team's entry is still the one that it had when the user set theirs."""
     try:
-        with open(_locate_record(store, own, kind), "rb") as file:
+        with open(_locate_record(store, own, "override"), "rb") as file:
             return file.read() == team_modified.isoformat().encode()
     except OSError:
         return False
@@ -48,7 +48,7 @@ def has_choice(store: str, own: Ref) -> bool:
 
 
 def forget_choice(store: str, own: Ref) -> None:
-    """Call this when the entry gets another value."""
+    """Call this when the entry gets another value, or the team gets this one."""
     try_remove(_locate_record(store, own, "choice"))
 
 
