@@ -122,6 +122,13 @@ def test_an_environment_without_pip_is_filled_by_uv(place: Path, monkeypatch: py
     )
 
 
+def test_a_uv_project_adds_the_extra_to_its_lock(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "prefix", str(place.parent / ".venv"))
+    (place.parent / "uv.lock").touch()
+    _came(place, url="https://example.com/a.whl", archive_info={})
+    assert installation.format_extra_hint("team").startswith("run: uv add ")
+
+
 def test_a_python_of_the_system_is_left_alone(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_is_externally_managed", lambda: True)
     assert installation.format_extra_hint("team") == "install pyrage with your system's package manager"

@@ -355,11 +355,12 @@ def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
         Secrets(TeamStore(str(alice.place), key_store=open_user_store)).get(SERVICE, "token")
 
 
-def test_without_the_extra_it_says_what_to_install(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_encrypting_the_key_needs_the_extra(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
     alice.store.close()
     monkeypatch.setitem(sys.modules, "pyrage", None)
+    assert _get(alice) == "made-up-one"
     with pytest.raises(UnavailableError) as caught:
-        _get(alice)
+        alice.add("bob", team.SOMEBODY)
     assert re.search(r"\[team\]|pyrage", str(caught.value.hint))
 
 
