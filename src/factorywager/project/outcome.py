@@ -40,6 +40,7 @@ class ValueOutcome(NamedTuple):
         tried: the sources that were asked before, in order, and why each had no value.
         problem: the reason why there is no value, as a clause without any part of a value.
         error: the source's own error, if it failed.
+        is_from_env_source: whether the chain's ``env`` source has read the value from the variable itself.
 
     .. versionadded:: 1.4
     """
@@ -51,6 +52,7 @@ class ValueOutcome(NamedTuple):
     tried: Sequence[SourceAttempt] = ()
     problem: str | None = None
     error: FactoryWagerError | None = None
+    is_from_env_source: bool = False
 
     @property
     def name(self) -> str:

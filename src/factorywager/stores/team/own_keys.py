@@ -68,7 +68,9 @@ class OwnKeys:
                 hint = (
                     f"set {TEAM_IDENTITY_FILE.variable} for this command too: `fw run` does not pass it on; or {hint}"
                 )
-            raise NotFoundError("you do not have a team key yet", hint=hint, store=STORE)
+            error = NotFoundError("you do not have a team key yet", hint=hint, store=STORE)
+            error.lacks_team = True
+            raise error
         return read_team_identities(key, f"the secret {IDENTITY_REF} in {describe_store(store.name)}", may_prompt=False)
 
     def recall_identities(self, terms: Terms) -> Flow[Sequence[TeamIdentity]]:
