@@ -119,6 +119,85 @@ def test_a_profile_is_followed_however_it_was_chosen(library, ada):
     assert library.run(ada, code, overridden) == expected[TOKEN]
 
 
+def read_token(plaintext):
+    return dotenv_values(stream=io.StringIO(plaintext))[TOKEN]
+
+
+def export_token(*calls):
+    """Return code that exports the token once for each list of arguments."""
+    export = f"os.environ[{TOKEN!r}] = value = blocking.resolve({TOKEN!r}, {{}}); result.append(value)"
+    return "\n".join(["result = []", *map(export.format, calls)])
+
+
+def test_an_exported_result_is_not_the_callers(library, ada):
+    dev, live = read_token(DEV), read_token(LIVE)
+    code = export_token("", "profile='production'", "", "profile='default'")
+    assert library.run(ada, code) == library.run(ada, code, capture_run(ada)) == [dev, live, live, dev]
+    assert library.run(ada, code, {TOKEN: dev}) == [dev] * 4
+    for change, expected in (
+        (f"os.environ.update({PRODUCTION})", live),
+        (f"blocking.Secrets().set('local.shop', 'tier-api-token', {NEW!r})", NEW),
+        ("blocking.Secrets().delete('local.shop', 'tier-api-token')", NEW),
+    ):
+        assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [expected]
+
+
+def test_an_exported_result_of_another_project(library, tmp_path):
+    user = import_project(tmp_path / "ada", {"web/.env": DEV, "api/.env": LIVE})
+    code = export_token("directory='web'", "directory='api'")
+    assert library.run(user, code) == [read_token(DEV), read_token(LIVE)]
+    user.shell(f"cd api; FACTORYWAGER_READY=0 fw delete {TOKEN} --yes")
+    assert library.run(user, code) == [read_token(DEV)] * 2
+
+
+def test_behind_the_broker_an_exported_result_is_not_read_again(library, ada):
+    change = f"blocking.Secrets().set('local.shop', 'tier-api-token', {NEW!r}); os.environ[{BROKER!r}] = 'broker'"
+    assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [read_token(DEV)]
+
+
+def test_a_loaders_copy_of_a_reference_is_not_the_callers(library, ada):
+    ada.do("import --undo")
+    ada.shell(f"echo python-dotenv > requirements.txt; echo {TOKEN}=x > .env.test")
+    (ada.directory / "app.py").write_text("from dotenv import load_dotenv\nload_dotenv('.env.test')\nload_dotenv()")
+    ada.do("import --yes .env .env.production")
+    delivered = capture_run(ada)
+    assert TOKEN not in delivered
+    code = "dotenv.main.load_dotenv('.env')\n" + export_token("profile='production'")
+    assert library.run(ada, code, delivered) == [read_token(LIVE)]
+    assert library.run(ada, code, capture_run(ada, **MINE)) == [MINE[TOKEN]]
+    code = "dotenv.main.load_dotenv('.env'); result = blocking.load(profile='production')"
+    assert library.run(ada, code, delivered) == "BestPracticeWarning"
+    assert library.run(ada, code, capture_run(ada, "--profile production")) is True
+
+
+def test_a_profile_after_another_packages_loader_warns(library, ada):
+    for call in ("load", "load_dotenv", "resolve", "Settings"):
+        code = f"dotenv.main.load_dotenv('.env'); result = CALLS[{call!r}]()[{HOST!r}]"
+        assert library.run(ada, code, PRODUCTION) == "BestPracticeWarning"
+        assert library.run(ada, code, PRODUCTION | {HOST: "mine.test"}) == "mine.test"
+        assert library.run(ada, code) == "dev.test"
+
+
+def test_a_server_without_a_team_key_has_no_stored_value(library, ada, tmp_path):
+    ada.do("team init ada")
+    ada.do(f"team push {TOKEN}")
+    server = User(tmp_path / "server")
+    code = "result = blocking.SecretsManager().retrieve_securely('tier-api-token')"
+    for file in ("factorywager.toml", "factorywager.team"):
+        server.shell(f"cp {ada.directory}/{file} .")
+        assert library.run(server, code) is None
+    assert library.run(server, code, {"FACTORYWAGER_TEAM_IDENTITY_FILE": "mistyped"}) == "NotFoundError"
+    server.do("team key")
+    assert library.run(server, code) == "AccessDeniedError"
+
+
+def test_the_shared_service_wins_over_the_env_source(library, tmp_path):
+    user = User(tmp_path / "ada")
+    (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
+    user.do("set tier-api-token --service com.factorywager.cli", NEW)
+    assert library.run(user, "result = blocking.HybridConfig().get_api_token()", MINE) == NEW
+
+
 def test_a_profile_replaces_a_plain_line(library, tmp_path):
     plain = f"{HOST}=dev.test\n{TOKEN}=dev7Qx2Lm9Rt4Kp\n{LOGIN}"
     user = import_project(tmp_path / "ada", {".env": plain, ".env.production": LIVE})

@@ -39,6 +39,11 @@ __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
 
 class _DotEnv(main.DotEnv):
+    def _get_stream(self) -> Any:
+        if self.encoding == "utf-8":  # an older python-dotenv reads a byte-order mark as part of the first name
+            self.encoding = "utf-8-sig"
+        return super()._get_stream()
+
     def dict(self) -> dict[str, str | None]:
         """The file's variables.
 

@@ -49,6 +49,8 @@ OUTER_RUN: Final = "an outer `fw run`"
 _HOOK_ORIGIN: Final[VariableOrigin] = (KIND_DECLARED, "", "", 1)  # it never loads a value that cannot be read again
 _PER_RUN_KINDS: Final = frozenset({"prompt", "lease"})
 _VALUE_FILE: Final = FileKind("a value that is passed as a file", max_size=1 << 24)
+# What the library has returned, by a hash of name and value: its origin, and whether the call named a profile.
+_returned: dict[int, tuple[VariableOrigin, bool]] = {}
 
 
 class _WindowsVariables(UserDict[str, str]):
@@ -114,6 +116,25 @@ class InheritedEnvironment:
                 self.caller_variables[name] = self._environment[name]
                 self.replaceable.remove(name)
 
+    def exclude_copies(self, resolver: Resolver, *, names_profile: bool) -> None:
+        """Stop counting a value as the caller's if it came from the library, or through a loader from ``FW_NAME_…``."""
+        copies = dict(_returned)
+        for reference, origin in self.origins.items():
+            name = reference.partition("FW_")[2].rpartition("_")[0]
+            copies[hash((name, self._environment[reference]))] = (origin, True)
+        imported = {name for table in resolver.manifest.dotenvs for name in table.variables}
+        for name, value in list(self.caller_variables.items()):
+            if copy := copies.get(hash((name.upper(), value))):
+                (_, service, choice, _), is_chosen = copy
+                is_own = is_related(resolver.project, name, service)
+                still_applies = is_chosen and not names_profile  # such as the test profile's database
+                if (is_own and still_applies) or (not is_own and name not in imported):
+                    continue
+                del self.caller_variables[name]
+                resolver.is_nested = True
+                if not is_own or choice == resolver.describe_choice():  # it may still stand in for a missing value
+                    self.reusable[name] = (KIND_EXPLICIT, service, choice, 1)
+
     def list_replaced(self, resolver: Resolver) -> list[str]:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
         if not self.replaceable:
@@ -178,6 +199,15 @@ class InheritedEnvironment:
             if loaded[name] in former and (project is None or project.root != state.root):  # in it, the hook's wins
                 self.caller_variables[name] = former[loaded[name]]
         return changed
+
+
+def remember_returned(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, names_profile: bool) -> None:
+    """Note the values that a program gets and may export, for `InheritedEnvironment.exclude_copies`."""
+    origin = (KIND_DECLARED, resolver.manifest.service, resolver.describe_choice(), 1)
+    for name, outcome in outcomes.items():
+        value = None if outcome.value is None else os.fsdecode(bytes(outcome.value.bytes))
+        if value and value != resolver.environment.get(name):
+            _returned[hash((name.upper(), value))] = (origin, names_profile)
 
 
 def build_record_variables(

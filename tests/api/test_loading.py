@@ -1,0 +1,49 @@
+"""`load` and `load_dotenv` in place of python-dotenv's, with any version of it."""
+
+import os
+import warnings
+from unittest.mock import patch
+
+import pytest
+
+import factorywager
+from factorywager.contrib.dotenv import load_dotenv
+from factorywager.errors import ArgumentValueError, BestPracticeWarning
+
+
+@pytest.fixture(autouse=True)
+def _app(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / ".env").write_text("export SHOP_REGION=north\n", encoding="utf-8-sig")
+    with patch.dict(os.environ, FACTORYWAGER_STORE="memory"):
+        yield
+
+
+def test_a_byte_order_mark_is_skipped(tmp_path):
+    (tmp_path / "factorywager.toml").write_text('[project]\nname = "shop"\n[dotenv]\nfiles = [".env"]\n')
+    factorywager.load()
+    assert os.environ.pop("SHOP_REGION") == "north"
+    load_dotenv(".env")
+    assert os.environ["SHOP_REGION"] == "north"
+
+
+def test_a_file_without_a_manifest_is_reported_until_it_is_loaded(tmp_path):
+    with pytest.warns(BestPracticeWarning, match="no factorywager.toml"):
+        assert not factorywager.load()
+    assert "SHOP_REGION" not in os.environ
+    load_dotenv(".env")
+    with warnings.catch_warnings(action="error"):
+        assert not factorywager.load(tmp_path)
+
+
+def test_a_file_beside_the_program_is_reported(tmp_path, monkeypatch):
+    (tmp_path / "app.py").touch()
+    (tmp_path / "elsewhere").mkdir()
+    monkeypatch.chdir("elsewhere")
+    with pytest.warns(BestPracticeWarning, match="no factorywager.toml"):
+        exec(compile("factorywager.load()", tmp_path / "app.py", "exec"))
+
+
+def test_a_file_as_the_argument_gets_a_hint():
+    with pytest.raises(ArgumentValueError, match=r"contrib\.dotenv"):
+        factorywager.load(".env")
