@@ -69,12 +69,20 @@ def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[s
 
 def test_the_lowest_versions_are_the_bounds() -> None:
     """A bound between two releases would be tested as the release above it."""
-    pinned = _pinned("lowest")
+    base = _wanted(*SETTINGS["project"]["dependencies"])
+    lowest, library = _pinned("lowest"), _pinned("library")
     for wanted in (wanted for wanted in _wanted(*USED) if not wanted.marker):
+        pinned = lowest | library if wanted in base else lowest
         (bound,) = wanted.specifier
         assert bound.operator == ">="
         (version,) = pinned[canonicalize_name(wanted.name)]
         assert version.release[: len(Version(bound.version).release)] == Version(bound.version).release, wanted
+
+
+def test_the_base_package_has_no_upper_limit() -> None:
+    """Even one with a marker reaches every platform, through an app's lock file."""
+    for wanted in _wanted(*SETTINGS["project"]["dependencies"]):
+        assert [bound.operator for bound in wanted.specifier] == [">="], wanted
 
 
 def test_scripts_install_nothing_without_hashes() -> None:
