@@ -65,6 +65,8 @@ def read_value_file(
     deadline: Deadline,
     password: Callable[[str], Secret] | None = None,
     columns: Sequence[str] = (),
+    *,
+    strict: bool = False,
 ) -> Flow[ValueFile]:
     """Read a file, which may be a pipe (``<(sops -d .env)``), or ``-`` for standard input.
 
@@ -72,6 +74,8 @@ def read_value_file(
         format_name: of the file; ``None`` to recognize it by its name and content.
         password: asks for the password of a KeePass database with this name; ``None`` if there can be no prompt.
         columns: the columns or fields that have secrets, as the user names them; see `registry.with_secret_fields`.
+        strict: whether the values are used as they are.  Otherwise, a file of the named format ``dotenv`` may have
+            misquoted lines, whose meaning the caller takes from the project's loaders.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError: it cannot be opened or read.
@@ -104,6 +108,10 @@ def read_value_file(
         return ValueFile(
             title, path, kind, raw, (yield from read_keepass(raw, title, typed_password, Deadline(deadline.seconds)))
         )
+    if format_name == "dotenv" and path is not None and not strict:
+        from ..formats import dotenv
+
+        return ValueFile(title, path, kind, raw, dotenv.read(raw, title, os.environ, lenient=True))
     values = kind.read(raw, title, os.environ)
     if path is None and kind.name == "dotenv":
         values = sops.flag_ambiguous(raw, values)

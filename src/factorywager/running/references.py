@@ -58,7 +58,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
 
     try:
         text = read_regular_file(".env", 1 << 20)
-        values = read_values(text, ".env", {}) if _SCHEME in text else {}
+        values = read_values(text, ".env", {}, lenient=True) if _SCHEME in text else {}
     except (OSError, FactoryWagerError):
         return [], []
     commented = [each.key for each in find_commented_references(text) if each.key not in values]

@@ -9,7 +9,7 @@ from ..project.delivery import explain_withheld, list_deliverable
 from ..project.dotenv.grouping import VariableWarning
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..flow import Flow
     from ..project.outcome import ValueOutcome
@@ -49,9 +49,18 @@ class VariableSelection:
         declared = list_deliverable(resolver.manifest, "run", scope, named, excluded)
         self.declared = declared if named or not only else []
         self.warnings = list(explain_withheld(resolver.manifest, named, "run", scope))
+        for layout in resolver.dotenv.layouts if resolver.manifest.dotenvs else ():
+            self.warnings += layout.describe_foreign_links()
         self.settings = [
             name for name in known if (name in only if only else scope is None) and name not in excluded_names
         ]
+
+    def warn_of_doubts(self, names: Iterable[str], *, is_for_program: bool = False) -> None:
+        """Add the warnings of `describe_doubts`."""
+        if self.resolver.manifest.dotenvs:
+            from ..project.dotenv.doubts import describe_doubts
+
+            self.warnings += describe_doubts(self.resolver, names, is_for_program=is_for_program)
 
     def read_settings(
         self, warn: Callable[[str], None], *, unlock: bool = True, callers_first: bool = False

@@ -42,7 +42,7 @@ def _list_other_values(resolver: Resolver, name: str, stored: Mapping[str, str])
     from ...project.dotenv.settings import expand_settings
 
     if resolver.dotenv.find_overriding_file(name) is not None:
-        yield expand_settings({name: layout}, resolver.environment, stored).get(name)
+        yield expand_settings({name: layout}, resolver.environment, stored, is_final=True).get(name)
     for file in layout.imported:
         line = file.lines.get(name)
         if line is not None and line.form == "reference":  # the program's loader has yet to expand it

@@ -45,10 +45,10 @@ def check_contents(plan: FolderPlan) -> None:
         environment = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
         before = earlier | {found.key: found.value for found in file.source.values}
         if b"${" in file.source.raw:  # those values were read with this process's variables
-            before |= dotenv.read_values(file.source.raw, file.display_path, environment)
+            before |= dotenv.read_values(file.source.raw, file.display_path, environment, lenient=True)
         for move in moves:
             environment[move.variable] = before[move.found.key]
-        actual = {**environment, **dotenv.read_values(after, file.display_path, environment)}
+        actual = {**environment, **dotenv.read_values(after, file.display_path, environment, lenient=True)}
         if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
                 f"moving the secrets would change the value of {changed[0]} in {file.display_path}; "
