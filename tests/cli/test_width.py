@@ -60,6 +60,7 @@ def test_lines_are_broken_at_spaces_and_commands_in_back_quotes_stay_whole() -> 
         "      `fw list --all --store vault`",
         "      shows others",
     ]
+    assert wrap_lines("run `fw team push A` now", 10, keeps_commands=True) == ["run", "`fw team push A`", "now"]
     assert wrap_lines("one two  three", 9) == ["one two", "three"]
     assert wrap_lines("one two  three", 40) == ["one two  three"]
     assert wrap_lines("it's `open and long", 10) == ["it's `open", "and long"]

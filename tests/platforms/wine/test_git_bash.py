@@ -131,3 +131,18 @@ def test_set_warns_of_an_argument_that_was_converted(project: BashProject) -> No
 
     assert "Git Bash" in store(KEY)
     assert "Git Bash" not in store(KEY[1:])
+
+
+@pytest.mark.smoke
+def test_the_hook_unloads_and_restores_names_in_lower_case(project: BashProject) -> None:
+    names = ("TF_VAR_db_password", "TF_VAR_api_token", "TF_VAR_mail_token")
+    Path(".env").write_text("".join(f"{name}=prod-8Kq2Zx9Lm4{name[7]}\n" for name in names))
+    project.run_import()
+    assert project.fw("allow", "--shell").status == 0
+    update = f"exec '{project.wine.launcher}' hook bash --update"
+    script = ":"
+    for number, step in enumerate(["export TF_VAR_api_token=before", "export TF_VAR_mail_token=mine; cd .."]):
+        code = project.root / f"{number}.sh"
+        code.write_bytes(project.run_bash(f"{script}; {step}; {update}"))
+        script += f"; {step}; . '{project.wine.path(code)}'"
+    assert project.run_bash(f"{script}; echo ${',$'.join(names)}") == b",before,mine\n"

@@ -78,3 +78,10 @@ def test_a_refusal_without_a_dialog_is_no_wrong_password() -> None:
 
 def test_over_ssh_the_hint_is_the_command_to_run() -> None:
     assert "security unlock-keychain" in (translate(-25308).hint or "")
+
+
+@pytest.mark.parametrize("status", [-50, 100001])
+def test_a_sandbox_is_named_instead_of_a_bug(status: int) -> None:
+    error = translate(status)
+    assert type(error) is PlatformError
+    assert "sandbox" in error.hint

@@ -1,0 +1,58 @@
+"""Advice and warnings that fit a Mac's shells, Finder and Apple's git."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+from subprocess import CompletedProcess
+
+import pytest
+
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.external
+
+Mac = Callable[..., CompletedProcess[str]]
+DOTENV = "API_TOKEN=made-up-9f8Qz7Lk2Xw4\n"
+
+
+@pytest.mark.long
+def test_bash_users_are_sent_to_the_file_of_a_login_shell(mac: Mac) -> None:
+    done = mac("env", "SHELL=/bin/bash", "fw", "integrate", "node")
+    assert "~/.bash_profile" in done.stdout + done.stderr
+
+
+@pytest.mark.long
+def test_the_lines_for_completion_work_in_a_new_zsh(mac: Mac) -> None:
+    lines = re.search(r"For zsh.*?\n\n(.*?)\n\n", mac("fw", "help", "completion").stdout, re.S)[1]
+    done = mac("zsh", "-fc", f"{lines}\necho $+_comps[fw]")
+    assert (done.stdout, done.stderr) == ("1\n", "")
+
+
+def test_finder_s_files_are_no_damage(command: CommandLine) -> None:
+    (command.directory / ".env").write_text(DOTENV)
+    assert command("import", "--yes").status == command("allow").status == 0
+    folders = [path for path in Path(command.env["HOME"]).parent.rglob("*") if path.is_dir()]
+    assert "allowed" in {folder.name for folder in folders}
+    for folder in folders:
+        (folder / ".DS_Store").write_bytes(b"\0\0\0\1Bud1")
+    for words in (["doctor"], ["status"], ["import", "--undo"]):
+        done = command(*words)
+        assert done.status == 0, done
+        assert ".DS_Store" not in done.out.decode() + done.err
+
+
+def test_import_warns_if_git_cannot_say_what_is_committed(command: CommandLine, tmp_path: Path) -> None:
+    (command.directory / ".env").write_text(DOTENV)
+    stub = tmp_path / "bin" / "git"
+    stub.parent.mkdir()
+    stub.write_text("#!/bin/sh\necho 'xcode-select: note: No developer tools were found' >&2\nexit 1\n")
+    stub.chmod(0o755)
+    without_tools = {"PATH": f"{stub.parent}:{command.env['PATH']}"}
+    assert "git cannot read" not in command("import", "--dry-run", env=without_tools).err
+    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
+    assert "git cannot read" not in command("import", "--dry-run").err
+    done = command("import", "--yes", env=without_tools)
+    assert (done.status, "git cannot read" in done.err) == (0, True)
