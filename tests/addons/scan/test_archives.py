@@ -91,6 +91,13 @@ def test_several_streams_in_one_file_are_all_unpacked(
     assert sorted(each.line for each in search(tmp_path).findings) == [3, 3, 3, 3]
 
 
+def test_a_member_without_a_name_is_searched(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+    keep(entry=_VALUE)
+    with zipfile.ZipFile(tmp_path / "a", "w") as archive:
+        archive.writestr(zipfile.ZipInfo(""), _TEXT, zipfile.ZIP_DEFLATED)
+    assert [finding.line for finding in search(tmp_path).findings] == [2]
+
+
 def test_values_around_the_members_are_found(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     with zipfile.ZipFile(tmp_path / "a", "w") as archive:

@@ -33,6 +33,7 @@ VALUES = {
     "SHARE": "\\\\server\\share\\",
     "BACKSLASH_QUOTE": "a\\'b\\",
     "HASH": "a #b # c",
+    "CHANNEL": "#alerts",
     "SEVERAL": "-----BEGIN X-----\nabc\n\n-----END X-----\n",
     "TAB": "a\tb",
     "BANG": "a!b!!",

@@ -10,11 +10,11 @@ from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import BLANK, RUBY, LinePositions, blank_non_code
 
 _READ: Final = re.compile(
-    rf"(?<![\w.:])(?:::)?ENV\s*(?P<how>\[|\.fetch\s*\(?|\.key\?\s*\(?|\.dig\s*\(?|\.include\?\s*\(?|\.has_key\?\s*\(?)\s*"
+    rf"(?<![\w.:])(?:::)?ENV\s*(?P<how>\[|\.(?:fetch|key\?|dig|include\?|has_key\?)\s*+\(?)\s*"
     rf"(?P<mark>[\"'])(?P<text>{BLANK}+)(?P=mark)\s*(?P<after>\]|\)\s*\{{|\)\s*do\b|\)|,|\{{)?"
 )
 _SEVERAL: Final = re.compile(
-    rf"(?<![\w.:])(?:::)?ENV\s*\.(values_at|fetch_values|slice)\s*\(?((?:\s*([\"'])(?:{BLANK}+)\3\s*,?)+|\s*\*%w[\[(][^\])]*)"
+    rf"(?<![\w.:])(?:::)?ENV\s*\.(values_at|fetch_values|slice)\s*+\(?((?:\s*([\"'])(?:{BLANK}+)\3\s*,?)+|\s*\*%w[\[(][^\])]*)"
 )
 _STRING: Final = re.compile(rf"[\"']({BLANK}+)[\"']")
 _WORD: Final = re.compile(r"(?<=[\s\[(])([A-Za-z_]\w*)")
