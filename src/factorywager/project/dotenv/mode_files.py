@@ -43,7 +43,7 @@ _CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
 
 def collect_mentions(directory: str, top: str) -> str:
     """The text of the nearby files that mention dotenv files, for `is_mentioned`."""
-    paths = sorted(_list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
+    paths = sorted(list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
     texts = []
     for path in paths[:MAX_SOURCE_FILES]:
         text = read_source(path)
@@ -66,7 +66,7 @@ def _is_likely(path: str, directory: str) -> bool:
     return os.sep not in relative or re.search(_LIKELY_NAME, relative) is not None
 
 
-def _list_sources(directory: str, top: str) -> Iterator[str]:
+def list_sources(directory: str, top: str) -> Iterator[str]:
     """The code, scripts and configuration in the folders above a folder, and then breadth-first below it."""
     parent, above = directory, []
     while parent != top and is_within(parent, top):
