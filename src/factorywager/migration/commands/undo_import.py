@@ -166,7 +166,7 @@ def _ask_or_fail(
         )
     if options.files:
         MigrationSelector(files=options.files).select(journals)
-    if journals and session.can_prompt_at_terminal and not (options.json or options.all):
+    if journals and session.can_prompt_at_terminal and not (options.json or options.all or options.yes):
         return MigrationSelector(run=ask_for_migration(session, journals)).select(journals)[0]
     limit = ", and --all does not replace a line that has a value" if options.all else ""
     raise NotFoundError(

@@ -21,6 +21,7 @@ class UndoOptions(Protocol):
     files: tuple[str, ...]
     all: bool
     force: bool
+    yes: bool
     dry_run: bool
     json: bool
     service: str | None

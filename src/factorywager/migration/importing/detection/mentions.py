@@ -36,6 +36,11 @@ _USES_FW: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
 RUNS_COMMAND: Final = re.compile(
     r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"
 )
+# A message that is still open. It may quote a command, but runs none.
+_IN_MESSAGE: Final = re.compile(
+    r"(?:\b(?:throw|raise|abort|puts)\b[\w. ]*\(?|(?i:error|exception|print|log|warn|info|fatal|panic|exit)\w*!?\()"
+    r"\s*f?([\"'`])(?:(?!\1|\{[^{}]*\().)*$"
+)
 
 # What precedes a file that is only talked about, written, tested for, compared or excluded.
 _NOT_READ_BEFORE: Final = re.compile(
@@ -163,6 +168,8 @@ def _find_words(
     if is_makefile(name) and re.match(r"[^\t=:]*:(?!:?=)", line):  # a target and its prerequisites
         return
     head = above[0][:_MAX_LINE_LENGTH].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
+    previous = lines[index - 1][-_MAX_LINE_LENGTH:] if index else ""
+    is_message = _IN_MESSAGE.search(previous + line[: max(map(line.rfind, needles))]) is not None
     for command in SEPARATOR.split(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)):
         for found in _WORD.finditer(command):
             word = mask_variables(re.sub(r"\$\{?HOME\b\}?", "~", found[0]))
@@ -172,7 +179,7 @@ def _find_words(
             if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
                 continue
             is_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
-            if has_strings and not is_string and not RUNS_COMMAND.search(command):
+            if has_strings and not is_string and (is_message or not RUNS_COMMAND.search(command)):
                 continue
             is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
             if not (is_copied_to or _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after)):

@@ -1,0 +1,105 @@
+"""direnv, make, scripts and `node --env-file` give the app what they gave it before the import."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.loaders import find_node
+from harness.parts import require
+
+from .workshop import NEXT, OTHER, SECRET, import_files, read, write
+
+pytestmark = pytest.mark.external
+
+RUN = f"{Path(sys.executable).with_name('fw')} run --"
+PASSWORD = f"DB_PASSWORD={SECRET}\n"
+URL = "DATABASE_URL=postgres://app:${DB_PASSWORD}@localhost/shop\n"
+DOTENV = {"package.json": '{"dependencies": {"dotenv": "17"}}', "app.js": "require('dotenv').config()"}
+TEST_FILE = {".env.test": "DB_PASSWORD=test\n"}
+SHOW = "printenv DB_PASSWORD DATABASE_URL"
+MAKEFILE = {"Makefile": f"include .env\nexport\nshow: ; @$(RUN) {SHOW}\n"}
+
+
+def start(command: CommandLine, line: str, prefix: str = RUN) -> tuple[str, str]:
+    env = {**command.env, "RUN": prefix, "DIRENV_LOG_FORMAT": "", "DB_USER": "ada"}
+    done = subprocess.run(
+        ["sh", "-c", line], cwd=command.directory, env=env, capture_output=True, text=True, timeout=300, check=False
+    )
+    return done.stdout, done.stderr
+
+
+def compare_with_plaintext(command: CommandLine, files: dict[str, str], line: str, *imported: str) -> None:
+    write(command, files)
+    expected, _ = start(command, line, prefix="")
+    assert SECRET in expected
+    import_files(command, {}, *imported)
+    assert SECRET not in read(command, ".env")
+    assert start(command, line) == (expected, "")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        TEST_FILE,
+        DOTENV,
+        *(
+            pytest.param(files, marks=pytest.mark.long)
+            for files in (
+                {},
+                NEXT | TEST_FILE,
+                DOTENV | TEST_FILE,
+                {"conftest.py": "os.environ.setdefault('DB_PASSWORD', 'test')"},
+                {".env": PASSWORD + URL.replace("app", "${DB_USER}")},
+                {".env": PASSWORD + URL.replace("${DB_PASSWORD}", "$DB_PASSWORD") + "PORT=3000\n"},
+                {".env": f"DB_PASSWORD={OTHER}\n", ".env.local": PASSWORD + URL, ".envrc": "dotenv\ndotenv .env.local"},
+            )
+        ),
+    ],
+)
+def test_direnv(command: CommandLine, files: dict[str, str]) -> None:
+    require("direnv")
+    files = {".envrc": "dotenv\n", ".env": PASSWORD + URL, **files}
+    compare_with_plaintext(command, files, f"direnv allow; direnv exec . $RUN {SHOW}")
+
+
+@pytest.mark.long
+def test_a_nested_run_and_a_later_line_under_direnv(command: CommandLine) -> None:
+    require("direnv")
+    files = {".envrc": "dotenv\n", ".env": PASSWORD + URL, ".env.test": f"DB_PASSWORD={OTHER}\n"}
+    compare_with_plaintext(command, files, f"direnv allow; direnv exec . $RUN $RUN {SHOW}", ".env", ".env.test")
+    write(command, {".env": read(command, ".env") + "LATER=x:${DB_PASSWORD}\n"})
+    assert start(command, "direnv exec . $RUN printenv LATER") == (f"x:{SECRET}\n", "")
+
+
+def test_a_makefile_that_exports_the_file(command: CommandLine) -> None:
+    require("make")
+    compare_with_plaintext(command, {**MAKEFILE, **TEST_FILE, ".env": PASSWORD + URL}, "make")
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "line"),
+    [
+        ("Makefile", "DB_PASSWORD := none\ninclude .env\nshow: ; @echo $(DB_PASSWORD)\n", "make"),
+        ("bin/show.sh", "export DB_PASSWORD=\n. ./.env\necho $DB_PASSWORD\n", "sh bin/show.sh"),
+    ],
+)
+def test_a_placeholder_before_the_file_is_loaded(command: CommandLine, name: str, text: str, line: str) -> None:
+    require("make")
+    compare_with_plaintext(command, {**DOTENV, name: text, ".env": PASSWORD}, f"$RUN {line}")
+    assert start(command, "$RUN printenv DB_PASSWORD") == (f"{SECRET}\n", "")
+
+
+def test_node_s_option_in_a_project_with_another_loader(command: CommandLine) -> None:
+    line = f"$RUN {find_node()} --env-file=.env -p process.env.DB_PASSWORD"
+    compare_with_plaintext(command, {**NEXT, **TEST_FILE, ".env": PASSWORD}, line)
+
+
+def test_run_warns_of_sudo(command: CommandLine) -> None:
+    import_files(command, {".env": PASSWORD, "sudo": "#!/bin/sh\n"})
+    (command.directory / "sudo").chmod(0o700)
+    assert "use `sudo -E`" in start(command, "$RUN ./sudo python app.py")[1]
