@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING
 
 from ...cli.project import current
 from ...cli.terminal.progress import show_search_progress
+from ...model.home import default_vault_directory
 from ...project.dotenv.defaults import SetterWarning
 from ...project.dotenv.grouping import VariableWarning
+from ...records.vaults import has_vault
 from ..importing.dotenv_warnings import find_dotenv_warnings
+from .temporary_vault import TEMPORARY_VAULT, is_vault_temporary
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -22,4 +25,7 @@ def collect_warnings(session: Session, run_warnings: Sequence[str], *, offline: 
     named = {each.variable for each in found if isinstance(each, VariableWarning)}
     named |= {name for each in found if isinstance(each, SetterWarning) for name in each.variables}
     others = [each for each in run_warnings if not (isinstance(each, VariableWarning) and each.variable in named)]
+    is_temporary = not offline and is_vault_temporary(session, [current.project(session).directory])
+    if is_temporary and has_vault(default_vault_directory(session.settings)):  # a CI job has none
+        others.append(TEMPORARY_VAULT)
     return list(dict.fromkeys([*found, *others]))

@@ -12,6 +12,7 @@ from ...model.ref import variable_to_entry_name
 from ...model.reference import is_reference
 from ...project.legacy_names import select_stored_verbatim
 from ...project.value_files import ValueFile
+from ..migrations import MigrationJob
 from ..selection import (
     ChosenValue,
     MigrationSelection,
@@ -22,6 +23,7 @@ from ..selection import (
 )
 from .labels import describe_kind
 from .selection_prompt import ask_which
+from .temporary_vault import warn_of_temporary_vault
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -81,6 +83,7 @@ def choose_values(
         by_label=options.declare or any("[" in entry for entry in entries.values()),
     )
     chosen = select_values(sources, selection, destination.service)
+    is_temporary = warn_of_temporary_vault(session, [MigrationJob(destination.service, chosen, options.treatment)])
     is_decided = options.all or options.secrets or options.map or options.only or options.from_env
     if not is_decided and not options.dry_run and not options.json and session.can_prompt_at_terminal:
         offered = [
@@ -91,7 +94,8 @@ def choose_values(
         preselected = {value.found.key for value in chosen if value.found.value and not is_reference(value.found.value)}
         if offered and preselected:
             before_prompt()
-            selected = _ask(session, offered, preselected) | {value.found.key for value in chosen} - preselected
+            marked = set() if is_temporary else preselected
+            selected = _ask(session, offered, marked) | {value.found.key for value in chosen} - preselected
             selection = selection._replace(only=tuple(selected))
             return apply_selection(session, options, sources, destination, selection, is_confirmed=True)
     return apply_selection(session, options, sources, destination, selection, is_confirmed=False, chosen=chosen)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.terminal import progress as line
+from .temporary_vault import warn_of_temporary_vault
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -18,6 +19,7 @@ def run_jobs(
     session: Session, migrations: Migrator, jobs: Sequence[MigrationJob], job_progresses: Sequence[MigrationProgress]
 ) -> None:
     """Run the migrations, or check them in a dry run. None begins if another one cannot be written."""
+    warn_of_temporary_vault(session, jobs)
     pairs = list(zip(jobs, job_progresses, strict=True))
     if session.dry_run or len(pairs) > 1:
         for job, job_progress in pairs:

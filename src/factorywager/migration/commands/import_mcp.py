@@ -63,14 +63,14 @@ def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Re
         migrate.check_interrupted(session, paths, session.run(migrations.list_journals()))
         for plan in plans:
             _print_findings(session, plan)
+        jobs = [plan.job for plan in active if plan.job is not None]
         question = f"Move to {describe_current_store(session)}, and start these servers through `fw run`?"
         if (
             active
             and may_ask
-            and not (options.all or options.only or confirm_step(session, adapt_program_name(question)))
+            and not (options.all or options.only or confirm_step(session, adapt_program_name(question), jobs))
         ):
             return Result(text="Nothing was moved.")
-        jobs = [plan.job for plan in active if plan.job is not None]
         force = options.force or confirm_overwriting(session, migrations, jobs, may_ask=may_ask)
         try:
             run_jobs(session, migrations, [job._replace(force=force) for job in jobs], job_progresses)

@@ -1,0 +1,28 @@
+"""Tell which files outlive the container that this process runs in."""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from typing import Final
+
+from ..model.paths import identify_path
+from .host_environment import detect_host_environments
+
+_MOUNTS: Final = "/proc/self/mounts"  # see fstab(5); `os.path.ismount` misses a bind mount from the same device
+
+
+def is_on_container_volume(path: str) -> bool:
+    """Whether this process is in a container, and the path is on a volume or in a folder of the host."""
+    if all(host.name != "container" for host in detect_host_environments()):
+        return False
+    real_path = os.fsencode(identify_path(path)) + b"/"
+    kinds = {}  # of the mounts that contain the path, other than the root
+    with suppress(OSError), open(_MOUNTS, "rb") as mounts:
+        for line in mounts:
+            _, escaped, kind, *_ = line.split(b" ")
+            folder = re.sub(rb"\\([0-7]{3})", lambda match: bytes([int(match[1], 8)]), escaped)
+            if real_path.startswith(folder + b"/"):
+                kinds[folder] = kind
+    return bool(kinds) and kinds[max(kinds, key=len)] not in (b"tmpfs", b"ramfs")
