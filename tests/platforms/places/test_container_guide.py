@@ -58,13 +58,13 @@ class Shop(CommandLine):
         app, tests = self.check(f"{prefix} {RUN} sh -c 'python app.py; python conftest.py'").splitlines()
         return [json.loads(app), json.loads(tests)]
 
-    def list_secrets(self, advice: str) -> None:
+    def list_secrets(self, advice: str, file: str = "compose.yaml") -> None:
         """Edit the last service as a warning says."""
-        [(names, line, first)] = re.findall(r"will not get (.*) from it; .* `environment`, as in `((\w+):.*?)`", advice)
-        text = read(self, "compose.yaml")
+        [names] = re.findall(r"will not get (.*) from it; list each one, without a value", advice)
+        text = read(self, file)
         text += "" if "environment:" in text else "    environment:\n"
-        text += "".join(f"      {line.replace(first, name)}\n" for name in names.split(", "))
-        write(self, {"compose.yaml": text})
+        text += "".join(f"      {name}:\n" for name in names.split(", "))
+        write(self, {file: text})
 
 
 @pytest.fixture(scope="module")
@@ -105,7 +105,8 @@ def test_a_mounted_project_and_its_tests_keep_their_values(shop: Shop, engine: E
     assert [app, tests] == read_twin(engine, files)
     assert (app["API_TOKEN"], tests["DATABASE_URL"], tests["MAIL"]) == (SECRET, "postgres://db/test", "memory")
     assert "warning" not in shop("check").err
-    assert "start with fw run" in shop.shell(f"{RUN} true").err
+    write(shop, {".env": "MAIL=smtp\n"})  # a teammate who does not need that secret
+    assert shop.read_values()[0]["API_TOKEN"] is None
 
 
 def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: Engine) -> None:
@@ -205,19 +206,24 @@ def test_docker_run_gets_a_secret_that_another_file_sets(shop: Shop) -> None:
 @pytest.mark.long
 def test_a_build_step_gets_a_build_secret(shop: Shop) -> None:
     """With Podman's own builder, because its API has no BuildKit."""
-    [step] = re.findall(r"`(RUN .*) npm ci`", PAGE)
+    [step] = re.findall(r"(?s)(RUN --mount.*?) npm ci", PAGE)
     import_files(shop, {**TOKEN, "Dockerfile": f"FROM my-app\n{step} env\n"})
     build = find_block("sh", "--secret").replace("docker", "podman").replace("-t my-app", "--network none")
     assert f"API_TOKEN={SECRET}" in shop.check(build).split()
+    assert "API_TOKEN=" not in shop.check("podman build --no-cache --network none .").split()
 
 
-@pytest.mark.long
-def test_a_vault_on_a_volume_outlives_the_container(shop: Shop) -> None:
+def build_image_with_fw(shop: Shop) -> None:
     for package in ("factorywager", "cryptography", "apsw", "wcwidth"):
         shutil.copytree(Path(importlib.util.find_spec(package).origin).parent, shop.directory / package)
     shutil.copy(importlib.util.find_spec("_cffi_backend").origin, shop.directory)
     write(shop, {"Dockerfile": "FROM my-app\nCOPY . /packages\nENV PYTHONPATH=/packages FACTORYWAGER_DEBUG=1\n"})
     shop.check("docker build -t my-dev-image .")
+
+
+@pytest.mark.long
+def test_a_vault_on_a_volume_outlives_the_container(shop: Shop) -> None:
+    build_image_with_fw(shop)
     start = find_block("sh", "fw-data").strip()
     shop.check(f"{start} sh -c 'printf {SECRET} | python -m factorywager set token'")
     assert shop.check(f"{start} python -m factorywager get token").strip() == SECRET

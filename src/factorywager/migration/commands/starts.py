@@ -100,7 +100,7 @@ class StartAdvice(NamedTuple):
             )
         lines = self.edits
         if lines:
-            yield "Update these files so that their tools get the secrets:"
+            yield "Update these files so that their tools get the secrets, but do not commit that:"
         for each in lines[:_MAX_LINES]:
             yield f"  {each.file}{f' ({each.within})' if each.within else ''}: {each.line}"
         if len(lines) > _MAX_LINES:

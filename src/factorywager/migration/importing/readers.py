@@ -209,7 +209,7 @@ class RepositorySurvey:
         return self._more_mentions[path]
 
     def _list_passed_to_docker(self, path: str, uses: Sequence[LoaderUse]) -> set[str]:
-        starts = [start for start in self._starts.get(path, ()) if not start.service]
+        starts = [start for start in self._starts.get(path, ()) if start.is_repeated and not start.service]
         passed: list[Collection[str]] = []
         for use in uses:
             if use.loader == "docker-env-file":

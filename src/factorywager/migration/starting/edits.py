@@ -15,6 +15,7 @@ from shlex import split
 from typing import Final, NamedTuple
 
 from ...errors import CorruptError
+from ...formats.compose import parse_services
 from ...model.paths import format_path
 from ...project.needs.env_reads.languages import is_compose
 from ..unparsed import redact_secrets
@@ -71,10 +72,12 @@ def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) ->
         text = folder.read_text(name)
         services: dict[tuple[tuple[str, ...], bool | None], list[str]] = {}
         try:
-            for service in files.list_compose_services(text, name):
-                if any(os.path.normpath(each) == file for each in service.files):
-                    missing = tuple(each for each in variables if each not in service.environment)
-                    services.setdefault((missing, service.is_list), []).append(service.name)
+            for service in parse_services(name, text):
+                if file in service.list_env_files():
+                    missing = tuple(variable for variable in variables if variable not in service.list_variables())
+                    environment = service.definition.get("environment")
+                    is_list = isinstance(environment, list) if environment else None
+                    services.setdefault((missing, is_list), []).append(service.name)
         except CorruptError:  # the import warns about this file
             if "env_file" in text and file in text:
                 yield SuggestedEdit(

@@ -1,7 +1,6 @@
 """Read the configuration of tools that pass a `.env` file to the programs they start.
 
-`list_compose_services` reads Compose files, `find_devcontainer_edit` reads devcontainer.json, and `list_launch_edits`
-reads VS Code's launch.json.
+`find_devcontainer_edit` reads devcontainer.json, and `list_launch_edits` reads VS Code's launch.json.
 
 In launch.json, a Node program is started through `fw run`.  That works because js-debug passes ``runtimeArgs``, the
 program and its arguments to any ``runtimeExecutable``, and detects Node's version separately (vscode-js-debug,
@@ -13,10 +12,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import Any, Final, NamedTuple
-
-from ...formats.compose import list_definitions, list_values
-from ...formats.yaml_tree import read_documents
+from typing import Any, Final
 
 SERVED_FILE: Final = ".env.served"  # the file that `env-file` is to serve
 
@@ -63,8 +59,6 @@ def _format_runtime_line(config: Mapping[str, Any], prefix: Sequence[str]) -> st
 def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Sequence[str]) -> str | None:
     """The line that a devcontainer.json needs if its container gets an env file; ``None`` if it needs none.
 
-    An editor puts its own variables in the place of ``${localEnv:…}`` (containers.dev, json_reference).
-
     Args:
         file: in the folder that is opened.
     """
@@ -72,40 +66,9 @@ def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Se
     run_args, container_env = config.get("runArgs"), config.get("containerEnv")
     words = [part for each in (run_args if isinstance(run_args, list) else ()) for part in str(each).split("=", 1)]
     paths = [path for option, path in pairwise(words) if option == "--env-file"]
-    missing = [each for each in variables if not (isinstance(container_env, dict) and each in container_env)]
+    passed = [name for option, name in pairwise(words) if option in ("-e", "--env")]
+    passed += container_env if isinstance(container_env, dict) else ()
+    missing = [name for name in variables if name not in passed]
     if not missing or not any(path.removeprefix("${localWorkspaceFolder}/") in (file, f"./{file}") for path in paths):
         return None
-    return f'"containerEnv": {json.dumps({each: f"${{localEnv:{each}}}" for each in missing})}'
-
-
-class ComposeService(NamedTuple):
-    """One service.
-
-    Attributes:
-        files: its env files, as they are written.
-        environment: the variables that override those of the files.
-        is_list: whether ``environment`` is a list; ``None`` if there is none.
-    """
-
-    name: str
-    files: Sequence[str]
-    environment: frozenset[str]
-    is_list: bool | None
-
-
-def list_compose_services(text: str, file: str) -> list[ComposeService]:
-    """The services of a compose file that read env files.
-
-    Raises:
-        CorruptError: the file is invalid YAML.
-    """
-    services = [_parse_service(*each) for each in list_definitions(read_documents(text, file), "services")]
-    return [each for each in services if each.files]
-
-
-def _parse_service(name: str, config: Mapping[str, Any]) -> ComposeService:
-    environment = config.get("environment")
-    paths = [each.get("path") if isinstance(each, dict) else each for each in list_values(config, "env_file")]
-    names = [str(each).partition("=")[0] for each in environment or () if isinstance(each, str)]
-    is_list = None if not environment else isinstance(environment, list)
-    return ComposeService(name, [str(each) for each in paths if isinstance(each, str)], frozenset(names), is_list)
+    return "under runArgs: " + ", ".join(f'"-e", "{name}"' for name in missing)

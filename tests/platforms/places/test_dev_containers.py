@@ -1,0 +1,131 @@
+"""The advice of `import`, with the dev container CLI on Podman: everyone keeps their plaintext values."""
+
+from __future__ import annotations
+
+import getpass
+import json
+import re
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from harness.engine import Engine, start_engine
+from harness.parts import require
+from harness.shell import Question, Shell
+from migration.importing.workshop import OTHER, SECRET, import_files, read, write
+
+from .test_container_guide import APP, SERVICE, Shop, build_image_with_fw
+
+pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine")]
+
+CLI = Path(__file__).parents[2] / "harness/peers/node_modules/@devcontainers/cli/devcontainer.js"
+CONFIG = ".devcontainer/devcontainer.json"
+COMPOSE = ".devcontainer/compose.yaml"
+DOTENV = f"API_TOKEN={SECRET}\nDATABASE_URL=postgres://app:{OTHER}@db/dev\nMAIL=smtp\n"
+IMAGE = {"image": "my-app", "runArgs": ["--network=none", "--stop-signal=KILL"]}
+ENV_FILE = {**IMAGE, "runArgs": [*IMAGE["runArgs"], "--env-file", ".env"]}
+COMPOSED = {"dockerComposeFile": "compose.yaml", "service": "app", "workspaceFolder": "/app", "overrideCommand": True}
+MOUNTING = f"{SERVICE}    volumes: ['..:/app']\n"
+SETUPS = {
+    "image": (IMAGE, APP),
+    "env-file": (ENV_FILE, {"app.py": re.sub(r".*dotenv.*\n", "", APP["app.py"]), "conftest.py": "import app\n"}),
+    "compose-env-file": (COMPOSED, {**APP, COMPOSE: f"{MOUNTING}    env_file: ../.env\n"}),
+    "compose-mount": (COMPOSED, {**APP, COMPOSE: MOUNTING}),
+}
+
+
+class Workspace(Shop):
+    """A project with a dev container. The CLI has no network."""
+
+    def __init__(self, engine: Engine, config: dict, temporary: Path) -> None:
+        super().__init__(engine)
+        self.cli = f"env TMPDIR={temporary} unshare --net {require('node')[0]} {CLI}"
+        self._manifest = temporary / f"devcontainercli-{getpass.getuser()}/control-manifest.json"
+        self._manifest.parent.mkdir(exist_ok=True)
+        write(self, {CONFIG: json.dumps({**config, "updateRemoteUserUID": False, "userEnvProbe": "none"})})
+
+    def open(self, prefix: str = "", option: str = "") -> None:
+        self._manifest.write_text('{"disallowedFeatures": [], "featureAdvisories": []}')  # or the CLI downloads it
+        self.check(f"{prefix} {self.cli} up --workspace-folder . {option}")
+
+    def rebuild(self, prefix: str = "") -> None:
+        self.open(prefix, "--remove-existing-container")
+
+    def format_exec(self, line: str) -> str:
+        return f"{self.cli} exec --workspace-folder . sh -c '{line}'"
+
+    def run_app_and_tests(self) -> str:
+        return self.check(self.format_exec("python app.py; python conftest.py"))
+
+    def follow_import(self) -> str:
+        """Import, do what the warnings say, and return the prefix for a rebuild."""
+        advice = self("import").err
+        for keep, undo in re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice):
+            advice = self.check(f"{undo} && {keep} 2>&1")
+        if "`environment`" in advice:
+            self.list_secrets(advice, COMPOSE)
+        config = json.loads(read(self, CONFIG))
+        for names in re.findall(r"([A-Z_]{2,}(?:, \w+)*)(?:;| stay).*`runArgs`", advice):
+            config["runArgs"] += [word for name in names.split(", ") for word in ("-e", name)]
+        write(self, {CONFIG: json.dumps(config)})
+        if "`fw import` again" in advice:
+            advice = import_files(self, {})
+        assert ":?" not in advice
+        [prefix] = re.findall(r"`(fw run [^`]*) code \.`", advice)
+        return prefix
+
+
+@pytest.fixture(scope="module")
+def engine() -> Iterator[Engine]:
+    with start_engine() as running:
+        yield running
+
+
+@pytest.fixture(autouse=True)
+def _allow_slow_builds(own_environment, monkeypatch):
+    monkeypatch.setattr("harness.command_line._PATIENCE", 240)
+
+
+@pytest.mark.parametrize(("config", "files"), SETUPS.values(), ids=SETUPS)
+def test_everyone_keeps_their_values(engine, tmp_path, config, files):
+    files = {**files, ".env": DOTENV, ".env.test": "DATABASE_URL=postgres://db/test\n"}
+    user = Workspace(engine, config, tmp_path)
+    write(user, files)
+    user.open()
+    before = user.run_app_and_tests()
+    assert SECRET in before
+
+    user.rebuild(user.follow_import())
+    assert SECRET not in read(user, ".env")
+    user.check("docker stop -t 0 $(docker ps -q)")
+    user.open()
+    assert user.run_app_and_tests() == before
+    assert "warning" not in user("check").err
+
+    teammate = Workspace(engine, config, tmp_path)
+    write(teammate, {name: read(user, name) for name in (*files, CONFIG)} | {".env": DOTENV.replace(SECRET, "own")})
+    teammate.open()
+    assert teammate.run_app_and_tests() == before.replace(SECRET, "own")
+
+    user.check("fw import --undo")
+    user.rebuild()
+    assert user.run_app_and_tests() == before
+
+
+def test_an_import_inside_needs_a_vault_on_a_volume(engine, tmp_path):
+    build_image_with_fw(Shop(engine))
+    mounts = {"workspaceMount": "source=work,target=/app,type=volume", "mounts": ["source=fw,target=/data,type=volume"]}
+    user = Workspace(engine, {**IMAGE, **mounts, "image": "my-dev-image", "workspaceFolder": "/app"}, tmp_path)
+    user.open()
+    user.check(user.format_exec(f"echo API_TOKEN={SECRET} >.env"))
+    with closing(Shell(user.env, user.directory)) as shell:
+        line = "docker exec -it -w /app $(docker ps -lq) python -m factorywager import"
+        assert "will delete the vault" in shell.type(line, [Question("[y/N/choose]: ", "")]).text
+    assert SECRET in user.check(user.format_exec("cat .env"))
+
+    fw = "FACTORYWAGER_HOME=/data/vault python -m factorywager"
+    assert "will delete" not in user.check(user.format_exec(f"{fw} import 2>&1"))
+    user.rebuild()
+    assert user.check(user.format_exec(f"cat .env; {fw} run -- env")).count(SECRET) == 1
