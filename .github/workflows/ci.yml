@@ -44,7 +44,7 @@ jobs:
 
   macos:
     runs-on: macos-15
-    timeout-minutes: 30
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -70,7 +70,7 @@ jobs:
           PIP_NO_INDEX: "1"
           PIP_FIND_LINKS: ${{ github.workspace }}/wheels
         run: |
-          python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo
+          python3 -m venv .venv && .venv/bin/pip install -q --prefer-binary . && .venv/bin/fw --store vault demo
       - name: Install the command
         env:
           UV_OFFLINE: "1"
@@ -97,8 +97,13 @@ jobs:
           python .github/journey.py bash keychain
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k keychain
-      - name: Run the other tests
-        run: python -m pytest tests/stores/vault/test_{damage,formats,store}.py tests/api/test_facade.py tests/flow/test_flow.py tests/model/test_settings.py tests/stores/secret_service/test_paths.py
+      - name: Run the quick tests
+        env:
+          CI: ""  # they skip what this system lacks
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+        run: |
+          python3 -m venv .venv && .venv/bin/pip install -q --prefer-binary -e '.[test-quick]' && .venv/bin/python -m pytest
       # Homebrew's, because setup-python's builds share a signature, and so the Keychain takes them for one application.
       - name: Install a second Python
         run: .ci/install "$(brew --prefix)/bin/python3" "$RUNNER_TEMP/second" requirements/quick.txt test-quick
@@ -122,7 +127,7 @@ jobs:
 
   windows:
     runs-on: windows-2022
-    timeout-minutes: 30
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -149,7 +154,7 @@ jobs:
         run: |
           $PSNativeCommandUseErrorActionPreference = $true
           python -m venv .venv
-          .venv\Scripts\pip install -q .
+          .venv\Scripts\pip install -q --prefer-binary .
           .venv\Scripts\factorywager --store vault demo
       - name: Install the command
         env:
@@ -174,5 +179,16 @@ jobs:
         run: python .github/journey.py powershell credential-manager
       - name: Run the conformance suite
         run: python -m pytest tests/stores/conformance/test_stores.py -k credential
-      - name: Run the other tests
-        run: python -m pytest tests/stores/credential_manager tests/stores/vault/test_{damage,formats,store}.py tests/api/test_facade.py -k "not fork"
+      - name: Test Credential Manager
+        run: python -m pytest tests/stores/credential_manager -k "not fork"
+      - name: Run the quick tests
+        shell: pwsh
+        env:
+          CI: ""  # they skip what this system lacks
+          PIP_NO_INDEX: "1"
+          PIP_FIND_LINKS: ${{ github.workspace }}/wheels
+        run: |
+          $PSNativeCommandUseErrorActionPreference = $true
+          python -m venv .venv
+          .venv\Scripts\pip install -q --prefer-binary -e ".[test-quick]"
+          .venv\Scripts\python -m pytest

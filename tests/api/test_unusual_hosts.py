@@ -39,6 +39,7 @@ from factorywager.stores.store import Terms
 from factorywager.stores.vault.translate import translate
 from factorywager.system.files.descriptor import check_owner_and_mode
 from factorywager.testing import FakeSecretService
+from harness.homes import move_home
 
 SERVICE = "com.example.program"
 
@@ -119,7 +120,7 @@ def test_an_unusable_home_falls_back_to_the_passwd_entry(home: str | None, monke
 
 
 def test_a_tilde_that_no_shell_expanded_is_the_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("HOME", str(tmp_path))
+    move_home(monkeypatch, tmp_path)
     monkeypatch.setenv("FACTORYWAGER_HOME", "~/mine")
     assert default_vault_directory() == os.path.realpath(tmp_path / "mine")
 

@@ -68,19 +68,18 @@ def test_pythons_are_those_that_the_package_supports() -> None:
 
 @pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])
 def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
-    """Every command up to the demo's. ``other`` begins the lines that are for another system."""
+    """Every command up to the tests'. ``other`` begins the lines that are for another system."""
     windows_demo = (ROOT / "docs/installation.md").read_text().partition("## Try it")[2].partition("\n## ")[0]
     text = (ROOT / "README.md").read_text().partition("## Everyday commands")[0] + windows_demo
     blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", text, re.M | re.S)
     lines = [line for block in blocks for line in block.splitlines()]
-    wanted = [line for line in lines if "pytest" not in line and not (other and line.startswith(other))]
-    choices = [{re.sub(r" +# .*", "", each) for each in re.split(r" +# or: ", line)} for line in wanted]
+    wanted = [line for line in lines if not (other and line.startswith(other))]
     commands = {line for _, line in _list_lines({job: JOBS[job]})}
     assert any(line.startswith("python .github/journey.py ") for line in commands)
     journey = ast.parse((ROOT / ".github/journey.py").read_text())
     commands |= {node.value for node in ast.walk(journey) if isinstance(node, ast.Constant)}
-    assert {"fw import"} in choices
-    assert [each for each in choices if each.isdisjoint(commands)] == []
+    assert "fw import" in wanted
+    assert [line for line in wanted if line not in commands] == []
     for step in JOBS[job]["steps"]:
         for command, variable in {"pip install -q": "PIP_NO_INDEX", "uv tool install": "UV_OFFLINE"}.items():
             assert command not in step.get("run", "") or step["env"][variable] == "1"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from pathlib import Path
 
@@ -14,6 +15,8 @@ def build_home_variables(home: Path | str) -> dict[str, str]:
         variables["USERPROFILE"] = str(home)
         variables["APPDATA"] = str(Path(home, "AppData/Roaming"))
         variables["LOCALAPPDATA"] = str(Path(home, "AppData/Local"))
+        variables["SYSTEMROOT"] = os.environ["SYSTEMROOT"]  # without it, sockets and random numbers fail
+        variables["MSYSTEM"] = "MINGW64"  # hints are quoted for Git Bash, whichever shell has started the tests
     return variables
 
 

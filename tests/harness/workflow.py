@@ -16,6 +16,7 @@ import yaml
 
 from .parts import node_home, require
 from .platforms.darwin_like import DarwinLike
+from .platforms.developers import WITHOUT_TRIO
 from .platforms.newest_windows_python import write_launcher, write_launchers
 from .platforms.powershell import run_powershell
 from .platforms.windows_node import install_windows_node
@@ -111,8 +112,7 @@ def create_macos_runner(darwin: DarwinLike, home: Path) -> Runner:
     prefix = [*darwin.build_prefix(ROOT)[:-1], "--ro-bind", str(home / "passwd"), "/etc/passwd", "--"]
     path = os.pathsep.join([str(Path(sys.executable).parent), str(node_home() / "bin"), os.defpath])
     env = {"HOME": str(home), "PATH": path, "RUNNER_TEMP": str(home), "npm_config_update_notifier": "false"}
-    # These plugins import trio, which needs kqueue. The job does not install it.
-    env |= {"PYTEST_ADDOPTS": "-p no:anyio", "HYPOTHESIS_NO_PLUGINS": "1"}
+    env |= WITHOUT_TRIO
     return Runner("macos", darwin.build_environment(env), prefix=prefix)
 
 

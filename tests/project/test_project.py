@@ -15,6 +15,7 @@ from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictE
 from factorywager.project import project as module
 from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
+from harness.homes import move_home
 from harness.parts import require
 
 pytestmark = pytest.mark.external
@@ -24,7 +25,7 @@ _HEAD = '[project]\nname = "p"\n'
 
 @pytest.fixture
 def home(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setenv("HOME", str(tmp_path))
+    move_home(monkeypatch, tmp_path)
     return tmp_path
 
 

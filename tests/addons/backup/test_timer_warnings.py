@@ -104,6 +104,7 @@ def test_an_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> 
     assert _list_warnings(command) == []
 
 
+@pytest.mark.posix("launchd's paths")
 def test_launchd_catches_up_and_logs_errors() -> None:
     agent = plistlib.loads(ScheduledCommand("name", "", "/", ["rotate"], {}).render("launchd").encode())
     assert (agent["StartCalendarInterval"], "StartInterval" in agent) == ({"Minute": 17}, False)

@@ -56,7 +56,7 @@ def test_authorities_in_a_directory_of_the_caller_are_trusted(tmp_path: Path) ->
     made = CertificateAuthority().pem.encode()
     (tmp_path / "company.pem").write_bytes(b"a company's\n" + made)
     of_system = collect_ca_bundle({}).pem
-    found = collect_ca_bundle({"SSL_CERT_DIR": f"/nowhere:{tmp_path}"})
+    found = collect_ca_bundle({"SSL_CERT_DIR": f"/nowhere{os.pathsep}{tmp_path}"})
     assert (found.pem, found.warnings) == (of_system + made, [])
 
 

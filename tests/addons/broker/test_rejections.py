@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import socket
 import ssl
 from collections.abc import Callable
@@ -122,8 +124,10 @@ def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Calla
         port = taken.getsockname()[1]
     running = started(credential(API), places={(API, 443): port, (OTHER, 443): port})
     answer = running.ask("GET", "/user", KEY)
-    assert (answer.status, answer.reason) == (502, f"factorywager: cannot connect to {API}: connection refused")
-    with pytest.raises(OSError, match=f"502 factorywager: cannot connect to {OTHER}: connection refused"):
+    reason = ".+" if os.name == "nt" else "connection refused"  # Windows words it in the user's language
+    assert answer.status == 502
+    assert re.fullmatch(f"factorywager: cannot connect to {re.escape(API)}: {reason}", answer.reason)
+    with pytest.raises(OSError, match=f"502 factorywager: cannot connect to {OTHER}: {reason}"):
         running.ask("GET", "/user", host=OTHER)
     with pytest.raises(OSError, match=r"absent\.example.test:443 is not in the list of reachable servers"):
         running.ask("GET", "/user", host="absent.example.test")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from types import SimpleNamespace
 
 import pytest
@@ -49,7 +50,7 @@ def test_the_option_comes_before_the_variable_and_the_file(tmp_path, words):
     ],
 )
 def test_the_app_is_found_in_flyctls_order(tmp_path, files, words, variable, pinned):
-    assert pin_arguments(tmp_path, files, words, FLY_APP=variable) == pinned
+    assert pin_arguments(tmp_path, files, words, FLY_APP=variable).replace(os.sep, "/") == pinned
 
 
 @pytest.mark.parametrize(

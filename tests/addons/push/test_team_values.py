@@ -6,6 +6,8 @@ from contextlib import contextmanager
 
 import pytest
 
+from harness.homes import move_home
+
 from .memory_host import MemoryShop
 from .test_branches import git
 
@@ -34,7 +36,7 @@ def as_bob(tmp_path, monkeypatch):
     def switch():
         (tmp_path / "bob").mkdir(0o700, exist_ok=True)
         with monkeypatch.context() as patch:
-            patch.setenv("HOME", str(tmp_path / "bob"))
+            move_home(patch, tmp_path / "bob")
             patch.setenv("FACTORYWAGER_HOME", str(tmp_path / "bob/factorywager"))
             yield
 

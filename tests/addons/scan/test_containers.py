@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import io
+import os
 import subprocess
 import sys
 import tarfile
@@ -100,7 +101,7 @@ def test_what_is_readable_of_a_damaged_file_is_searched(
     for name, damaged in (("cut", packed[:keeps]), ("changed", packed[:keeps] + b"\xff" * -keeps)):
         (tmp_path / name).write_bytes(damaged)
         report = search(tmp_path / name)
-        assert [finding.target.path for finding in report.findings] == [f"{tmp_path}/{name}!"]
+        assert [finding.target.path for finding in report.findings] == [f"{tmp_path}{os.sep}{name}!"]
         assert "damaged" in report.skipped[0].why
 
 
@@ -209,7 +210,7 @@ def test_a_zip_behind_a_large_program_is_unpacked(
     keep(entry=_VALUE)
     _zip(tmp_path / "file", before=b"#!/bin/sh\nexec unzip $0\n" + b"#" * (1 << 18))
     (finding,) = search(tmp_path / "file").findings
-    assert finding.target.path == f"{tmp_path}/file!inner"
+    assert finding.target.path == f"{tmp_path}{os.sep}file!inner"
 
 
 def test_the_streams_of_a_pdf_are_searched(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
@@ -221,5 +222,5 @@ def test_the_streams_of_a_pdf_are_searched(keep: Callable[..., None], search: Se
         pdf += data + b"\nendstream\nendobj\n"
     (tmp_path / "file").write_bytes(pdf + b"%%EOF\n")
     report = search(tmp_path / "file")
-    assert [finding.target.path for finding in report.findings] == [f"{tmp_path}/file!stream 3"]
+    assert [finding.target.path for finding in report.findings] == [f"{tmp_path}{os.sep}file!stream 3"]
     assert report.skipped == []

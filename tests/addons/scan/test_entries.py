@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -58,7 +59,7 @@ def damaged() -> Operations:
 def test_an_entry_that_cannot_be_read_costs_only_itself(damaged: Operations, tmp_path: Path) -> None:
     (tmp_path / "f").write_text(_VALUE)
     made = blocking.run(proof.prove(damaged, Scope([str(tmp_path)]), "1"))
-    assert [each["path"] for each in made["scan"]["found"]] == [f"{tmp_path}/f"]
+    assert [each["path"] for each in made["scan"]["found"]] == [f"{tmp_path}{os.sep}f"]
     assert made["complete"] is False
     (left,) = made["scan"]["left_out"]
     assert (left["service"], left["name"]) == (_SERVICE, "bad")

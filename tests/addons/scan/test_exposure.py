@@ -20,6 +20,7 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
     ("folder", "file", "exposure"),
     [(0o755, 0o644, "users"), (0o711, 0o604, "users"), (0o755, 0o640, "own"), (0o750, 0o644, "own")],
 )
+@pytest.mark.posix("file modes")
 def test_a_file_is_as_open_as_each_folder_above_it(folder: int, file: int, exposure: str) -> None:
     place = Path("/var/tmp") / f"{folder}-{file}-{id(exposure)}"  # below folders that every user may enter
     (place / "below").mkdir(parents=True)

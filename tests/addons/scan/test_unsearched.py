@@ -87,6 +87,7 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
 
 
 @pytest.mark.parametrize("kind", ["a file", "a directory"])
+@pytest.mark.posix("file modes")
 def test_a_path_that_may_not_be_read_is_a_failure(kind: str, tmp_path: Path) -> None:
     place = Path("/var/tmp") / f"{tmp_path.name}-{os.getpid()}"  # where everybody may look
     place.mkdir(0o755)

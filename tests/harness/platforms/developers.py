@@ -20,6 +20,8 @@ from .wine import Wine
 ROOT: Final = Path(__file__).parents[3]
 PATIENCE: Final = 3600  # seconds; the quick tests take about a quarter of an hour under Wine
 USER: Final = "Zoë Müller"
+# These plugins import trio, which needs kqueue. The `test-quick` extra does not install it.
+WITHOUT_TRIO: Final = {"PYTEST_ADDOPTS": "-p no:anyio", "HYPOTHESIS_NO_PLUGINS": "1"}
 
 # Wine takes these variables from its registry, which has the folders of the user who made the prefix.
 _LOG_IN: Final = r"""
@@ -49,8 +51,11 @@ class WindowsDeveloper:
         self.env |= {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": wine.path(_download_wheels()), "WINEDEBUG": "-all,+cred"}
 
     def type(self, line: str) -> str:
-        """Return the output of a line of cmd.exe, which must succeed. conda-forge's Python has no `py`."""
-        return _run([*self.prefix, re.sub(r"^py ", "python ", line)], self.env)
+        """Return the output of a line of cmd.exe, which must succeed."""
+        return _run([*self.prefix, line], self.env)
+
+    def read_keyring(self) -> str:
+        return self.type(r'reg query "HKCU\Software\Wine\Credential Manager" /s')
 
 
 class MacDeveloper:
@@ -70,8 +75,11 @@ class MacDeveloper:
         self.prefix += ["--unshare-user", "--uid", "501", "--gid", "20", "--cap-drop", "ALL", "--", "sh", "-c"]
         self.env = {"HOME": str(self.home), "PATH": os.defpath, "LANG": "C.UTF-8", "TMPDIR": f"{temporary}/"}
         self.env["PYTHONPATH"] = str(self.clone / "src")
-        # These plugins import trio, which needs kqueue. The `test-quick` extra does not install it.
-        self.env |= {"PYTEST_ADDOPTS": "-p no:anyio", "HYPOTHESIS_NO_PLUGINS": "1"}
+        self.env |= WITHOUT_TRIO
+
+    def read_library(self) -> dict[Path, bytes]:
+        """Her keychain and our data."""
+        return {path: path.read_bytes() for path in (self.home / "Library").rglob("*") if path.is_file()}
 
     def type(self, line: str) -> str:
         """Return the output of a line of sh, which must succeed."""

@@ -17,6 +17,8 @@ _PATHS: Final = {
     _TESTS / "cli/daemon": "posix",  # fork and Unix sockets
     _TESTS / "platforms": "posix",  # the imitations of other systems
     _TESTS / "running/test_allow_disk.py": "posix",  # folders in memory
+    _TESTS / "running/test_behaviours.py": "posix",  # signals
+    _TESTS / "system/terminal/test_signals.py": "posix",
 }
 
 
@@ -31,5 +33,5 @@ def pytest_ignore_collect(collection_path: Path) -> bool | None:
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     for system, applies in _APPLIES.items():
-        if not applies and (mark := item.get_closest_marker(system)):
-            item.add_marker(pytest.mark.skip(reason=f"needs {mark.args[0]}"))
+        if mark := item.get_closest_marker(system):
+            item.add_marker(pytest.mark.skipif(not applies, reason=f"needs {mark.args[0]}"))

@@ -32,26 +32,29 @@ from harness.workflow import (
 
 pytestmark = [pytest.mark.external, pytest.mark.timeout(PATIENCE + 60)]
 
-JOURNEY, CONFORMANCE, OTHER_TESTS = "Follow the README", "Run the conformance suite", "Run the other tests"
+JOURNEY, CONFORMANCE, STORE_TESTS = "Follow the README", "Run the conformance suite", "Test Credential Manager"
 
 # In the Darwin-like Python or under Wine.
 EMULATED = {
-    "macos": ("Check the store", JOURNEY, "Read with the second Python", CONFORMANCE, OTHER_TESTS),
-    "windows": ("Check the store", JOURNEY, CONFORMANCE, OTHER_TESTS),
+    "macos": ("Check the store", JOURNEY, "Read with the second Python", CONFORMANCE),
+    "windows": ("Check the store", JOURNEY, CONFORMANCE, STORE_TESTS),
 }
 # With Linux's Python, because a virtual environment that they create would not be Darwin-like.
 ON_LINUX = {"macos": ("Install the test packages", "Download the wheels", "Try the demo", "Install the command")}
 _AS_ON_MACOS = "has the commands of the macOS job's step"
+_IN_A_CLONE = "tests/platforms/test_quick_tests.py runs them in a clone"
 NOT_RUN = {
     "linux": {
         "Allow user namespaces, for bubblewrap": "changes a setting of Ubuntu's kernel",
         "Run .ci/run on Debian": "needs a Docker engine, and runs these tests",
     },
     "macos": {
+        "Run the quick tests": _IN_A_CLONE,
         "Create a keychain": "needs Apple's `security`; the mock starts with an unlocked default keychain",
         "Install a second Python": "needs Homebrew; .ci/run uses .ci/install in the same way",
     },
     "windows": {
+        "Run the quick tests": _IN_A_CLONE,
         "Install the test packages": _AS_ON_MACOS,
         "Download the wheels": _AS_ON_MACOS,
         "Install the command": _AS_ON_MACOS,
@@ -122,7 +125,7 @@ def test_actionlint_accepts_the_workflows() -> None:
 @pytest.mark.parametrize(
     ("job", "step"),
     [
-        pytest.param(job, step, marks=[pytest.mark.release] if step in (JOURNEY, CONFORMANCE, OTHER_TESTS) else [])
+        pytest.param(job, step, marks=[pytest.mark.release] if step in (JOURNEY, CONFORMANCE, STORE_TESTS) else [])
         for job, steps in EMULATED.items()
         for step in steps
     ],
@@ -146,8 +149,8 @@ def test_a_job_collects_its_tests_with_the_system_store(runner: Runner, job: str
     suite = runner.run_step(CONFORMANCE, PYTEST_ADDOPTS=f"{options} -v")
     assert suite.count(f"[{SYSTEM_STORES[job]}") > 140
     assert "over the double" not in suite
-    others = runner.run_step(OTHER_TESTS, PYTEST_ADDOPTS=options)
-    assert ("tests/stores/credential_manager/test_calls.py" in others) == (job == "windows")
+    if job == "windows":
+        assert "credential_manager/test_calls.py" in runner.run_step(STORE_TESTS, PYTEST_ADDOPTS=options)
 
 
 @pytest.mark.long

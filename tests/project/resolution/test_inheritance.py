@@ -13,6 +13,7 @@ from factorywager.project.delivery_record import KIND_EXPLICIT, KIND_SETTING, de
 from factorywager.project.hook_state import HookState, encrypt_former_values, hash_value, load_hook_key
 from factorywager.project.inheritance import InheritedEnvironment, build_record_variables
 from factorywager.project.resolver import Resolver
+from harness.homes import move_home
 
 from .repository import PROFILES, Repository, enter_run, reveal
 
@@ -201,7 +202,7 @@ def test_the_hooks_values_stay_replaceable_below_a_run(projects: Repository) -> 
 def test_without_the_key_every_variable_is_the_callers(projects: Repository, monkeypatch, tmp_path) -> None:
     _load_with_hook(projects.open("shop"), {"KEY": "loaded"}, {"KEY": "former"})
     enter_run(projects.open("shop"), {"OTHER": "outer"})
-    monkeypatch.setenv("HOME", str(tmp_path))
+    move_home(monkeypatch, tmp_path)
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     assert InheritedEnvironment(os.environ).caller_variables == dict(os.environ)
 

@@ -16,6 +16,7 @@ from factorywager.addons.diagnostics.checkup.advice import list_fixes
 from factorywager.addons.diagnostics.checkup.findings import Exposure
 from factorywager.addons.diagnostics.checkup.search import search_files
 from factorywager.flow.progress import Progress, ignore_progress
+from harness.homes import move_home
 
 VALUE = "q7Zk2Lm9Xw4Rt8Bv1Nc6Hy3Jd5Fs0PgA"
 MCP = json.dumps({"mcpServers": {"a": {"command": "a", "env": {"API_TOKEN": VALUE}}}})
@@ -98,11 +99,12 @@ def test_a_repository_above_the_home_is_no_project(
     home = tmp_path / "outer/home"
     (tmp_path / "outer/.git").mkdir(parents=True)
     _write_file(home / folder / ".env")
-    monkeypatch.setenv("HOME", str(home))
+    move_home(monkeypatch, home)
     (row,) = search_files([str(home)], {}, 300, ignore_progress).exposures
     assert row.project == str(home / folder)
 
 
+@pytest.mark.posix("file modes")
 def test_a_key_on_a_windows_drive_gets_no_chmod(laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """WSL's drive is a mock: a mount point where everything has mode 777."""
     key = _write_file(laptop / "c/id_rsa")

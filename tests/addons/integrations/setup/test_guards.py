@@ -27,6 +27,7 @@ from factorywager.operations import Operations
 from factorywager.running import broker_client
 from factorywager.stores.memory import MemoryStore
 from factorywager.system.processes import ProcessResult
+from harness.modes import has_mode
 
 from .conftest import SERVICE
 
@@ -131,7 +132,8 @@ def test_a_new_file_is_private_and_an_edited_one_is_not_replaced(tmp_path: Path)
     write_change(ChangedFile(str(file), None, b"edited"))
     with pytest.raises(FactoryWagerError):
         write_change(ChangedFile(str(file), b"as it was read", b"planned"))
-    assert (file.read_bytes(), file.stat().st_mode & 0o077) == (b"edited", 0)
+    assert file.read_bytes() == b"edited"
+    assert has_mode(file, 0o600)
 
 
 def test_messages_quote_no_credential() -> None:
