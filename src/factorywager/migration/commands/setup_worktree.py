@@ -11,7 +11,7 @@ from ...detection.samples import has_issued_token
 from ...model.paths import format_path, identify_path, make_relative_path
 from ...model.plurals import join_first
 from ...model.settings import is_sandboxed
-from ...project.dotenv.file_names import is_backup_copy, is_dotenv_name, parse_mode
+from ...project.dotenv.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
 from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import has_plaintext_secret
@@ -55,6 +55,7 @@ def fill_worktree(session: Session, resolver: Resolver) -> dict[str, bytes]:
             elif needed := [name for name in names if name in missing and parse_mode(os.path.basename(name)) is None]:
                 session.output.warning(f"did not copy {needed[0]} from the main worktree, because {present[0]} exists")
     if copies:
+        del resolver.dotenv
         verb = "Would copy" if session.dry_run else "Copied"
         files = join_first(sorted(map(format_path, copies)))
         session.output.note(f"{verb} {files} from the main worktree ({format_path(main)}).")
@@ -67,6 +68,9 @@ def _list_missing_paths(resolver: Resolver) -> list[str]:
         with closing(member):
             layouts += member.dotenv.layouts
     paths = [layout.resolve_path(name) for layout in layouts for name in layout.table.files]
+    for layout in layouts if resolver.manifest.reads_team else ():  # the member may have the other name
+        if not all(os.path.lexists(layout.resolve_path(name)) for name in USUAL_NAMES if name in layout.table.files):
+            paths += [layout.resolve_path(name) for name in USUAL_NAMES]
     return [path for path in paths if not os.path.lexists(path)]
 
 

@@ -90,7 +90,7 @@ class AdditionFinder:
     def _find_in_profile(self, resolver: Resolver, profile: str) -> Flow[list[Addition]]:
         project = resolver.project
         manifest = project.manifest
-        paths = self._list_paths(project, profile)
+        paths = self._list_paths(resolver, profile)
         linked = {name for path in paths for name in self._line_values.get(path, ())}
         tracked: list[str] | None = None
         additions = []
@@ -150,11 +150,11 @@ class AdditionFinder:
             parent_profile = profile if profile in parent.project.profiles else DEFAULT_PROFILE
             return (yield from self._read_delivered(parent, parent_profile)).get(name)
 
-    def _list_paths(self, project: Project, profile: str) -> list[str]:
+    def _list_paths(self, resolver: Resolver, profile: str) -> list[str]:
         """A folder's dotenv files for one profile, the strongest first; the usual name if it has none."""
-        folder = project.directory
+        folder = resolver.project.directory
         mode = None if profile == DEFAULT_PROFILE else profile
-        tables = [table for table in project.manifest.dotenvs if table.directory == folder]
+        tables = [layout.table for layout in resolver.dotenv.layouts if layout.table.directory == folder]
         known = [os.path.join(folder, name) for table in tables for name in table.files if not is_example(name)]
         known = known or [path for path in self._line_values if os.path.dirname(path) == folder]
         paths = [path for path in known if parse_mode(os.path.basename(path)) == mode]

@@ -9,6 +9,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path
 from ...model.plurals import join_first, join_with_and
 from ..location import get_current_directory, is_within
+from .app_lines import AppLine, find_app_lines
 from .compose import list_involved_loaders
 from .grouping import VariableWarning, format_subject
 from .lines import index_lines
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
 
-HidingKind: TypeAlias = Literal["sample", "typed", "disabled", "unlinked"]
+HidingKind: TypeAlias = Literal["sample", "typed", "disabled", "unlinked", "shadowed"]
 
 
 class HidingLine(NamedTuple):
@@ -30,6 +31,7 @@ class HidingLine(NamedTuple):
     Attributes:
         kind: ``sample`` is an empty line, a placeholder or the example's value. The user has ``typed`` any other value,
             or ``disabled`` the link. ``unlinked`` means that a loader needs a reference, and the file has none.
+            A ``shadowed`` line stands for the value that a ``.local`` file no longer overrides.
         file: the file that has the line, or lacks it.
         warning: a sentence that names the variable and the next step.
     """
@@ -42,16 +44,18 @@ class HidingLine(NamedTuple):
 
 def find_hiding_line(resolver: Resolver, variable: str, argv: Sequence[str] = ()) -> HidingLine | None:
     """Return what would hide a stored value of this variable from a command, by default from any.  Reads no store."""
-    layout = resolver.dotenv.layout_by_variable.get(variable) if resolver.manifest.dotenvs else None
-    if layout is None:
-        return None
-    disabling = resolver.dotenv.find_disabling_file(variable)
-    if disabling is not None:
-        return _describe_disabled(disabling, variable)
-    overriding = resolver.dotenv.find_overriding_file(variable) or _find_local_override(layout, variable)
-    if overriding is not None:
-        return _describe_override(resolver, layout, overriding, variable)
-    return _find_missing_reference(resolver, layout, variable, argv)
+    return next(iter(list_hiding_lines(resolver, [variable], argv=argv)), None)
+
+
+def list_hiding_lines(
+    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None = None, argv: Sequence[str] = ()
+) -> list[HidingLine]:
+    """`find_hiding_line` for several variables."""
+    layouts = resolver.dotenv.layout_by_variable if resolver.manifest.dotenvs else {}
+    names = [name for name in names if name in layouts]
+    app_lines = {layout: find_app_lines(layout) for layout in {layouts[name] for name in names}}
+    lines = (_find_cause(resolver, name, app_lines[layouts[name]].get(name), argv) for name in names)
+    return [line for line in lines if line is not None and (kinds is None or line.kind in kinds)]
 
 
 def find_hidden_values(
@@ -62,7 +66,7 @@ def find_hidden_values(
     Args:
         kinds: only lines of these kinds.
     """
-    candidates = {line.variable: None for line in _list_hiding_lines(resolver, names, kinds, argv)}
+    candidates = {line.variable: None for line in list_hiding_lines(resolver, names, kinds, argv)}
     if not candidates:
         return []
     from ..inventory import take_inventory
@@ -70,14 +74,16 @@ def find_hidden_values(
     inventory = yield from take_inventory(resolver, candidates, everywhere=False)
     stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
     # Look again: the inventory has told the layouts which variables have an entry in the selected profile.
-    lines = _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds, argv)
+    lines = list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds, argv)
     if not resolver.manifest.reads_team or all(line.kind != "typed" for line in lines):
         return lines
     from .team_lines import describe_typed_line, find_typed_lines
 
-    shared = {name for layout in resolver.dotenv.layouts for name in find_typed_lines(resolver, layout)}
+    typed = {
+        name: line for layout in resolver.dotenv.layouts for name, line in find_typed_lines(resolver, layout).items()
+    }
     return [
-        line._replace(warning=describe_typed_line(line.variable, line.file)) if line.variable in shared else line
+        line._replace(warning=describe_typed_line(typed[line.variable])) if line.variable in typed else line
         for line in lines
     ]
 
@@ -131,22 +137,31 @@ def _is_users_choice(resolver: Resolver, layout: DotenvLayout, line: HidingLine)
     return text not in list_example_values(layout, line.variable)
 
 
-def _list_hiding_lines(
-    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None, argv: Sequence[str]
-) -> list[HidingLine]:
-    lines = (find_hiding_line(resolver, name, argv) for name in names)
-    return [line for line in lines if line is not None and (kinds is None or line.kind in kinds)]
+def _find_cause(resolver: Resolver, variable: str, app_line: AppLine | None, argv: Sequence[str]) -> HidingLine | None:
+    layout = resolver.dotenv.layout_by_variable[variable]
+    disabling = resolver.dotenv.find_disabling_file(variable)
+    if disabling is not None:
+        return _describe_disabled(disabling, variable)
+    if app_line is not None and app_line.hides_store:
+        return _describe_override(resolver, layout, app_line.file, variable)
+    if overriding := resolver.dotenv.find_overriding_file(variable):  # the store may override only the `.local` file
+        return _describe_override(resolver, layout, overriding, variable)
+    is_shadowed = app_line is not None and app_line.line.form == "reference" and app_line.line.is_shadowed
+    if app_line is not None and is_shadowed and not layout.is_overridden_by_entry(variable):
+        return _describe_shadowed(resolver, app_line)
+    return _find_missing_reference(resolver, layout, variable, argv)
 
 
-def _find_local_override(layout: DotenvLayout, variable: str) -> DotenvFile | None:
-    """The ``.local`` twin of the variable's file, if that has a value of its own."""
-    primary = layout.find_primary_file(variable)
-    if primary is None:
-        return None
-    for file in layout.find_other_files(variable, primary):
-        if file.overrides(primary) and not file.lines[variable].refers_to_store and not layout.may_override(file):
-            return file
-    return None
+def _describe_shadowed(resolver: Resolver, app_line: AppLine) -> HidingLine:
+    layout, file, line = app_line
+
+    def describe(names: Sequence[str]) -> str:
+        return (
+            f"{_locate(names, 'set', file)} to what {format_path(file.path)}.local used to override, so `fw set` has "
+            f"no effect; {_advise_command(resolver, layout, 'setup')} at a terminal"
+        )
+
+    return HidingLine(line.name, "shadowed", file, VariableWarning(line.name, describe))
 
 
 def _describe_disabled(file: DotenvFile, variable: str) -> HidingLine:
@@ -178,7 +193,9 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
             fact = _locate(names, state, file)
             return f"{fact}, and not stored for the profile {file.mode}; run `fw import {format_path(file.path)}`"
         fix = "remove that line"
-        if is_editable and any(loader.ignores_environment for loader in layout.loaders):
+        if layout.find_primary_file(variable) is None:  # a default, which a line in `.env.local` would override
+            fix = setup
+        elif is_editable and any(loader.ignores_environment for loader in layout.loaders):
             fix += f" and {setup}"
         return f"{_locate(names, state, file)}, so `fw run` does not pass the stored value; {fix} to use it"
 

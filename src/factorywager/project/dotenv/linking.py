@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, ConflictError
 from ...model import Ref
 from ...model.paths import format_path, identify_path
 from ...model.reference import format_reference
@@ -94,6 +94,7 @@ def plan_links(
     replaced: Collection[str],
     *,
     replaces_samples: bool,
+    agreed: Collection[str] = (),
 ) -> list[tuple[ManifestChange, list[str]]]:
     """The changes that give stored secrets the lines that `import` would have left, each with its variables.
 
@@ -104,6 +105,7 @@ def plan_links(
         stored: the values, by variable.
         replaced: the variables whose lines are replaced, whatever they are.
         replaces_samples: whether all empty and sample lines are replaced too.
+        agreed: the variables whose line is also replaced in a weaker file, if it is the same or a copy of the example.
     """
     if not editable:
         return []
@@ -111,23 +113,52 @@ def plan_links(
     parts = {part for file in files for line in file.lines.values() for part in list_used_variables(line.text)}
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
     owners = {name: file for file in reversed(editable) for name in (*file.disabled, *file.lines)}
-    fallback = next((file for file in editable if os.path.exists(file.path)), editable[0])
+    listed = [name for table in manifest.dotenvs if table.directory == layout.table.directory for name in table.files]
+    adopted_last = sorted(editable, key=lambda file: file.path not in map(layout.resolve_path, listed))
+    fallback = next((file for file in adopted_last if os.path.exists(file.path)), editable[0])
     guarded = {file.path: find_names_to_guard(file.path, layout.table.loaders) for file in editable}
     texts: dict[str, dict[str, str]] = {}
     for name, value in stored.items():
         is_off = name in owners and (not replaces_samples or name not in owners[name].lines)
         if name not in replaced and (is_off or not _has_only_samples(layout, name, files, editable)):
             continue
-        file = owners.get(name, fallback)
-        choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
-        if name in guarded[file.path]:
-            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=False, guarded=True)
-        elif choice.form == "reference":
-            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
-        elif os.path.exists(file.path) or any(name in each.lines for each in files):
-            ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
-            texts.setdefault(file.real_path, {})[name] = format_reference(ref, None)
+        owner = owners.get(name, fallback)
+        copies = [file for file in editable if name in agreed and _has_overridden_copy(layout, file, owner, name)]
+        for file in (owner, *copies):
+            choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
+            if name in guarded[file.path]:
+                texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=False, guarded=True)
+            elif choice.form == "reference":
+                texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
+            elif os.path.exists(file.path) or any(name in other.lines for other in files):
+                ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
+                texts.setdefault(file.real_path, {})[name] = format_reference(ref, None)
     return _plan_replacements(texts)
+
+
+def _has_overridden_copy(layout: DotenvLayout, file: DotenvFile, owner: DotenvFile, name: str) -> bool:
+    """Tests skip ``.env.local``, so such a line would keep them behind the team."""
+    if not owner.overrides(file) or name not in file.lines or name not in owner.lines:
+        return False
+    return file.lines[name].text == owner.lines[name].text or layout.is_fresh_copy(file)
+
+
+def require_unchanged(layout: DotenvLayout, file: DotenvFile, names: Collection[str]) -> None:
+    """Call this after a question about these variables' lines.
+
+    Raises:
+        ConflictError: one of the lines has been edited since the file was read.
+    """
+    current = layout.read_file(file.path) if names else None
+    for name, line in current.lines.items() if current else ():
+        if (
+            name in names
+            and not line.refers_to_store
+            and (name not in file.lines or line.text != file.lines[name].text)
+        ):
+            raise ConflictError(
+                f"{name} was edited in {format_path(file.path)} meanwhile", hint="run the command again"
+            )
 
 
 def plan_references(layout: DotenvLayout, stored: Mapping[str, str]) -> list[tuple[ManifestChange, list[str]]]:
