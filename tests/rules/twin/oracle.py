@@ -126,13 +126,7 @@ class Comparison:
         return []
 
     def _find_differences(self):
-        return [each for each in self._start_both() if each.name not in self.ignored and not self._is_from_shell(each)]
-
-    def _is_from_shell(self, difference):
-        """Without a stored copy, the shell fills a secret's line, even for a loader that prefers the file."""
-        name = difference.name
-        is_unstored = name in files.KEYS and (self.environment, name) not in self.checkout.stored
-        return is_unstored and name in self.variables and difference.seen == self.variables[name]
+        return [each for each in self._start_both() if each.name not in self.ignored]
 
     def _start_both(self):
         expected = self.checkout.start_twin(self.environment, self.variables)

@@ -279,7 +279,7 @@ def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: Comma
     (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
     _succeed(synced, "set", "fresh", stdin=NEW)
     said = _succeed(synced, *words.format(reference=f"fw://{service}/api-token").split()).err
-    assert len(re.findall(r"factorywager.team still has|a value in the team file", said)) == 1, said
+    assert len(re.findall(r"factorywager.team still has|a value in the team file|for you only", said)) == 1, said
 
 
 def test_a_restored_copy_of_a_replaced_value_is_not_used(synced: CommandLine) -> None:

@@ -1,0 +1,191 @@
+"""A personal value stays personal, in a Next.js project whose real loader says what the app gets."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import sys
+from contextlib import chdir, closing
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.addons.forwarding.collect import add_variables
+from factorywager.addons.forwarding.snapshot import ForwardedSecrets
+from factorywager.errors import BestPracticeWarning
+from factorywager.flow.blocking import run
+from factorywager.migration.checkout import load_project, open_resolver
+from factorywager.operations import Operations
+from factorywager.stores.registry import open_store
+from harness.colleagues import DEVELOPMENT
+from harness.loaders import MODULES, find_node
+from rules.local_team import NEW, OTHER, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+SHARES = "this shares your personal value"
+_APP = "require('@next/env').loadEnvConfig('.', true, {info() {}}); console.log(JSON.stringify(process.env))"
+
+
+def import_next_project(team):
+    (team.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (team.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
+    text = team.manifest.read_text().replace("[secrets.API_KEY]\n", "").replace('"store", ', '"store", "env", ')
+    team.manifest.write_text(text if "[sync" in text else f'{text}[sync.team]\nstore = "team"\n')
+    team.alice.do("import --yes")
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, import_next_project)
+
+
+def start_app(member, options="", **variables):
+    """Return the app's variables, and what `fw` has printed."""
+    argv = [sys.executable, "-m", "factorywager", "run", *options.split(), "--", find_node(), "-e", _APP]
+    env = member.env | {"NODE_PATH": str(MODULES), "COLUMNS": "1000"} | variables
+    done = subprocess.run(argv, cwd=member.directory, env=env, capture_output=True, text=True, check=True)
+    return json.loads(done.stdout), done.stderr
+
+
+def read_key(member, options="", **variables):
+    seen, messages = start_app(member, options, **variables)
+    return seen["API_KEY"], messages
+
+
+def choose_value(member, way):
+    if way == "set":
+        done = member.answer("set API_KEY", OTHER, "mine")
+    elif way == "setup":
+        (member.directory / ".env").write_text(f"API_KEY={OTHER}\n")
+        done = member.answer("setup", "mine")
+    else:
+        (member.directory / way).write_text(f"API_KEY={OTHER}\n")
+        done = member.fw(f"import --yes {way}")
+        assert "imported for you only" in done.err
+    assert done.status == 0, done
+
+
+@pytest.mark.parametrize("way", ["set", "setup", ".env", ".env.local", ".env.production"])
+def test_it_outlasts_the_team_s_change_in_silence_and_a_push_names_it(team, way):
+    options = PRODUCTION if way == ".env.production" else ""
+    choose_value(team.carol, way)
+    team.alice.share(NEW, options)
+    assert read_key(team.carol, options) == (OTHER, "")
+    assert team.carol.fw(f"team pull API_KEY {options}").status == 22
+    assert SHARES in team.carol.answer(f"team push API_KEY --force {options}", "n").err
+
+
+@pytest.mark.parametrize("line", ["team push --yes", "store sync --yes"])
+def test_a_script_still_shares_it_and_then_it_is_the_team_s(team, line):
+    choose_value(team.alice, "set")
+    team.alice.do("allow")
+    done = team.alice.fw(line)
+    assert (done.status, SHARES in done.err, team.carol.read("")) == (0, True, OTHER)
+    assert not list(team.alice.home.rglob("*.choice"))
+
+
+def test_entering_a_conflicting_value_again_keeps_it(team):
+    team.carol.do("set API_KEY", OTHER)
+    team.alice.share(NEW, "")
+    assert "enter it again at `fw set API_KEY`" in read_key(team.carol)[1]
+    team.carol.answer("set API_KEY", OTHER)
+    assert read_key(team.carol) == (OTHER, "")
+
+
+def test_the_first_push_says_how_to_share_the_overridden_value(team):
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"MAIL_TOKEN={NEW}\n")
+    (team.directory / ".env.local").write_text(f"MAIL_TOKEN={OTHER}\n")
+    team.alice.do("import --yes")
+    screen = " ".join(team.alice.answer("team push", "n").err.split())
+    team.alice.do(screen.partition(SHARES)[2].split("`")[1].removeprefix("fw "))
+    assert team.carol.read("", "MAIL_TOKEN") == NEW
+    seen, messages = start_app(team.alice)
+    assert (seen["MAIL_TOKEN"], messages) == (OTHER, "")
+
+
+def test_an_overridden_line_follows_the_team(team):
+    choose_value(team.carol, ".env.local")
+    team.alice.share(NEW, "")
+    assert read_key(team.carol, NODE_ENV="test") == (NEW, "")
+    (team.directory / ".env.local").unlink()
+    team.carol.do("delete API_KEY --yes")
+    assert read_key(team.carol) == (NEW, "")
+
+
+def test_leaving_writes_the_team_s_value_to_an_overridden_line(team):
+    choose_value(team.alice, ".env.local")
+    team.carol.do("set API_KEY --store team", NEW)
+    team.alice.do("import --undo --all")
+    assert NEW in (team.directory / ".env").read_text()
+    assert OTHER in (team.directory / ".env.local").read_text()
+
+
+def test_another_machine_gets_the_team_s_value_for_an_overridden_line(team):
+    choose_value(team.carol, ".env.local")
+    team.alice.share(NEW, "")
+    snapshot = ForwardedSecrets()
+    with (
+        patch.dict("os.environ", team.carol.env, clear=True),
+        chdir(team.directory),
+        closing(Operations(open_store())) as operations,
+        closing(open_resolver(operations, load_project(str(team.directory)))) as resolver,
+        pytest.warns(BestPracticeWarning, match="personal"),
+    ):
+        run(add_variables(snapshot, resolver, ["API_KEY"]))
+    assert {value.reveal() for value in snapshot.values.values()} == {OTHER, NEW}
+
+
+def test_a_start_warns_if_an_overridden_line_hides_the_stored_value(team):
+    choose_value(team.carol, ".env.local")
+    (team.directory / ".env.local").unlink()
+    assert "change that line to `API_KEY=`, and run `fw setup API_KEY`" in read_key(team.carol)[1]
+    path = team.directory / ".env"
+    path.write_text(re.sub("API_KEY=.*", "API_KEY=", path.read_text()))
+    team.carol.do("setup API_KEY")
+    assert read_key(team.carol) == (OTHER, "")
+
+
+@pytest.mark.parametrize("way", ["set", "import"])
+def test_a_new_personal_secret_is_nothing_to_the_others(team, way):
+    if way == "set":
+        team.carol.answer("set TUNNEL_TOKEN", OTHER, "mine")
+    else:
+        (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
+        assert "as optional" in team.carol.answer("import", "y").err
+    assert start_app(team.carol)[0]["TUNNEL_TOKEN"] == OTHER
+    assert SHARES in team.carol.answer("team push", "n").err
+    for path in team.directory.glob(".env*"):
+        path.unlink()
+    (team.directory / ".env.example").write_text("API_KEY=\n")
+    team.alice.do("setup", CI="true")
+    team.alice.do("check", CI="true")
+    assert "warning" not in team.alice.answer("setup").err
+    assert read_key(team.alice) == (DEVELOPMENT, "")
+
+
+def test_a_script_s_import_still_declares_a_required_secret(team):
+    (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
+    assert "now requires TUNNEL_TOKEN" in team.carol.fw("import --yes").err
+    assert team.alice.fw("setup").status == 8
+
+
+@pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
+def test_a_shell_s_variable_that_replaces_the_team_s_value_is_named(team, line):
+    done = team.carol.fw(line, API_KEY=OTHER, COLUMNS="1000")
+    assert (OTHER in done.out.decode(), done.err.count("your shell's API_KEY")) == (True, 1)
+    assert "shell's" not in team.carol.fw(line, API_KEY=OTHER, CI="true").err
+    team.carol.do(done.err.partition("run `fw ")[2].partition("`")[0])
+    assert OTHER not in team.carol.do(line, API_KEY=OTHER)
+
+
+def test_a_shell_s_variable_is_no_problem_if_it_is_equal_or_would_win_anyway(team):
+    assert team.carol.fw("get API_KEY", API_KEY=DEVELOPMENT).err == ""
+    assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
+
+
+def test_a_start_names_the_shell_s_variable_if_a_loader_prefers_the_file(team):
+    team.manifest.write_text(team.manifest.read_text().replace('"next"', '"dotenv-override"'))
+    assert "your shell's API_KEY" in read_key(team.carol, API_KEY=OTHER)[1]
