@@ -20,6 +20,7 @@ Items in any other form are never listed.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final
 
 from ...errors import LockedError
@@ -85,7 +86,11 @@ def _list_all_items(conversation: Conversation) -> Flow[list[str]]:
     collections = yield from conversation.connection.collections(conversation.deadline)
     yield from conversation.unlock((yield from find_locked_collections(conversation, collections)))
     replies = yield from conversation.request_all([api.collection_items(path) for path in collections])
-    return [path for reply in replies for path in api.parse_property(check_reply(reply), "ao")]
+    paths: list[str] = []
+    for reply in replies:
+        with suppress(VanishedError):  # deleted, or new and empty; see `writes.is_default_locked`
+            paths += api.parse_property(check_reply(reply), "ao")
+    return paths
 
 
 def _list_service_items(conversation: Conversation, service: str) -> Flow[list[str]]:

@@ -1,0 +1,65 @@
+"""GNOME Keyring in an account's first login, and before a power cut. The test plays PAM, and strace shows the syncs."""
+
+from __future__ import annotations
+
+import socket
+import struct
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine, Done
+from harness.parts import require
+from harness.process import eventually
+from harness.servers.gnome_keyring import PASSWORD, GnomeKeyring
+
+pytestmark = pytest.mark.external
+
+
+def test_the_first_login_gets_an_error_whose_advice_works(keyring: GnomeKeyring, tmp_path: Path) -> None:
+    keyring.start_without_login()
+    with socket.socket(socket.AF_UNIX) as control, keyring.raw() as raw:
+        control.connect(str(keyring.bus.runtime / "keyring/control"))
+        control.sendall(struct.pack(">xIII", 12 + len(PASSWORD), 1, len(PASSWORD)) + PASSWORD.encode())
+        eventually(raw.default, "the new collection")
+    command = CommandLine(tmp_path)
+    dotenv = tmp_path / ".env"
+    dotenv.write_text("API_TOKEN=made-up-4Fq9zLx27\n")
+    for words in ("set token", "set token --dry-run", "import --yes", "doctor"):
+        done = command(*words.split(), stdin=b"made-up")
+        output = done.err + done.out.decode()
+        assert (done.status, "log out and in again" in output, "doctor` again" in output) == (10, True, False), output
+    assert "made-up-4Fq9zLx27" in dotenv.read_text()
+    assert command("list", "--all", "--all-writers").status == 0
+    keyring.restart()
+    assert command("import", "--yes").status == 0
+
+
+def _trace_syncs(command: CommandLine, arguments: str, options: str = "") -> tuple[Done, int]:
+    """Run Python, and count its syncs of the keyring's folder."""
+    require("strace")
+    tracer = f'strace -f --seccomp-bpf -o trace -e trace=fsync -P "$HOME/.local/share/keyrings" {options}'
+    done = command.shell(f"printf made-up | {tracer} {sys.executable} {arguments}")
+    return done, (command.directory / "trace").read_text().count("fsync(")
+
+
+def test_each_change_or_bulk_write_syncs_the_folder_once(keyring: GnomeKeyring, tmp_path: Path) -> None:
+    keyring.start()
+    command = CommandLine(tmp_path)
+    command.env["XDG_DATA_HOME"] = str(tmp_path / "unknown-to-the-keyring")
+    library = "-c 'from factorywager.blocking import Secrets; Secrets().{}'"
+    for arguments, expected in (
+        ("-m factorywager set token", 1),
+        (library.format('set_many("com.example.tool", dict.fromkeys("abc", "made-up"))'), 1),
+        ("-m factorywager get token", 0),
+        ("-m factorywager delete token --yes", 1),
+    ):
+        done, syncs = _trace_syncs(command, arguments)
+        assert (done.status, syncs) == (0, expected), (arguments, done.err)
+
+
+def test_a_failed_sync_is_no_success(keyring: GnomeKeyring, tmp_path: Path) -> None:
+    keyring.start()
+    done, _ = _trace_syncs(CommandLine(tmp_path), "-m factorywager set token", "-e inject=fsync:error=EIO")
+    assert (done.status, "could not be saved to disk" in done.err) == (17, True), done.err
