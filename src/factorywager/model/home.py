@@ -123,6 +123,15 @@ def config_directory(environment: Mapping[str, str] = os.environ) -> str | None:
     return _directory("XDG_CONFIG_HOME", ".config", "Application Support", environment)
 
 
+def is_in_closed_home(directory: str) -> bool:
+    """Whether even the parent of one of these directories is out of reach, as with systemd's ``ProtectHome``."""
+    try:
+        os.stat(os.path.dirname(directory))
+    except OSError as error:
+        return isinstance(error, PermissionError)
+    return False
+
+
 def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: Mapping[str, str]) -> str | None:
     home = user_home()
     if os.name == "nt":

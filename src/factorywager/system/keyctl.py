@@ -14,6 +14,8 @@ from .libc import call
 SESSION: Final = -3  # KEY_SPEC_SESSION_KEYRING
 _USER: Final = -4  # KEY_SPEC_USER_KEYRING
 
+QUOTA_HINT: Final = "stop containers that you do not need, or raise the sysctls kernel.keys.maxkeys and maxbytes"
+
 _GET_ID, _JOIN_SESSION, _LINK = 0, 1, 8
 
 # add_key and keyctl in each architecture's <asm/unistd.h>

@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError
-from ...model.home import config_directory
+from ...model.home import config_directory, is_in_closed_home
 from ...system.files.reading import FileKind, read_trusted_file
 from ..provider import BUILT_IN_NAMES
 from .config import StoreCommands, parse_store_commands
@@ -45,7 +45,7 @@ def load_command_providers() -> dict[str, CommandProvider]:
     """
     directory = config_directory()
     path = f"{directory}{os.sep}{FILE}"
-    raw = None if directory is None else read_trusted_file(path, _MAX_FILE_SIZE + 1)
+    raw = None if directory is None or is_in_closed_home(directory) else read_trusted_file(path, _MAX_FILE_SIZE + 1)
     if raw is None:
         return {}
     FileKind(FILE, _MAX_FILE_SIZE).check_size(path, len(raw))

@@ -163,7 +163,9 @@ class VaultAdmin:
         if not seconds >= 1:
             raise ArgumentValueError("Expected 'seconds' to be at least 1")
         kernel_keyring.require_linux()
-        return (yield from self._passphrase_header(terms))
+        header = yield from self._passphrase_header(terms)
+        yield Work(kernel_keyring.require_session, terms.deadline)
+        return header
 
     def _passphrase_header(self, terms: Terms) -> Flow[VaultHeader]:
         current = yield Work(self._access.home.read_header, terms.deadline)

@@ -12,7 +12,7 @@ from ...model.locked import LockedBuffer
 from ...model.ref import VAULT_KEYS_SERVICE
 from ...system.files.private import check_can_make_directory, check_writable
 from ..store import Options
-from . import generations, kernel_keyring, strays
+from . import generations, strays
 from .access import ReopenNeeded
 from .admin import VaultAdmin, VaultState, make_exists_error
 from .home import read_key_file
@@ -40,7 +40,6 @@ class DryRunVaultAdmin(VaultAdmin):
         header = yield from self._check_unlock(seconds, terms)
         master: LockedBuffer = yield from self._access.keys.unwrap_master_key(header, terms)
         master.wipe()
-        yield Work(kernel_keyring.check_available, terms.deadline)
         return (yield from self.status(terms))
 
     def lock(self, terms: Terms) -> Flow[bool]:

@@ -21,7 +21,7 @@ import time
 from ...errors import UnavailableError
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
-from ...system.keyctl import SESSION, add_key, keyctl
+from ...system.keyctl import QUOTA_HINT, SESSION, add_key, keyctl
 from .wire import KEY_BYTES, STORE, VaultHeader, fingerprint
 
 _THREAD_KEYRING = -1
@@ -44,6 +44,7 @@ def cache_key(header: VaultHeader, master: LockedBuffer, seconds: float) -> None
     Raises:
         UnavailableError: there is no usable kernel keyring.
     """
+    session = require_session()
     with_expiry = LockedBuffer(_PAYLOAD_BYTES)
     try:
         with_expiry.view[:KEY_BYTES] = master.view
@@ -54,7 +55,7 @@ def cache_key(header: VaultHeader, master: LockedBuffer, seconds: float) -> None
     finally:
         with_expiry.wipe()
     # The link displaces a key of the same description.
-    linked = keyctl(_SET_TIMEOUT, serial, max(1, round(seconds))) == 0 and keyctl(_LINK, serial, _session()) == 0
+    linked = keyctl(_SET_TIMEOUT, serial, max(1, round(seconds))) == 0 and keyctl(_LINK, serial, session) == 0
     error_number = ctypes.get_errno()
     if not linked:
         keyctl(_REVOKE, serial)
@@ -78,10 +79,12 @@ def require_linux() -> None:
         )
 
 
-def check_available() -> None:
-    """Raise what `cache_key` would raise where there is no kernel keyring."""
-    if _session() < 0:
+def require_session() -> int:
+    """Return the session keyring's serial number, or raise `UnavailableError`."""
+    session = _session()
+    if session < 0:  # which the kernel would take for the thread's keyring
         raise _make_unavailable_error(ctypes.get_errno())
+    return session
 
 
 def find(header: VaultHeader) -> CachedKey | None:
@@ -143,7 +146,13 @@ def _add_key(description: bytes, payload: ctypes.Array[ctypes.c_char]) -> int:
 
 def _make_unavailable_error(error_number: int) -> UnavailableError:
     if error_number == errno.EDQUOT:
-        return UnavailableError("your kernel keyring quota is full", hint="see keyctl(1)", store=STORE)
+        return UnavailableError("your kernel keyring quota is full", hint=QUOTA_HINT, store=STORE)
+    if sys.platform == "linux" and error_number == errno.EKEYREVOKED:
+        return UnavailableError(
+            "this shell's kernel keyring ended with the login that started it",
+            hint="run `keyctl new_session` (from keyutils) in this shell, and try again",
+            store=STORE,
+        )
     return UnavailableError(
         f"the kernel keyring is not available ({os.strerror(error_number).lower()})",
         hint="set FACTORYWAGER_VAULT_PASSPHRASE_FILE instead; containers often block the kernel keyring",

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, flag
@@ -22,6 +23,7 @@ from ....cli.session import Session
 from ....errors import CorruptError, FactoryWagerError
 from ....model.ref import describe_store, escape_text
 from ....stores.abilities import Diagnosis
+from ...backup.timer_warnings import find_timer_warnings
 from ...scan.hook import find_hook_warnings
 from .. import doctor
 from ..start_hooks import check_start_hooks
@@ -60,6 +62,8 @@ def run(session: Session, options: Options) -> Result[Examination]:
             )
     for detail, hint in session.run(find_hook_warnings()):
         report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
+    for warning in session.run(find_timer_warnings(datetime.now(UTC))):
+        report.sections["records"].append(Diagnosis("problem", "backup timer", warning))
     if hook_findings := check_start_hooks():
         report.sections[_START_HOOKS] = hook_findings
     status = CorruptError.exit_status if report.damaged else 0
