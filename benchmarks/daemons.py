@@ -56,17 +56,17 @@ class Keyring:
 
 def _keyring_files(size: int) -> dict[str, str]:
     """The names and texts of the files that hold ``size`` entries."""
-    entries = list(enumerate(make_entry_names(size)))
+    entries = [(SERVICE, name, make_test_value(number)) for number, name in enumerate(make_entry_names(size))]
     parts = [entries[start : start + _MOST_IN_A_FILE] for start in range(0, size, _MOST_IN_A_FILE)]
-    return {f"bench{at}": _keyring_file(f"bench{at}", part) for at, part in enumerate(parts)}
+    return {f"bench{at}": format_keyring_file(f"bench{at}", part) for at, part in enumerate(parts)}
 
 
-def _keyring_file(keyring: str, entries: Sequence[tuple[int, str]]) -> str:
-    """GNOME Keyring's file format for a keyring without a password."""
+def format_keyring_file(keyring: str, entries: Sequence[tuple[str, str, str]]) -> str:
+    """GNOME Keyring's file format for a keyring without a password. An entry is a service, name and value."""
     parts = [f"[keyring]\ndisplay-name={keyring}\nctime=0\nmtime=0\nlock-on-idle=false\nlock-after=false\n"]
-    for number, name in entries:
-        item = f"display-name={SERVICE}/{name}\nsecret={make_test_value(number)}\nmtime=0\nctime=0\n"
+    for number, (service, name, secret) in enumerate(entries):
+        item = f"display-name={service}/{name}\nsecret={secret}\nmtime=0\nctime=0\n"
         parts.append(f"[{number + 1}]\nitem-type=0\n{item}")
-        for at, (key, value) in enumerate(bun_attributes(SERVICE, name).items()):
+        for at, (key, value) in enumerate(bun_attributes(service, name).items()):
             parts.append(f"[{number + 1}:attribute{at}]\nname={key}\ntype=string\nvalue={value}\n")
     return "\n".join(parts)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import Callable, Collection
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from ..model.operation import Verb
 
@@ -28,6 +28,31 @@ def list_named(operations: Operations, service: str, names: Collection[str]) -> 
     if len(names) > _MAX_NAMES or not hasattr((yield from operations.serving(operations.terms())), "list_named"):
         return None
     return (yield from operations.administer(Verb.LIST, list_entries, service))
+
+
+def list_undated(operations: Operations, service: str | None) -> Flow[list[Info] | None]:
+    """Like `Operations.list`, but dates may be missing; ``None`` if the caller should use that."""
+    if not hasattr((yield from operations.serving(operations.terms())), "list_undated"):
+        return None
+    infos: list[Info] = yield from operations.administer(
+        Verb.LIST, lambda store, terms: cast("Any", store).list_undated(service, terms), service
+    )
+    return infos
+
+
+def list_selected(
+    operations: Operations, accepts: Callable[[str], bool], names: Collection[str] = ()
+) -> Flow[list[Info]]:
+    """List the whole store, for a caller that needs only the accepted services and the entries with these names.
+
+    Any other entry may have an empty name and no dates, which is enough to count it.
+    """
+    if not hasattr((yield from operations.serving(operations.terms())), "list_selected"):
+        return (yield from operations.list())
+    infos: list[Info] = yield from operations.administer(
+        Verb.LIST, lambda store, terms: cast("Any", store).list_selected(accepts, names, terms)
+    )
+    return infos
 
 
 def list_modified_times(

@@ -79,6 +79,9 @@ class SplitKeyring:
             self.list_modified = self._list_modified
         if hasattr(keyring, "list_named"):
             self.list_named = self._list_named
+        if hasattr(keyring, "list_undated"):
+            self.list_undated = self._list_undated
+            self.list_selected = self._list_selected
         if hasattr(keyring, "check_writable"):
             self.check_writable = self._check_writable
         if hasattr(keyring, "watch"):
@@ -154,7 +157,18 @@ class SplitKeyring:
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         if service is not None:
             return cast("builtins.list[Info]", (yield from self._select_store(service).list(service, terms)))
-        stayed = [info for info in (yield from self.keyring.list(None, terms)) if not self.is_moved(info.service)]
+        return (yield from self._add_moved(self.keyring.list(None, terms), terms))
+
+    def _list_undated(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
+        if service is not None:
+            return self.list(service, terms)
+        return self._add_moved(self.keyring.list_undated(None, terms), terms)
+
+    def _list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[Any]:
+        return self._add_moved(self.keyring.list_selected(accepts, names, terms), terms)
+
+    def _add_moved(self, listing: Flow[builtins.list[Info]], terms: Terms) -> Flow[builtins.list[Info]]:
+        stayed = [info for info in (yield from listing) if not self.is_moved(info.service)]
         moved = [info for info in (yield from self.vault.list(None, terms)) if self.is_moved(info.service)]
         return sorted(stayed + moved, key=lambda info: (info.service, info.name))
 

@@ -153,6 +153,7 @@ class Findings:
         searching: the current targets, in words.
         masked_inputs, keys_in_examples: see `ScanReport`.
         is_named: whether the user has named the current targets.
+        locations: by ID, where a stored value was found, as `identity.make_keyless_id` takes it.
     """
 
     def __init__(self, known: frozenset[str] = frozenset()) -> None:
@@ -167,6 +168,7 @@ class Findings:
         self.masked_inputs: list[str] = []
         self.keys_in_examples: dict[str, list[str]] = {}
         self.is_named = True
+        self.locations: dict[str, str] = {}
         self._known = set(known)
         self._times: Counter[str] = Counter()
         self._excluded: dict[str, list[int]] = {}  # by what: how many files, and how many directories

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ...errors import StoreError
 from ...model.paths import identify_path, make_relative_path
+from ...operations.named_listing import list_modified_times
 from ...records.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
     from datetime import datetime
 
+    from ...flow import Flow
     from ...model import Ref
-    from .finding import ScanTarget
+    from ...operations import Operations
+    from .finding import Finding, Findings, ScanTarget
 
 _ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log"})
 
@@ -31,6 +37,24 @@ def make_keyless_id(ref: Ref, member: str, modified: datetime, kind: str, where:
 
     parts = (*ref, *([member] if member else []), modified.isoformat(), kind, where)
     return _KEYLESS + sha256("\0".join(parts).encode(errors="surrogateescape")).hexdigest()[:SHOWN_DIGITS]
+
+
+def list_with_keyless_ids(findings: Findings, undated: Mapping[str, Operations]) -> Flow[list[Finding]]:
+    """List the findings, and ask the stores that were listed without dates for those of the values that were found."""
+    listed = findings.list_findings()
+    dates: dict[tuple[str, Ref], datetime | None] = {}
+    with suppress(StoreError):  # a keyring that has locked meanwhile must not cost the report
+        for number, finding in enumerate(listed):
+            if not finding.refs or finding.is_replaced:
+                continue
+            ref, member, source = next(iter(finding.list_entries()))
+            if source in undated and (source, ref) not in dates:
+                times = yield from list_modified_times(undated[source], ref.service, [ref.name])
+                dates[source, ref] = times.get(ref.name)
+            if modified := dates.get((source, ref)):
+                identity = make_keyless_id(ref, member, modified, finding.kind, findings.locations[finding.id])
+                listed[number] = finding._replace(id=identity)
+    return listed
 
 
 def is_keyless(identity: str) -> bool:

@@ -27,6 +27,7 @@ from .exposure import add_exposure, add_git_exposure
 from .files import FileLimits, FileSearch
 from .finding import ExclusionCount, Finding, Findings, SkippedPath, UnsearchedPath
 from .git_changes import GitChanges, StagedFiles, read_staged, search_stage
+from .identity import list_with_keyless_ids
 from .live import is_place_available, search_journal, search_processes
 from .names import mask_names
 from .other_values import OtherValues
@@ -235,8 +236,9 @@ def scan_with_key(
         )
     finally:
         fingerprints.wipe()
+    listed = findings.list_findings() if key_id else (yield from list_with_keyless_ids(findings, gathered.undated))
     return ScanReport(
-        findings=findings.list_findings(),
+        findings=listed,
         skipped=findings.skipped,
         left_out=gathered.left_out,
         values=len(gathered.values),

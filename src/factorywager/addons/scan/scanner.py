@@ -213,6 +213,8 @@ class Scanner:
             refs, is_replaced = self._values[hit.value_index].refs, self._values[hit.value_index].is_replaced
         where = target.blob if target.place == "git" and target.blob else self._identities.of(target)
         identity = self._identity(fingerprint, hit.kind, where, None if hit.is_unknown else hit.value_index)
+        if refs:
+            self.findings.locations[identity] = where
         kind = hit.kind
         if key is not None:  # the hit is only its header, which is all that older baselines know of it
             is_accepted = self.findings.is_accepted(identity)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -20,6 +20,7 @@ from ...model.standard_names import DATABASE_ENTRIES
 from ...model.suggestions import suggest_name
 from ...operations import leaks, previous_versions
 from ...operations.follow import follow
+from ...operations.named_listing import list_undated
 from ...operations.previous_versions import PreviousVersion
 from ...stores.provider import is_user_store
 from .finding import NOT_STORES, UnsearchedPath
@@ -59,7 +60,7 @@ class StoredValue(NamedTuple):
     Attributes:
         refs: the entries, in order.
         value: wiped by `SearchValues.wipe`.
-        modified: when the first entry was last changed; ``None`` if the store does not know.
+        modified: when the first entry was last changed; ``None`` if that is unknown, or was not asked for.
         is_replaced: whether it is a previous version, and no entry has it any more.
         is_revoked: whether it is a previous version that is not valid any more.
         members: the member of each entry's value that has this; an empty text for the whole value.  Empty if all are
@@ -105,12 +106,14 @@ class SearchValues(NamedTuple):
     Attributes:
         earlier: the number of entries that may have had values that are not searched for.
         unsearched: the stores and other sources that could not be read.
+        undated: the stores that were listed without dates, by source.
     """
 
     values: list[StoredValue]
     left_out: list[SkippedEntry]
     earlier: int = 0
     unsearched: Sequence[UnsearchedPath] = ()
+    undated: Mapping[str, Operations] = {}
 
     def wipe(self) -> None:
         """Zero every value."""
@@ -143,15 +146,15 @@ class _ValueGatherer:
         self._operations, self._scope, self._others = operations, scope, others
         self._left_out: list[SkippedEntry] = []
         self._unsearched: list[UnsearchedPath] = []
+        self._undated: dict[str, Operations] = {}
 
     def read_all(self) -> Flow[SearchValues]:
         scope, others = self._scope, self._others
+        needs_dates = scope.baseline is not None and not scope.baseline.has_key  # its IDs are made of them
         listed: list[tuple[OtherStore, dict[Ref, Info]]] = []
         for store in (OtherStore("", self._operations), *others.stores.values()):
             with self._note_failure(store):
-                infos = store.infos or {
-                    Ref(info.service, info.name): info for info in (yield from store.operations.list(scope.service))
-                }
+                infos = store.infos or (yield from self._list_entries(store, needs_dates=needs_dates))
                 listed.append((store, infos))
         self._check_patterns({*others.variables, *(ref for _, infos in listed for ref in infos)})
         self._operations.unlocker.expect_refs(
@@ -172,7 +175,16 @@ class _ValueGatherer:
             with self._note_failure(store):
                 unasked |= yield from self._read_previous(store, infos)
         values = list(_drop_unsearchable(self.values, self._left_out, is_required=bool(scope.only)))
-        return SearchValues(values, [*dict.fromkeys(self._left_out)], len(unasked), [*dict.fromkeys(self._unsearched)])
+        unsearched = [*dict.fromkeys(self._unsearched)]
+        return SearchValues(values, [*dict.fromkeys(self._left_out)], len(unasked), unsearched, self._undated)
+
+    def _list_entries(self, store: OtherStore, *, needs_dates: bool) -> Flow[dict[Ref, Info]]:
+        infos = None if needs_dates else (yield from list_undated(store.operations, self._scope.service))
+        if infos is None:
+            infos = yield from store.operations.list(self._scope.service)
+        else:
+            self._undated[store.name] = store.operations
+        return {Ref(info.service, info.name): info for info in infos}
 
     @contextmanager
     def _note_failure(self, store: OtherStore) -> Iterator[None]:
@@ -217,6 +229,8 @@ class _ValueGatherer:
         limit, is_over = (None, None) if earlier else (_MAX_PREVIOUS_VERSIONS, known.is_revoked)
         readable = yield from _unlock_previous(operations, kept.values, known, self._left_out, revoked=earlier)
         unasked = kept.skipped | _add_previous(readable, store.name, self.values, self._left_out, limit, is_over)
+        if unasked and store.name in self._undated:
+            infos = yield from self._list_entries(store, needs_dates=True)
         return unasked - {ref for ref, info in infos.items() if info.created and info.created == info.modified}
 
     def _select_entry(self, ref: Ref) -> bool:

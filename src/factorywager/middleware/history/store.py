@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from ...stores.abilities import Former, PreviousVersionRows
     from .archive import Backdate, ExpiryRecord, HistoryArchive
 
-# The capabilities that verbs look for before they write; a dry run looks for the last.
-_FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable")
+# The capabilities that the archive has no part in.
+_FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable", "list_undated")
 
 # A date belongs to an earlier value if the entry was written later by more than this: some stores keep whole seconds.
 _TIMESTAMP_TOLERANCE: Final = 2.0
@@ -71,6 +71,7 @@ class HistoryStore:
             ("list_matching", self._list_matching),
             ("list_modified", self._list_modified),
             ("list_named", self._list_named),
+            ("list_selected", self._list_selected),
             ("get_many", self._get_many),
             ("set_many", self._set_many),
             ("set_each", self._set_each),
@@ -101,6 +102,10 @@ class HistoryStore:
 
     def _list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[list[Info]]:
         return (yield from self._apply_dates((yield from self._untyped_store.list_named(service, names, terms)), terms))
+
+    def _list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[list[Info]]:
+        infos = yield from self._untyped_store.list_selected(accepts, names, terms)
+        return (yield from self._apply_dates(infos, terms))
 
     def _apply_dates(self, infos: Sequence[Info], terms: Terms) -> Flow[list[Info]]:
         dates = yield from self._read_expiries(terms)

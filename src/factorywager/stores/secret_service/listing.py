@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from typing import Final
 
 from ...errors import PlatformError
 from ...flow import Flow
@@ -12,10 +13,44 @@ from .conversation import Conversation
 from .items import convert_timestamp, describe_items, identify_items, search, search_service
 from .translate import STORE, VanishedError, check_reply
 
+_FEW_ITEMS: Final = 200  # GNOME Keyring describes these in a fraction of a second; its time grows with the square
+
 
 def list_service(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
     """List the entries of a service, or of all services, sorted by name."""
     return (yield from _describe_entries(conversation, (yield from search_service(conversation, service))))
+
+
+def list_undated(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
+    """Like `list_service`, without dates. Reading the entries afterwards needs no second search."""
+    entries = yield from _identify_entries(conversation, service)
+    return [Info(*ref, STORE) for ref in sorted(entries)]
+
+
+def list_selected(conversation: Conversation, accepts: Callable[[str], bool], names: Iterable[str]) -> Flow[list[Info]]:
+    """See `operations.named_listing.list_selected`. A service that is only counted takes two calls."""
+    connection = conversation.connection
+    paths = yield from search_service(conversation, None)
+    if len(paths) <= _FEW_ITEMS or not connection.daemon.signals_before_reply:
+        return (yield from _describe_entries(conversation, paths))
+    selected: set[str] = set()
+    for name in names:
+        matches = yield from search(conversation, {**api.service_attributes(None), "account": name})
+        selected.update(matches.all)
+    services: dict[str, str] = {}
+    for path in paths:
+        if path in services:
+            continue
+        refs = yield from identify_items(connection, [path], conversation.deadline)
+        for service, _ in refs.values():
+            matches = yield from search(conversation, api.service_attributes(service))
+            services |= dict.fromkeys(matches.all, service)
+            may_have_copies = len(set(map(api.collection_of, matches.all))) > 1
+            if accepts(service) or may_have_copies:
+                selected.update(matches.all)
+    infos = yield from _describe_entries(conversation, [path for path in paths if path in selected])
+    infos += [Info(service, "", STORE) for path, service in services.items() if path not in selected]
+    return sorted(infos, key=lambda info: info.service)
 
 
 def list_named(conversation: Conversation, service: str, names: Iterable[str]) -> Flow[list[Info]]:
@@ -59,22 +94,29 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
     The API only searches for whole names, so every item of the service is asked for its name.  Dates are read only if
     several entries match: GNOME Keyring looks an item up again for each of its properties.
     """
-    connection = conversation.connection
-    since = connection.paths.position
-    paths = yield from search_service(conversation, service)
-    yield from connection.recall_paths(service, len(paths), conversation.deadline)
-    entries: dict[Ref, list[str]] = {}
-    for path, ref in (yield from identify_items(connection, paths, conversation.deadline)).items():
-        if ref.service == service:
-            entries.setdefault(ref, []).append(path)
-    for ref, items in entries.items():
-        if len(items) == 1:
-            connection.cache_path(ref, items[0], since)
+    entries = yield from _identify_entries(conversation, service)
     found = {ref: items for ref, items in entries.items() if accepts(ref.name)}
     if len(found) <= 1:
         return [Info(ref.service, ref.name, STORE) for ref in found]
     infos = yield from _describe_entries(conversation, [path for items in found.values() for path in items])
     return [info for info in infos if Ref(info.service, info.name) in found]  # an item may have been renamed meanwhile
+
+
+def _identify_entries(conversation: Conversation, service: str | None) -> Flow[dict[Ref, list[str]]]:
+    """Return the items of each entry, and cache the paths of unique ones."""
+    connection = conversation.connection
+    since = connection.paths.position
+    paths = yield from search_service(conversation, service)
+    if service is not None:
+        yield from connection.recall_paths(service, len(paths), conversation.deadline)
+    entries: dict[Ref, list[str]] = {}
+    for path, ref in (yield from identify_items(connection, paths, conversation.deadline)).items():
+        if service in (None, ref.service):
+            entries.setdefault(ref, []).append(path)
+    for ref, items in entries.items():
+        if len(items) == 1:
+            connection.cache_path(ref, items[0], since)
+    return entries
 
 
 def _describe_entries(conversation: Conversation, paths: Sequence[str]) -> Flow[list[Info]]:

@@ -194,6 +194,16 @@ class SecretServiceStore:
 
         return self._run(lambda conversation: list_service(conversation, service), terms)
 
+    def list_undated(self, service: str | None, terms: Terms) -> Flow[Infos]:
+        from .listing import list_undated
+
+        return self._run(lambda conversation: list_undated(conversation, service), terms)
+
+    def list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[Infos]:
+        from .listing import list_selected
+
+        return self._run(lambda conversation: list_selected(conversation, accepts, names), terms)
+
     def list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[Infos]:
         """Like `list`, for the entries with these names."""
         from .listing import list_named

@@ -50,5 +50,6 @@ def create_overview_builder(
         in_project=not session.has_named_service,
         hints=create_hint_builder(session, may_change_folder=session.command != "ui"),  # which runs the commands itself
         label_service=partial(label_service, session),
+        is_in_manifest=lambda service: any(guard.covers(service) for guard in session.guards),
     )
     return OverviewBuilder(subject, datetime.now(UTC))

@@ -13,7 +13,7 @@ from ..attention import AttentionReason
 from .overview import Overview
 
 _MAX_LISTED: Final = 3  # services or variables in a note
-_BACKUP_REMINDER_AGE: Final = timedelta(days=30)  # since the last backup
+BACKUP_REMINDER_AGE: Final = timedelta(days=30)  # since the last backup
 
 LABELS: Final = {**{why: why.value for why in AttentionReason}, AttentionReason.REFUSED: "blocked"}  # JSON has `value`
 
@@ -114,7 +114,7 @@ def _describe_backup_state(overview: Overview) -> list[str]:
             f"or delete it."
         ]
     saved = overview.saved
-    if saved is not None and saved > overview.now - _BACKUP_REMINDER_AGE:
+    if saved is not None and saved > overview.now - BACKUP_REMINDER_AGE:
         return []
     if not overview.unsaved:
         return []

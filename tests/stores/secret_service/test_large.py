@@ -1,0 +1,78 @@
+"""Commands ask a large keyring for little, and report what they would after a complete listing."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine, Done
+from harness.servers.gnome_keyring import GnomeKeyring
+from harness.servers.raw_service import bun_attributes
+
+pytestmark = pytest.mark.external
+
+_OTHERS = 30
+_VALUE = "made-up-7Hq2xV91-{}"
+
+
+@pytest.fixture
+def project(keyring: GnomeKeyring, tmp_path: Path) -> CommandLine:
+    with keyring.start().raw() as raw:
+        for number in range(_OTHERS):
+            attributes = bun_attributes(f"com.example.other{number % 2}", f"key-{number}")
+            raw.create(attributes, _VALUE.format(f"{number:02}").encode())
+        for collection in (None, raw.create_collection("second", "made-up")):
+            raw.create(bun_attributes("com.example.copied", "key"), b"made-up-copy-51", collection=collection)
+    (tmp_path / "app").mkdir()
+    command = CommandLine(tmp_path / "app")
+    (tmp_path / "app/factorywager.toml").write_text('[project]\nname = "com.example.app"\n[secrets.API_TOKEN]\n')
+    for version in ("old", "new"):
+        assert command("set", "API_TOKEN", "--expires", "2d", stdin=_VALUE.format(version).encode()).status == 0
+    return command
+
+
+def _run_both(command: CommandLine, *words: str) -> tuple[Done, Done, Counter[str]]:
+    """Return the results with complete and with partial listings, and the calls for the second."""
+    log = command.directory.parent / "calls"
+    complete, partial = (
+        command.module("harness.keyring_listing", mode, str(log), *words) for mode in ("complete", "partial")
+    )
+    return complete, partial, Counter(log.read_text().split())
+
+
+@pytest.mark.parametrize("is_moved", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_status_and_hints_only_count_other_services(project: CommandLine, is_moved: bool) -> None:
+    if is_moved:
+        assert project("store", "init", "--move-projects", "--yes").status == 0
+    for words, expected in (
+        ("status --verbose", "31 secrets in other services"),
+        ("get KEY_7", "com.example.other1"),
+        ("get API_TOKN", "did you mean API_TOKEN"),
+    ):
+        complete, partial, calls = _run_both(project, *words.split())
+        assert partial == complete
+        assert expected in partial.err + partial.out.decode()
+        assert calls["item_properties"] + calls["item_attributes"] < _OTHERS
+
+
+def test_status_counts_all_changes_since_an_old_backup(project: CommandLine) -> None:
+    assert project("store", "backup", "backup.age", "--sheet").status == 0
+    for record in Path(project.env["HOME"]).rglob("backups/secret-service*"):
+        os.utime(record, (10**9, 10**9))
+    _, partial, _ = _run_both(project, "status")
+    assert "32 secrets changed since" in partial.err + partial.out.decode()
+
+
+def test_a_scan_reads_only_the_dates_of_what_it_finds(project: CommandLine) -> None:
+    (project.directory / "notes").write_text("\n".join(map(_VALUE.format, ("07", "new"))))
+    assert project.shell("git init -q && git add notes").status == 0
+    complete, partial, calls = _run_both(project, "scan", "--staged", "--json")
+    expected, actual = ([finding["id"] for finding in json.loads(done.out)["found"]] for done in (complete, partial))
+    assert (actual, len(actual)) == (expected, 2)
+    assert calls["item_properties"] + calls["search"] < _OTHERS
+    (project.directory / "baseline").write_bytes(partial.out)
+    assert project("scan", "--staged", "--baseline", "baseline").status == 0
