@@ -186,9 +186,8 @@ class InheritedEnvironment:
         if key is None:
             return set()
         former = state.decrypt_former_values(key)
-        loaded = {
-            name.upper() if os.name == "nt" else name: name for name in state.list_still_set(self._environment, key)
-        }
+        still_set = state.list_still_set(self.caller_variables, key)
+        loaded = {name.upper() if os.name == "nt" else name: name for name in still_set}
         changed = {
             name
             for name in loaded
