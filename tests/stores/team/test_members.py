@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 import sys
@@ -65,13 +66,14 @@ def _write(member: Member, rows: list[dict[str, object]]) -> None:
 def test_a_team_whose_lines_git_would_not_merge_is_none(member: Make) -> None:
     alice = member()
     (alice.place / ".gitattributes").mkdir()
-    with pytest.raises(FactoryWagerError, match="a directory"):
+    with pytest.raises(FactoryWagerError, match="permission denied" if os.name == "nt" else "a directory"):
         alice.init("alice")
     (alice.place / ".gitattributes").rmdir()
     alice.init("alice")
     assert "merge=union" in (alice.place / ".gitattributes").read_text()
 
 
+@pytest.mark.posix("to replace a locked file")
 def test_a_container_and_its_host_write_one_after_the_other(
     alice: Member, member: Make, own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
