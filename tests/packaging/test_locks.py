@@ -71,7 +71,7 @@ def test_the_lowest_versions_are_the_bounds() -> None:
     """A bound between two releases would be tested as the release above it."""
     base = _wanted(*SETTINGS["project"]["dependencies"])
     lowest, library = _pinned("lowest"), _pinned("library")
-    for wanted in (wanted for wanted in _wanted(*USED) if not wanted.marker):
+    for wanted in (wanted for wanted in _wanted(*USED) if "platform_machine" not in str(wanted.marker)):
         pinned = lowest | library if wanted in base else lowest
         (bound,) = wanted.specifier
         assert bound.operator == ">="
