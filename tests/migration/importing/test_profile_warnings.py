@@ -58,6 +58,15 @@ def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> Non
     assert "takes DEBUG from .env" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
 
 
+@pytest.mark.external
+def test_env_file_gets_a_profiles_setting_through_a_separate_file(command):
+    overlay = {"compose.production.yaml": "services:\n  app:\n    environment: [DEBUG]\n"}
+    import_files(command, {**FILES, **COMPOSE, **overlay}, *FILES)
+    start = ("run", *PRODUCTION, "--", "echo", "docker", "compose")
+    assert "in compose.production.yaml" in command(*start, "up").err
+    assert command(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
+
+
 def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err

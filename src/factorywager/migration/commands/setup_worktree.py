@@ -102,7 +102,7 @@ def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) ->
         else:
             session.output.warning(
                 f"did not copy {join_first(names)} {origin}, so you get at most the example's settings: {obstacle}, "
-                "then delete the new dotenv files here and run `fw setup` again, or copy them all yourself"
+                "then delete the new dotenv files here and run `fw setup` again"
             )
             return {}
     for path, (raw, mode) in () if session.dry_run else copies.items():
