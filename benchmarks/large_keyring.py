@@ -96,7 +96,7 @@ def main() -> None:
                 for keyring in keyrings
             )
             cells = " | ".join(f"{total:.2f} ({share:.2f})" for total, share in (small, large))
-            print(f"| {title} | {cells} | {large[0] / small[0]:.0f} \N{MULTIPLICATION SIGN} |")
+            print(f"| {title} | {cells} | {large[0] / small[0]:.1f} \N{MULTIPLICATION SIGN} |")
 
 
 if __name__ == "__main__":
