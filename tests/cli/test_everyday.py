@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from harness.printenv import PRINTENV
+
 pytestmark = pytest.mark.everyday
 
 OLD, NEW = "made_up_7Qb2aZ93kLm4", "made_up_8Rc3bY04nPq5"
@@ -15,7 +17,8 @@ def fw(command):
     """Runs a command that must succeed, and returns its output."""
 
     def run(line, stdin="", **env):
-        done = command(*line.split(), stdin=stdin.encode(), env=env)
+        words = [part for word in line.split() for part in (PRINTENV if word == "printenv" else [word])]
+        done = command(*words, stdin=stdin.encode(), env=env)
         assert done.status == 0, done.err
         return done.out.decode().removesuffix("\n")
 
@@ -45,7 +48,7 @@ def test_a_teammate_reads_a_shared_value_only_while_a_member(fw, command, tmp_pa
     fw(f"team add bob {fw('team key', **bob)}")
     assert fw("run -- printenv API_TOKEN", **bob) == OLD
     fw("team remove bob")
-    denied = command("run", "--", "printenv", "API_TOKEN", env=bob)
+    denied = command("run", "--", *PRINTENV, "API_TOKEN", env=bob)
     assert (denied.status, denied.out) == (4, b"")
 
 

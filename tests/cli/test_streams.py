@@ -137,6 +137,7 @@ def test_a_hyphen_is_standard_input_where_a_file_is_read(command: CommandLine) -
 
 
 @pytest.mark.parametrize(("line", "status"), [("list", 0), ("init", 3), ("team list", 3)])
+@pytest.mark.posix("a working directory that can be removed")
 def test_a_directory_that_is_gone(
     line: str, status: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:

@@ -94,5 +94,5 @@ def test_a_file_that_exists_only_in_the_old_home_keeps_its_path(tmp_path: Path) 
     way = HomeRelocation(str(tmp_path), "/made-up")
     (tmp_path / "there").touch()
     assert way(str(tmp_path / "there")) == str(tmp_path / "there")
-    assert way(str(tmp_path / "gone")) == "/made-up/gone"
+    assert way(str(tmp_path / "gone")) == f"/made-up{os.sep}gone"
     assert way("/etc/gone") == "/etc/gone"

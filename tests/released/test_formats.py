@@ -70,7 +70,9 @@ def _numbers(path: Path) -> list[int]:
 
 def test_the_page_has_every_format_with_its_number_and_its_reader() -> None:
     rows = _rows()
-    made = [(str(number), str(path.relative_to(SOURCE))) for path in SOURCE.rglob("*.py") for number in _numbers(path)]
+    made = [
+        (str(number), path.relative_to(SOURCE).as_posix()) for path in SOURCE.rglob("*.py") for number in _numbers(path)
+    ]
     assert made
     assert Counter(made) - Counter(rows) == Counter()
     assert [module for _, module in rows if not any(SOURCE.glob(module))] == []

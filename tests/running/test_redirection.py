@@ -37,4 +37,4 @@ def test_an_emptied_input_is_named(
     with open(name, mode) as output:
         monkeypatch.setattr(redirection, "STDOUT", output.fileno())
         redirection.warn_of_emptied_input(resolver, warnings.append)
-    assert [name in text for text in warnings] == [True] * is_warned
+    assert [str(Path(name)) in text for text in warnings] == [True] * is_warned

@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 
-_APPLIES: Final = {"linux": sys.platform == "linux", "posix": sys.platform != "win32"}
+_SKIPPED_ON: Final = {"linux": ("darwin", "win32"), "posix": ("win32",)}
 _TESTS: Final = Path(__file__).parents[2]
 # These cannot even be imported elsewhere.
 _PATHS: Final = {
@@ -22,16 +22,20 @@ _PATHS: Final = {
 }
 
 
+def is_ignored(path: Path, platform: str) -> bool:
+    return path in _PATHS and platform in _SKIPPED_ON[_PATHS[path]]
+
+
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "linux(feature): needs a feature that macOS and Windows lack")
     config.addinivalue_line("markers", "posix(feature): needs a feature that Windows lacks")
 
 
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
-    return (collection_path in _PATHS and not _APPLIES[_PATHS[collection_path]]) or None
+    return is_ignored(collection_path, sys.platform) or None
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    for system, applies in _APPLIES.items():
+    for system, platforms in _SKIPPED_ON.items():
         if mark := item.get_closest_marker(system):
-            item.add_marker(pytest.mark.skipif(not applies, reason=f"needs {mark.args[0]}"))
+            item.add_marker(pytest.mark.skipif(sys.platform in platforms, reason=f"needs {mark.args[0]}"))

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import os
 
 import pytest
 
 from harness.command_line import CommandLine
+from harness.homes import build_home_variables
 from migration.importing.workshop import (
     DJANGO,
     NEXT,
@@ -173,7 +175,7 @@ def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("files", "why"),
     [
-        ({**DJANGO, "ci/.env": "API_KEY=1\n"}, "also set in ci/.env, and django-environ does not expand"),
+        ({**DJANGO, "ci/.env": "API_KEY=1\n"}, f"also set in ci{os.sep}.env, and django-environ does not expand"),
         ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may alter the special characters"),
         ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
     ],
@@ -241,7 +243,7 @@ def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) 
 
 def test_an_import_from_the_home_writes_no_manifest_there(command: CommandLine) -> None:
     write(command, {"code/notes/.env": f"API_KEY={SECRET}\n"})
-    done = command("import", "code/notes/.env", env={"HOME": str(command.directory)})
+    done = command("import", "code/notes/.env", env=build_home_variables(command.directory))
     assert done.status == 0, done.err
     assert not (command.directory / "factorywager.toml").exists()
     assert "API_KEY" in read_manifest(command, "code/notes")["secrets"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 
 import pytest
 
@@ -101,4 +102,4 @@ def test_a_command_that_may_run_at_the_root_starts_no_package_alone(
 ) -> None:
     shop.write({f"{folder}/package.json": "{}" for folder in ("apps/web", "apps/web/inner", "node_modules/a")})
     shop.write({"package.json": json.dumps({"scripts": scripts})})
-    assert list_started_packages(line.split(), str(shop.root)) == ({"apps/web"} if is_only_packages else set())
+    assert list_started_packages(line.split(), str(shop.root)) == ({f"apps{os.sep}web"} if is_only_packages else set())

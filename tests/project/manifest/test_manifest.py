@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import os
 import random
 import tomllib
 
@@ -338,7 +339,7 @@ def test_a_utf_16_file_gets_a_conversion_hint() -> None:
     found = parse_manifest("[project]\n".encode("utf-16"), "f.toml")
     assert isinstance(found, ManifestProblem)
     assert "found UTF-16" in str(found)
-    assert "iconv -f UTF-16 -t UTF-8" in str(found)
+    assert ("Notepad" if os.name == "nt" else "iconv -f UTF-16 -t UTF-8") in str(found)
 
 
 def test_a_misspelled_attribute_of_a_declaration_is_an_error() -> None:

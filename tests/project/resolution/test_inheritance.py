@@ -122,7 +122,7 @@ def test_only_variables_that_the_project_mentions_are_removed(repo: Repository) 
         'members = ["web"]\n[secrets]\nKEY = {}\nCERT = { as = { file = "c", variable = "C_PATH" } }', None, "shop"
     )
     repo.add("[secrets.OTHER]", {".env": "web_port=1"}, "shop/web", "shop.web")
-    mentioned = ["C_PATH", "KEY", "OTHER", "web_port"]
+    mentioned = ["C_PATH", "KEY", "OTHER", "WEB_PORT" if os.name == "nt" else "web_port"]
     enter_run(repo.open("blog"), dict.fromkeys([*mentioned, "UNRELATED"], "blog's"))
     os.environ["CERT"] = "the user's"
     resolver = repo.open("shop")

@@ -104,7 +104,7 @@ def test_a_file_of_any_format(tmp_path: Path, path: str, text: str) -> None:
 def test_a_file_that_is_not_there_has_nothing(tmp_path: Path) -> None:
     shop = Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))
     assert shop.values() == {"A": "env"}
-    assert str(_one(shop).tried[0]) == f"team ({tmp_path}/team.env) does not exist"
+    assert str(_one(shop).tried[0]) == f"team ({tmp_path}{os.sep}team.env) does not exist"
 
 
 def test_a_files_path_has_the_profile(tmp_path: Path) -> None:

@@ -18,7 +18,7 @@ def plant_node_hook(program: str = sys.executable) -> None:
 
 def plant_environment(environment: Path) -> Path:
     """Create what looks like a virtual environment, and return its site-packages."""
-    site_packages = environment / "lib/python3/site-packages"
+    site_packages = environment / ("Lib" if sys.platform == "win32" else "lib/python3") / "site-packages"
     site_packages.mkdir(parents=True)
     (environment / "pyvenv.cfg").touch()
     return site_packages

@@ -20,6 +20,7 @@ from factorywager.project.start_hooks.python_hooks import (
 from .hook_files import plant_environment, plant_python_hook
 
 
+@pytest.mark.posix("file modes")
 def test_record_is_private(tmp_path: Path) -> None:
     record = Path(locate_record(plant_python_hook(tmp_path / ".venv", tmp_path).environment))
     assert [path.stat().st_mode & 0o777 for path in (record, record.parent)] == [0o600, 0o700]

@@ -13,6 +13,7 @@ import pytest
 from factorywager.project.manifest.team_source import add_team_source
 from factorywager.project.manifest.writing import UneditableManifestError
 from harness.command_line import CommandLine, Done
+from harness.printenv import PRINTENV
 
 pytestmark = pytest.mark.everyday
 
@@ -39,7 +40,7 @@ class Person:
     def __init__(self, command: CommandLine, name: str) -> None:
         self.directory = command.directory / name
         self._command = CommandLine(self.directory)
-        home = str(command.directory / f"home of {name}")
+        home = str(command.directory / f"home ({name})")
         self._own = {"FACTORYWAGER_HOME": home, "XDG_STATE_HOME": home, "XDG_CONFIG_HOME": home, "XDG_CACHE_HOME": home}
 
     def __call__(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Done:
@@ -163,7 +164,7 @@ def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> 
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     assert "Next: fw import --store team" in command("team", "init", "alice").err
     assert command("import", "--store", "team").status == 0
-    assert command("run", "--", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
+    assert command("run", "--", *PRINTENV, "API_TOKEN").out.decode() == f"{TOKEN}\n"
 
 
 def test_status_names_what_a_former_member_could_read(command: CommandLine, alice: Person) -> None:
