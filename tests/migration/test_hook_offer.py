@@ -174,7 +174,7 @@ def test_script_that_sources_an_imported_file_is_found(checkout: Checkout, folde
     checkout.add(COMMENT, folder="web")
     assert describe_shell_readers(checkout.open().project) is None
     checkout.write({f"{folder}start.sh": "source .env"})
-    assert f"{folder}start.sh" in describe_shell_readers(checkout.open().project)
+    assert str(Path(folder, "start.sh")) in describe_shell_readers(checkout.open().project)
 
 
 @pytest.mark.parametrize(

@@ -174,8 +174,9 @@ def test_a_problem_with_a_file_is_found_before_storing(on_mock: Workshop, proble
     else:
         manifest = ManifestChange(str(on_mock.file.parent / "gone/factorywager.toml"), b"", b"# ours\n")
         job = on_mock.make_job(manifest_changes=[manifest])
-    with on_mock.migrations() as migrations, pytest.raises(StoreError):
-        run(migrations.check_writable(job, MigrationProgress()))
+    if problem == "edited file" or os.name != "nt":  # on Windows, a dry run does not try to write
+        with on_mock.migrations() as migrations, pytest.raises(StoreError):
+            run(migrations.check_writable(job, MigrationProgress()))
     with pytest.raises(StoreError):
         on_mock.run_job(job)
     assert on_mock.held() == {}

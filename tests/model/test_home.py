@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from factorywager.model import home
+from harness.homes import move_home
 
 USUAL, FORMER = "AppData/Local/factorywager", "factorywager"
 
@@ -26,7 +27,7 @@ USUAL, FORMER = "AppData/Local/factorywager", "factorywager"
 def test_the_usual_folder_is_used_unless_only_the_former_has_a_vault(
     files: list[str], chosen: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("HOME", str(tmp_path))
+    move_home(monkeypatch, tmp_path)
     monkeypatch.setattr(home, "os", SimpleNamespace(**vars(os) | {"name": "nt"}))
     for file in files:
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)

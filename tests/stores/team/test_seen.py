@@ -28,6 +28,7 @@ from factorywager.stores.choice import FixedChoice
 from factorywager.stores.team import seen_files, unlocked_file
 from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
 from factorywager.stores.team.store import TeamStore
+from harness.modes import has_mode
 
 from .conftest import Member
 
@@ -276,7 +277,7 @@ def test_the_record_holds_no_value(team) -> None:
     (record,) = _list_records()
     assert json.loads(record.read_bytes())["format"] == 1
     assert b"made-up" not in record.read_bytes()
-    assert record.stat().st_mode & 0o077 == 0
+    assert has_mode(record, 0o600)
 
 
 @pytest.mark.parametrize("name", ["record", "paths"])

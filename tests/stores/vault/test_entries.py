@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
@@ -211,6 +212,8 @@ def test_a_value_may_have_64_mib() -> None:
 
 @pytest.mark.parametrize("microseconds", [-1, 0, 1_577_836_800_000_001])
 def test_times_are_microseconds_since_1970(microseconds: int) -> None:
+    if microseconds < 0 and os.name == "nt":
+        pytest.skip("Windows has no timestamps before 1970")
     moment = datetime.fromtimestamp(microseconds / 1e6, UTC)
     assert (to_microseconds(moment), from_microseconds(microseconds)) == (microseconds, moment)
 

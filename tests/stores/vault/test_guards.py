@@ -172,6 +172,7 @@ def test_an_uncommitted_generation_does_not_replace_a_lost_header(sealed, home):
     assert header_copies.find_header_copy(sealed.access.home) is None
 
 
+@pytest.mark.posix("to delete an open file")
 def test_a_vault_that_disappears_is_not_replaced_by_an_empty_one(sealed, home):
     shutil.rmtree(home)
     with pytest.raises(errors.UnavailableError, match="disappeared"):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import shutil
 import stat
 import threading
@@ -362,6 +363,8 @@ def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
     operations = Operations(VaultStore())
     sealed = RecordVault(records_directory("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
     run(sealed.write(lambda entries: entries.set(Ref("a", "b"), Secret("made-up"), None), terms()))
+    if os.name == "nt":  # there, an open database cannot be deleted
+        sealed.close()
     records = Path(records_directory("offline", "openbao-1"))
     before = _header(records)
     leaked = run(operations.require(Ref(VAULT_KEYS_SERVICE, before.key_entry_name))).reveal()

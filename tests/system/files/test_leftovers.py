@@ -44,6 +44,7 @@ def test_other_files_stay(tmp_path):
         assert set(os.listdir(tmp_path)) == others.keys()
 
 
+@pytest.mark.posix("locks on directories")
 def test_the_file_of_a_running_writer_stays(tmp_path):
     with remove_leftovers(str(tmp_path / "out")):
         (tmp_path / LEFTOVER).touch(0o600)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import sys
 
+import pytest
+
 from factorywager.system.files.walking import walk_directory
 
 
@@ -24,6 +26,7 @@ def test_it_agrees_with_os_walk(tmp_path):
     assert list(walk_directory(str(tmp_path / "absent"))) == []
 
 
+@pytest.mark.posix("paths of 3,000 characters")
 def test_it_goes_deeper_than_the_recursion_limit(tmp_path):
     paths = [str(tmp_path) + "/d" * depth for depth in range(1, min(sys.getrecursionlimit(), 1500) + 10)]
     for path in paths:
