@@ -24,7 +24,7 @@ from rules.user import User
 pytestmark = pytest.mark.external
 
 LOADERS = {name: LAYERED_APPS[name] for name in ("next", "dotenv", "python-dotenv")}
-LOADERS |= {name: APPS[name] for name in ("compose-env-file", "python-dotenv-override")}
+LOADERS |= {name: APPS[name] for name in ("compose-env-file", "python-dotenv-override", "uv")}
 SAMPLE = "postgres://app:app@localhost/shop"
 OWN = "own7Hq2Zx9Lm4Rt6"
 # The member's lines, in which TEAM stands for the team's value.
@@ -246,6 +246,29 @@ def test_the_same_holds_for_an_app_of_a_monorepo(join, policy):
     team = join("next", ".env.local", "apps/web")
     team.write(MEMBER_FILES["base"])
     check_joining(team, policy)
+
+
+def test_a_repeated_line_is_kept_for_a_loader_that_takes_the_first(join):
+    team = join("uv")
+    team.write({".env": format_lines(["REPLACED_TOKEN"])})
+    check_joining(team, "mine")
+
+
+def test_a_monorepo_asks_once_about_the_root_s_line(join):
+    team = join("next", ".env.local", "apps/web")
+    (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}\n")
+    team.bob.do("import --yes .env")
+    team.bob.do("team push --yes ROOT_TOKEN")
+    (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}2\n")
+    assert team.set_up("n").err.count("Discard") == 1
+
+
+def test_mine_is_not_offered_for_a_value_that_a_start_would_reject(join):
+    team = join("next", ".env.local")
+    manifest = team.folder / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("OWN_TOKEN = {}", 'OWN_TOKEN = { pattern = "first.*" }'))
+    team.write({".env": f"OWN_TOKEN={OWN}\nDOLLAR_TOKEN={OWN}\\$&\n", ".env.development": "DOLLAR_TOKEN=other\n"})
+    assert team.set_up("mine").chosen == {"OWN_TOKEN": "n", "DOLLAR_TOKEN": "n"}
 
 
 @pytest.mark.parametrize("source", ["none", "example", "tracked"])
