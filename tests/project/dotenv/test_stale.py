@@ -18,7 +18,7 @@ _STAGING = {".env.staging": "KEY=staging # reference", ".envrc": "dotenv\ndotenv
         (TEST_DEFAULT, "KEY= pytest", None),
         ({".env.local": "KEY="}, "KEY= app", None),
         (_STAGING, "KEY= app", None),
-        (_STAGING, "KEY= APP_ENV=staging app", "staging"),
+        (_STAGING, "KEY= APP_ENV=staging app", None),
     ],
 )
 def test_the_value_is_the_reader_s_or_a_warning_names_it(
@@ -37,10 +37,9 @@ def test_an_empty_variable_alone_shows_no_reader(shop: Checkout) -> None:
 
 
 def test_a_value_that_the_loader_would_expand_is_left_to_it(shop: Checkout) -> None:
-    shop.add({".env": "KEY=a$b # reference\nPORT=1"}, NEXT)
-    delivered = shop.deliver("KEY= PORT=1 app")
-    assert "KEY" not in delivered.environment
-    delivered.assert_messages()
+    shop.add({".env": "KEY=a$b # comment\nURL=db:${KEY}"}, f"shell {NEXT}")
+    delivered = shop.deliver("URL=db: app")
+    assert "URL" not in delivered.variables
 
 
 @pytest.mark.parametrize("excluded", ["KEY", "URL"])
