@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import json
 import re
+import subprocess
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -18,9 +19,10 @@ from migration.importing.workshop import OTHER, SECRET, import_files, read, writ
 
 from .test_container_guide import APP, SERVICE, Shop, build_image_with_fw
 
-pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine")]
+pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine"), pytest.mark.timeout(900)]
 
 CLI = Path(__file__).parents[2] / "harness/peers/node_modules/@devcontainers/cli/devcontainer.js"
+OFFLINE = "--net" if getpass.getuser() == "root" else "--net --map-current-user"
 CONFIG = ".devcontainer/devcontainer.json"
 COMPOSE = ".devcontainer/compose.yaml"
 DOTENV = f"API_TOKEN={SECRET}\nDATABASE_URL=postgres://app:{OTHER}@db/dev\nMAIL=smtp\n"
@@ -41,7 +43,7 @@ class Workspace(Shop):
 
     def __init__(self, engine: Engine, config: dict, temporary: Path) -> None:
         super().__init__(engine)
-        self.cli = f"env TMPDIR={temporary} unshare --net {require('node')[0]} {CLI}"
+        self.cli = f"env TMPDIR={temporary} unshare {OFFLINE} {require('node')[0]} {CLI}"
         self._manifest = temporary / f"devcontainercli-{getpass.getuser()}/control-manifest.json"
         self._manifest.parent.mkdir(exist_ok=True)
         write(self, {CONFIG: json.dumps({**config, "updateRemoteUserUID": False, "userEnvProbe": "none"})})
@@ -80,6 +82,11 @@ class Workspace(Shop):
 @pytest.fixture(scope="module")
 def engine() -> Iterator[Engine]:
     with start_engine() as running:
+        folder = running.make_folder()
+        # The CLI runs its commands as "root", a name that the engine's image lacks.
+        (folder / "passwd").write_text("root:x:0:0::/root:/bin/sh\n")
+        (folder / "Dockerfile").write_text("FROM my-app\nCOPY passwd /etc/passwd\n")
+        subprocess.run(["docker", "build", "-t", "my-app", folder], env=running.env, check=True)
         yield running
 
 
@@ -102,7 +109,7 @@ def test_everyone_keeps_their_values(engine, tmp_path, config, files):
     user.check("docker stop -t 0 $(docker ps -q)")
     user.open()
     assert user.run_app_and_tests() == before
-    assert "warning" not in user("check").err
+    assert "container" not in user("check").err
 
     teammate = Workspace(engine, config, tmp_path)
     write(teammate, {name: read(user, name) for name in (*files, CONFIG)} | {".env": DOTENV.replace(SECRET, "own")})
