@@ -32,12 +32,9 @@ def list_named(operations: Operations, service: str, names: Collection[str]) -> 
 
 def list_undated(operations: Operations, service: str | None) -> Flow[list[Info] | None]:
     """Like `Operations.list`, but dates may be missing; ``None`` if the caller should use that."""
-    if not hasattr((yield from operations.serving(operations.terms())), "list_undated"):
+    if service is not None or not hasattr((yield from operations.serving(operations.terms())), "list_undated"):
         return None
-    infos: list[Info] = yield from operations.administer(
-        Verb.LIST, lambda store, terms: cast("Any", store).list_undated(service, terms), service
-    )
-    return infos
+    return (yield from operations.administer(Verb.LIST, lambda store, terms: cast("Any", store).list_undated(terms)))
 
 
 def list_selected(

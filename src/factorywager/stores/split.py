@@ -75,9 +75,7 @@ class SplitKeyring:
             self.delete_many = self._delete_many
         if hasattr(keyring, "list_matching"):
             self.list_matching = self._list_matching
-        if hasattr(keyring, "list_modified"):
             self.list_modified = self._list_modified
-        if hasattr(keyring, "list_named"):
             self.list_named = self._list_named
         if hasattr(keyring, "list_undated"):
             self.list_undated = self._list_undated
@@ -159,10 +157,8 @@ class SplitKeyring:
             return cast("builtins.list[Info]", (yield from self._select_store(service).list(service, terms)))
         return (yield from self._add_moved(self.keyring.list(None, terms), terms))
 
-    def _list_undated(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        if service is not None:
-            return self.list(service, terms)
-        return self._add_moved(self.keyring.list_undated(None, terms), terms)
+    def _list_undated(self, terms: Terms) -> Flow[builtins.list[Info]]:
+        return self._add_moved(self.keyring.list_undated(terms), terms)
 
     def _list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[Any]:
         return self._add_moved(self.keyring.list_selected(accepts, names, terms), terms)

@@ -21,9 +21,9 @@ def list_service(conversation: Conversation, service: str | None) -> Flow[list[I
     return (yield from _describe_entries(conversation, (yield from search_service(conversation, service))))
 
 
-def list_undated(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
-    """Like `list_service`, without dates. Reading the entries afterwards needs no second search."""
-    entries = yield from _identify_entries(conversation, service)
+def list_undated(conversation: Conversation) -> Flow[list[Info]]:
+    """List all entries, without dates. Reading the entries afterwards needs no second search."""
+    entries = yield from _identify_entries(conversation, None)
     return [Info(*ref, STORE) for ref in sorted(entries)]
 
 

@@ -194,10 +194,10 @@ class SecretServiceStore:
 
         return self._run(lambda conversation: list_service(conversation, service), terms)
 
-    def list_undated(self, service: str | None, terms: Terms) -> Flow[Infos]:
+    def list_undated(self, terms: Terms) -> Flow[Infos]:
         from .listing import list_undated
 
-        return self._run(lambda conversation: list_undated(conversation, service), terms)
+        return self._run(list_undated, terms)
 
     def list_selected(self, accepts: Callable[[str], bool], names: Collection[str], terms: Terms) -> Flow[Infos]:
         from .listing import list_selected
