@@ -165,7 +165,9 @@ def test_a_value_that_is_too_long_stops_everything(
     assert on_mock.held() == {"STORED": "made-up-0"}
 
 
-@pytest.mark.parametrize("problem", ["edited file", "unwritable manifest"])
+@pytest.mark.parametrize(
+    "problem", ["edited file", pytest.param("unwritable manifest", marks=pytest.mark.posix("access(2) for folders"))]
+)
 def test_a_problem_with_a_file_is_found_before_storing(on_mock: Workshop, problem: str) -> None:
     on_mock.file.write_text(_FILE)
     if problem == "edited file":
@@ -174,9 +176,8 @@ def test_a_problem_with_a_file_is_found_before_storing(on_mock: Workshop, proble
     else:
         manifest = ManifestChange(str(on_mock.file.parent / "gone/factorywager.toml"), b"", b"# ours\n")
         job = on_mock.make_job(manifest_changes=[manifest])
-    if problem == "edited file" or os.name != "nt":  # on Windows, a dry run does not try to write
-        with on_mock.migrations() as migrations, pytest.raises(StoreError):
-            run(migrations.check_writable(job, MigrationProgress()))
+    with on_mock.migrations() as migrations, pytest.raises(StoreError):
+        run(migrations.check_writable(job, MigrationProgress()))
     with pytest.raises(StoreError):
         on_mock.run_job(job)
     assert on_mock.held() == {}

@@ -14,6 +14,7 @@ import pytest
 from factorywager.addons.broker.certificates import CertificateAuthority
 from harness.servers.web_server import CLOSE_NOTIFY, HANDSHAKE_FAILURE, ending
 
+from .advice import adapt_advice
 from .conftest import OTHER
 from .running import API, MARK, Running, credential
 from .upstream import Upstream
@@ -81,7 +82,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
     answer = started(credential(*rules)).ask(method, path, headers)
     lines = [f"factorywager: {words}"]
     if missing is not None:
-        lines.append(f"to allow it, run: fw agent rule add API_TOKEN {missing}")
+        lines.append(adapt_advice(f"to allow it, run: fw agent rule add API_TOKEN {missing}"))
     assert (answer.status, answer.reason) == (403, "; ".join(lines))
     assert answer.headers["X-FactoryWager"] == "refused"
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
@@ -91,7 +92,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
 
 def test_a_client_that_takes_json_gets_the_sentence_where_it_looks(started: Callable[..., Running]) -> None:
     answer = started(credential(API, value=None)).ask("GET", "/", {**KEY, "Accept": "application/vnd.github+json"})
-    text = "factorywager: API_TOKEN is not stored yet; run: fw set API_TOKEN"
+    text = adapt_advice("factorywager: API_TOKEN is not stored yet; run: fw set API_TOKEN")
     assert json.loads(answer.body) == {"message": text, "error": {"message": text}}
     assert answer.headers["Content-Type"] == "application/json"
 

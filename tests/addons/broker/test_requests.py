@@ -12,6 +12,7 @@ import pytest
 
 from factorywager.addons.broker.certificates import CertificateAuthority
 
+from .advice import adapt_advice
 from .conftest import OTHER
 from .running import API, MARK, VALUE, Running, ask, basic, credential
 from .upstream import Upstream
@@ -85,7 +86,7 @@ def test_a_field_that_no_rule_names_is_refused(started: Callable[..., Running], 
     running = started(credential("api.example.test"))
     for kind, body in ((_FORM, f"client_secret={MARK}"), (_JSON, f'{{"client_secret": "{MARK}"}}')):
         answer = running.ask("POST", "/token", {"Content-Type": kind}, body)
-        assert "fw agent rule add API_TOKEN 'POST api.example.test/token?client_secret'" in answer.reason
+        assert adapt_advice("fw agent rule add API_TOKEN 'POST api.example.test/token?client_secret'") in answer.reason
     assert not upstream.seen
 
 

@@ -91,6 +91,7 @@ def test_a_log_is_compared_with_an_earlier_checkpoint() -> None:
         compare(kept, directory, Signer(Secret("01" * 32)).public)
 
 
+@pytest.mark.posix("to delete an open file")
 def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
     """Whoever has the key can write a log that is whole; the kernel, too, remembers the new one."""
     directory = turned_on()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from contextlib import closing, nullcontext
 from pathlib import Path
 
 from factorywager import middleware as core
@@ -66,9 +65,9 @@ def _quiet() -> core.BaseOperations:
 
 def write(number: int, log: AuditLog | None = None) -> None:
     """Record that many made-up reads."""
-    with nullcontext(log) if log else closing(AuditLog(switching.get_log_directory())) as writer:
-        for at in range(number):
-            run(writer.write([read_of(at)]))
+    log = log or AuditLog(switching.get_log_directory())
+    for at in range(number):
+        run(log.write([read_of(at)]))
 
 
 def read_of(number: int) -> RecordDraft:

@@ -238,7 +238,7 @@ def test_one_import_at_the_root_of_a_monorepo(in_git: bool, command: CommandLine
 
 def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) -> None:
     said = import_files(command, {"shop/.env": f"API_KEY={SECRET}\n", "shop/package.json": "{}"}, status=3)
-    assert "`fw import shop/.env`" in said
+    assert (r"`fw import 'shop\.env'`" if os.name == "nt" else "`fw import shop/.env`") in said
 
 
 def test_an_import_from_the_home_writes_no_manifest_there(command: CommandLine) -> None:
