@@ -34,7 +34,7 @@ def test_the_lines_for_completion_work_in_a_new_zsh(mac: Mac) -> None:
 def test_finder_s_files_are_no_damage(command: CommandLine) -> None:
     (command.directory / ".env").write_text(DOTENV)
     assert command("import", "--yes").status == command("allow").status == 0
-    folders = [path for path in Path(command.env["HOME"]).parent.rglob("*") if path.is_dir()]
+    folders = [path for path in Path(command.env["HOME"]).rglob("*") if path.is_dir()]
     assert "allowed" in {folder.name for folder in folders}
     for folder in folders:
         (folder / ".DS_Store").write_bytes(b"\0\0\0\1Bud1")

@@ -103,7 +103,7 @@ anyio.run(main)
 
 def test_a_home_without_secrets_gets_forwarded_ones(mac: Mac, shop: Path, tmp_path: Path) -> None:
     with TemporaryDirectory() as sockets:  # a socket's path must be short
-        elsewhere = f"HOME={tmp_path}/box FACTORYWAGER_SOCKET=$(echo {sockets}/*sock*) fw get API_TOKEN"
+        elsewhere = f"HOME={tmp_path}/box FACTORYWAGER_SOCKET={sockets}/socket fw get API_TOKEN"
         assert _read(mac, "fw", "project", "forward", sockets, "sh", "-c", elsewhere).strip() == SECRET
 
 
