@@ -36,7 +36,7 @@ KINDS: Final = {
     "base64url": "in URL-safe base64, which uses `-` and `_`",
     "binary": "as the decoded bytes of a PEM private key",
     "line": "as a single line of a private key",
-    "latin-1": "in the Western European Windows character set",
+    "latin-1": "in Windows' Western European code page. On Windows, also in the system's own ANSI and OEM code pages",
     "utf-16": "in UTF-16, in either byte order",
 }
 

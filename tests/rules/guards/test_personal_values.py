@@ -181,7 +181,7 @@ def test_a_shell_s_variable_that_replaces_the_team_s_value_is_named(team, line):
     assert OTHER not in team.carol.do(line, API_KEY=OTHER)
 
 
-def test_a_shell_s_variable_is_no_problem_if_it_is_equal_or_would_win_anyway(team):
+def test_a_shell_s_variable_is_no_problem_if_it_is_equal_or_wins(team):
     assert team.carol.fw("get API_KEY", API_KEY=DEVELOPMENT).err == ""
     assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
 
