@@ -39,11 +39,6 @@ __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
 
 class _DotEnv(main.DotEnv):
-    def _get_stream(self) -> Any:
-        if self.encoding == "utf-8":  # an older python-dotenv reads a byte-order mark as part of the first name
-            self.encoding = "utf-8-sig"
-        return super()._get_stream()
-
     def dict(self) -> dict[str, str | None]:
         """The file's variables.
 
@@ -56,6 +51,8 @@ class _DotEnv(main.DotEnv):
 
     def parse(self) -> Iterator[tuple[str, str | None]]:
         """The file's lines, with the imported secrets first, so that other lines can be built from them."""
+        if self.encoding == "utf-8":  # an older python-dotenv reads a byte-order mark as part of the first name
+            self.encoding: str | None = "utf-8-sig"
         yield from self._imported.items()
         yield from ((name, value) for name, value in super().parse() if name not in self._imported)
 
