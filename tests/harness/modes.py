@@ -1,4 +1,4 @@
-"""File modes, for tests that also check something else. Windows has access lists instead: see ``test_private.py``."""
+"""File modes, for tests that also check something else. Windows has access lists instead."""
 
 from __future__ import annotations
 
