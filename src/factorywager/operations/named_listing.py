@@ -34,7 +34,10 @@ def list_undated(operations: Operations, service: str | None) -> Flow[list[Info]
     """Like `Operations.list`, but dates may be missing; ``None`` if the caller should use that."""
     if service is not None or not hasattr((yield from operations.serving(operations.terms())), "list_undated"):
         return None
-    return (yield from operations.administer(Verb.LIST, lambda store, terms: cast("Any", store).list_undated(terms)))
+    infos: list[Info] = yield from operations.administer(
+        Verb.LIST, lambda store, terms: cast("Any", store).list_undated(terms)
+    )
+    return infos
 
 
 def list_selected(
