@@ -89,6 +89,10 @@ _UNTYPED: Final = {
     "python3 -m venv .venv && .venv/bin/pip install -q": "installs from an index; test_package.py installs the wheel, "
     "and tests/addons/demo runs the demo",
     "uv tool install --compile-bytecode": "installs from an index",
+    "FACTORYWAGER_BUILD_PLATFORM=any uv build": "needs an index; tests/packaging/test_dependency.py runs it",
+    "uv add vendor/": "the same",
+    "uv export --no-dev": "the same",
+    "pip install --require-hashes": "the same",
     ".ci/prepare python3": "installs what the benchmarks measure, as do the next ones",
     ".venv/bin/uv pip install --python .venv --group peers": "the same",
     "sudo apt install golang-docker-credential-helpers": "the same",
