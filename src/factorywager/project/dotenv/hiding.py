@@ -53,7 +53,7 @@ def list_hiding_lines(
     """`find_hiding_line` for several variables."""
     layouts = resolver.dotenv.layout_by_variable if resolver.manifest.dotenvs else {}
     names = [name for name in names if name in layouts]
-    app_lines = {layout: find_app_lines(layout) for layout in {layouts[name] for name in names}}
+    app_lines = {layout: find_app_lines(layout, _list_files(layout)) for layout in {layouts[name] for name in names}}
     lines = (_find_cause(resolver, name, app_lines[layouts[name]].get(name), argv) for name in names)
     return [line for line in lines if line is not None and (kinds is None or line.kind in kinds)]
 
@@ -135,6 +135,13 @@ def _is_users_choice(resolver: Resolver, layout: DotenvLayout, line: HidingLine)
     if not text:  # in a team, it may have been empty before a teammate added the value
         return not resolver.manifest.reads_team
     return text not in list_example_values(layout, line.variable)
+
+
+def _list_files(layout: DotenvLayout) -> list[DotenvFile]:
+    """`run` leaves a variable to ``.env.local`` even if nothing shows that the app loads that file."""
+    twin = layout.read_twin()
+    files = layout.list_loaded_files()
+    return [*layout.selected, twin, *files] if twin and twin.is_local else files
 
 
 def _find_cause(resolver: Resolver, variable: str, app_line: AppLine | None, argv: Sequence[str]) -> HidingLine | None:
