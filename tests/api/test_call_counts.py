@@ -72,7 +72,7 @@ def test_fifty_of_the_secret_service(secrets: Secrets) -> None:
 
 
 def test_a_set_of_the_secret_service(secrets: Secrets) -> None:
-    does(264, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))
+    does(287, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))  # with the sync of the keyring's folder
 
 
 def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:

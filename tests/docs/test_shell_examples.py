@@ -178,7 +178,7 @@ def test_every_block_says_what_it_is() -> None:
     for page in PAGES:
         text = page.read_text()
         kinds = re.findall(r"^ *```(.*)\n(?:.*\n)*?^ *```$", text, re.M)
-        known = {"python", "sh", "powershell", "console", "toml", "yaml", "json", "ini", "hcl", "js"}
+        known = {"python", "sh", "powershell", "console", "toml", "yaml", "json", "ini", "hcl", "js", "dockerfile"}
         assert set(kinds) <= known, page
         outside = re.sub(r"^ *```.*\n(?:.*\n)*?^ *```$", "", text, flags=re.M)
         indented = re.findall(r"\n\n((?:    \S.*\n)+)", outside)
