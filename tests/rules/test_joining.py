@@ -402,3 +402,11 @@ def test_a_shadowed_line_without_its_twin_is_reported_and_repaired(join):
     assert "`fw set` has no effect" in team.bob.fw("set OWN_TOKEN", f"{OWN}2", COLUMNS="1000").err
     assert team.set_up("y").chosen == {"OWN_TOKEN": "y"}
     assert team.start()[0]["OWN_TOKEN"] == f"{OWN}2"
+
+
+def test_a_copy_that_the_app_does_not_load_is_not_adopted(join):
+    team = join("python-dotenv-override")
+    team.write({".env": "PORT=4000\n"})
+    team.set_up("y")
+    team.write({".env.local": team.read_files()[".env"].replace("4000", "5000")})
+    assert team.bob.fw("get PORT").out.strip() == b"4000"

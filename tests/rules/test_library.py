@@ -142,10 +142,19 @@ def test_an_exported_result_is_not_the_callers(library, ada):
         assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [expected]
 
 
+def test_a_setting_is_the_callers_unless_it_was_exported_with_a_secret(library, ada):
+    read = f"result = blocking.resolve({HOST!r}, profile='production')"
+    code = f"os.environ[{HOST!r}] = blocking.resolve({HOST!r}); warnings.simplefilter('ignore'); {read}"
+    assert library.run(ada, f"import warnings; {code}") == "dev.test"
+    assert library.run(ada, f"import warnings; {export_token('')}; {code}") == library.run(ada, read) != "dev.test"
+
+
 def test_an_exported_result_of_another_project(library, tmp_path):
     user = import_project(tmp_path / "ada", {"web/.env": DEV, "api/.env": LIVE})
     code = export_token("directory='web'", "directory='api'")
     assert library.run(user, code) == [read_token(DEV), read_token(LIVE)]
+    borrowing = "\n".join([export_token("directory='web'"), "os.chdir('api')", export_token("")])
+    assert library.run(user, borrowing) == [read_token(DEV)]
     user.shell(f"cd api; FACTORYWAGER_READY=0 fw delete {TOKEN} --yes")
     assert library.run(user, code) == [read_token(DEV)] * 2
 

@@ -116,24 +116,27 @@ class InheritedEnvironment:
                 self.caller_variables[name] = self._environment[name]
                 self.replaceable.remove(name)
 
-    def exclude_copies(self, resolver: Resolver, *, names_profile: bool) -> None:
+    def exclude_copies(self, resolver: Resolver, *, names_profile: bool, names_directory: bool) -> None:
         """Stop counting a value as the caller's if it came from the library, or through a loader from ``FW_NAME_…``."""
-        copies = dict(_returned)
+        known = dict(_returned)
         for reference, origin in self.origins.items():
             name = reference.partition("FW_")[2].rpartition("_")[0]
-            copies[hash((name, self._environment[reference]))] = (origin, True)
+            known[hash((name, self._environment[reference]))] = (origin, True)
+        hashes = {name: hash((name.upper(), value)) for name, value in self.caller_variables.items()}
+        copies = {name: known[key] for name, key in hashes.items() if key in known}
+        if all(origin[0] == KIND_SETTING for origin, _ in copies.values()):
+            return  # a program may well set LOG_LEVEL=debug itself
         imported = {name for table in resolver.manifest.dotenvs for name in table.variables}
-        for name, value in list(self.caller_variables.items()):
-            if copy := copies.get(hash((name.upper(), value))):
-                (_, service, choice, _), is_chosen = copy
-                is_own = is_related(resolver.project, name, service)
-                still_applies = is_chosen and not names_profile  # such as the test profile's database
-                if (is_own and still_applies) or (not is_own and name not in imported):
-                    continue
-                del self.caller_variables[name]
-                resolver.is_nested = True
-                if not is_own or choice == resolver.describe_choice():  # it may still stand in for a missing value
-                    self.reusable[name] = (KIND_EXPLICIT, service, choice, 1)
+        for name, ((_, service, choice, _), is_chosen) in copies.items():
+            is_own = is_related(resolver.project, name, service)
+            if is_own and is_chosen and not names_profile:
+                continue  # such as the test profile's database
+            if not is_own and not (names_directory and name in imported):
+                continue
+            del self.caller_variables[name]
+            resolver.is_nested = True
+            if not is_own or choice == resolver.describe_choice():  # it may still stand in for a missing value
+                self.reusable[name] = (KIND_EXPLICIT, service, choice, 1)
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
@@ -202,11 +205,12 @@ class InheritedEnvironment:
 
 def remember_returned(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, names_profile: bool) -> None:
     """Note the values that a program gets and may export, for `InheritedEnvironment.exclude_copies`."""
-    origin = (KIND_DECLARED, resolver.manifest.service, resolver.describe_choice(), 1)
+    choice = resolver.describe_choice()
     for name, outcome in outcomes.items():
         value = None if outcome.value is None else os.fsdecode(bytes(outcome.value.bytes))
         if value and value != resolver.environment.get(name):
-            _returned[hash((name.upper(), value))] = (origin, names_profile)
+            kind = KIND_DECLARED if outcome.declaration.secret else KIND_SETTING
+            _returned[hash((name.upper(), value))] = ((kind, resolver.manifest.service, choice, 1), names_profile)
 
 
 def build_record_variables(
