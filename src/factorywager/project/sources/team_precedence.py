@@ -80,9 +80,9 @@ class ProfileEntries:
         return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
 
 
-def find_excluding_profile(error: FactoryWagerError | None) -> str | None:
+def find_excluding_profile(error: BaseException | None) -> str | None:
     """Return the restricted profile, if an error says that the user is not one of its members."""
-    if error is None or error.store != "team":
+    if not isinstance(error, FactoryWagerError) or error.store != "team":
         return None
     from ...stores.team.profiles import OutsiderError
 
