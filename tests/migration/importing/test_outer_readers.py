@@ -103,3 +103,14 @@ def test_run_warns_of_sudo(command: CommandLine) -> None:
     import_files(command, {".env": PASSWORD, "sudo": "#!/bin/sh\n"})
     (command.directory / "sudo").chmod(0o700)
     assert "use `sudo -E`" in start(command, "$RUN ./sudo python app.py")[1]
+
+
+@pytest.mark.parametrize("written", ['"{}\\$kLm"', "{}#kLm", "'{}\\$k#Lm'"])
+def test_the_claim_about_direnv_is_true(command: CommandLine, written: str) -> None:
+    require("direnv")
+    write(command, {".envrc": "dotenv\n", ".env": f"DB_PASSWORD={written.format(SECRET)}\n"})
+    line = "direnv allow; direnv exec . $RUN printenv DB_PASSWORD"
+    before, _ = start(command, line, prefix="")
+    output = "".join(start(command, "$RUN import --yes", prefix=RUN.removesuffix(" run --")))
+    is_same = start(command, line)[0] == before
+    assert ("same values" in output, "direnv may" in output) == (is_same, not is_same)
