@@ -306,6 +306,12 @@ def test_a_script_names_built_lines_also_if_it_fails(join):
     assert "warning: your app now gets another value for SAMPLE_TOKEN, POOL" in setup.err
 
 
+def test_an_uncertain_line_only_may_have_had_another_value(join):
+    team = join(founder_file=".env.local")
+    team.write({".env.development": "SAMPLE_TOKEN=mine#7Kq2Zx\n"})
+    assert "may now get another value for SAMPLE_TOKEN" in team.set_up("script").err
+
+
 def test_the_remaining_plaintext_is_named(join):
     team = join()
     team.write({".env": f"TUNNEL_TOKEN={OWN}\n"})
