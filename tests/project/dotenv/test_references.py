@@ -88,7 +88,8 @@ def test_a_value_that_the_preload_script_cannot_quote_is_rejected(shop: Checkout
 )
 def test_a_reference_that_the_loader_cannot_expand_is_reported(shop: Checkout, named: str, text: str) -> None:
     shop.add({named: text}, DJANGO)
-    shop.deliver().assert_messages(f"warning: django-environ cannot expand the reference for KEY in {named},")
+    frozen = "warning: * the value that .env.local used to override" if "shadowed" in text else None
+    shop.deliver().assert_messages(frozen, f"warning: django-environ cannot expand the reference for KEY in {named},")
 
 
 def test_compose_gets_the_variable_of_its_guard(shop: Checkout) -> None:
