@@ -92,6 +92,7 @@ DOCUMENTED["3ef5fb5"] = DOCUMENTED["5e5f8d5"]  # its pages use the same modules
 DOCUMENTED["0e615b9"] = DOCUMENTED["3ef5fb5"]
 DOCUMENTED["a41e125"] = DOCUMENTED["0e615b9"]
 DOCUMENTED["3d2db7e"] = DOCUMENTED["a41e125"]
+DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
 
 _PLAIN = (type(None), bool, int, float, str)
 

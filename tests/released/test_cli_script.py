@@ -15,6 +15,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from released.cli_script import prepare, replay
+from released.recordings import list_recordings
 
 HERE = Path(__file__).parent
 
@@ -100,10 +101,6 @@ def test_the_script_of_1_5_0_ends_as_it_did(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_the_script_of_1_6_0_ends_as_it_did(command: CommandLine) -> None:
-    assert "\n".join(_differences(_rows("a41e125"), {}, command)) == ""
-
-
-@pytest.mark.long
-def test_the_script_of_1_7_0_ends_as_it_did(command: CommandLine) -> None:
-    assert "\n".join(_differences(_rows("3d2db7e"), {}, command)) == ""
+@pytest.mark.parametrize("commit", [path.parent.name for path in list_recordings("script.txt")[5:]])
+def test_the_scripts_since_1_6_0_end_as_they_did(commit: str, command: CommandLine) -> None:
+    assert "\n".join(_differences(_rows(commit), {}, command)) == ""

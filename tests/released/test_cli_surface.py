@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from released.cli_surface import spread, surface
+from released.recordings import find_recording
 
 HERE = Path(__file__).parent
 
@@ -30,6 +31,7 @@ GONE: dict[str, set[str]] = {
     "0e615b9": set(),
     "a41e125": set(),
     "3d2db7e": set(),
+    "fea9af8": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -66,6 +68,7 @@ WIDER: dict[str, set[str]] = {
     },
     "a41e125": set(),
     "3d2db7e": set(),
+    "fea9af8": set(),
 }
 
 
@@ -76,7 +79,7 @@ def today() -> set[str]:
 
 @pytest.mark.parametrize("commit", GONE)
 def test_today_takes_and_prints_what_a_released_commit_did(commit: str, today: set[str]) -> None:
-    released = spread((HERE / commit / "cli.txt").read_text().splitlines())
+    released = spread(find_recording(commit, "cli.txt").read_text().splitlines())
     assert len(released) > 500
     assert released - today - GONE_FROM_ALL == GONE[commit]
     places = {fact.partition(" may be ")[0] for fact in released if ": json " in fact and " may be " in fact}

@@ -12,6 +12,7 @@ import pytest
 
 from factorywager.errors import CLOSE_FILES
 
+from .recordings import find_recording
 from .surface import DOCUMENTED, surface
 
 HERE = Path(__file__).parent
@@ -36,6 +37,7 @@ CORRECTED = {
     "0e615b9": set(),
     "a41e125": set(),
     "3d2db7e": set(),
+    "fea9af8": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.
@@ -48,7 +50,7 @@ REWORDED = {
 @pytest.mark.external
 @pytest.mark.parametrize("commit", DOCUMENTED)
 def test_nothing_was_lost(commit: str) -> None:
-    text = (HERE / commit / "python.txt").read_text()
+    text = find_recording(commit, "python.txt").read_text()
     for old, new in REWORDED.items():
         text = text.replace(repr(old), repr(new))
     released = text.splitlines()

@@ -16,12 +16,13 @@ from typing import Any, Final
 import pytest
 
 from harness.command_line import CommandLine
+from released.recordings import list_recordings
 from released.scripts import OTHER_PROGRAMS, RESTORED, SCRIPTS, list_scripts, play_script, read_recording
 
 FIRST: Final = read_recording("3ef5fb5")
 SECOND: Final = read_recording("0e615b9")
-THIRD: Final = read_recording("a41e125")
-FOURTH: Final = read_recording("3d2db7e")
+COMMITS: Final = [path.parent.name for path in list_recordings("scripts.json")]
+SINCE_1_6: Final = [read_recording(commit) for commit in COMMITS[2:]]
 ENTRIES: Final = "list --all --names"  # the last line of every script
 
 # The commands for which the result of 1.5.0 is kept. README.md gives the reasons.
@@ -118,8 +119,8 @@ def _check_results(results: Sequence[str], expected: Sequence[str]) -> None:
 def test_script_has_its_released_results(name: str, command: CommandLine) -> None:
     results = _play(name, command)
     _check_results(results, _list_expected(name))
-    _check_results(results, THIRD[name]["results"])  # which has the JSON keys added since 1.4.0
-    _check_results(results, FOURTH[name]["results"])
+    for recording in SINCE_1_6:  # they have the JSON keys added since 1.4.0
+        _check_results(results, recording[name]["results"])
 
 
 @pytest.mark.long
@@ -130,7 +131,7 @@ def test_script_has_the_results_of_1_5_0(name: str, command: CommandLine) -> Non
 
 
 def test_every_script_is_recorded_as_it_is_written() -> None:
-    for commit in ("3ef5fb5", "0e615b9", "a41e125", "3d2db7e"):
+    for commit in COMMITS:
         assert {name: recorded["lines"] for name, recorded in read_recording(commit).items()} == list_scripts(commit)
     assert set(ALWAYS) <= SCRIPTS.keys()
 

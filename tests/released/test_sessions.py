@@ -15,12 +15,11 @@ from typing import Final
 import pytest
 
 from harness.command_line import CommandLine
+from released.recordings import find_recording, list_copies
 from released.sessions import EXAMPLES, PLACES, RELEASES, list_examples, play_example
 
 OUTSIDE, INSIDE = PLACES
-RECORDED: Final = {
-    commit: json.loads(Path(__file__).with_name(commit).joinpath("sessions.json").read_text()) for commit in RELEASES
-}
+RECORDED: Final = {commit: json.loads(find_recording(commit, "sessions.json").read_text()) for commit in RELEASES}
 
 # Where the releases contradict each other, the one whose results are kept. README.md gives the reasons.
 KEPT: Final = {
@@ -87,3 +86,7 @@ def test_a_release_is_preferred_only_where_they_contradict_each_other() -> None:
 @pytest.mark.parametrize("commit", RELEASES)
 def test_every_example_is_recorded(commit: str) -> None:
     assert list(RECORDED[commit]) == list_examples(commit)
+
+
+def test_no_recording_repeats_the_previous_release() -> None:
+    assert list_copies() == []

@@ -11,11 +11,12 @@ _IMPORT_PROFILES: Final = "echo API_TOKEN=example_8Bd1kF93rVf6 > .env.production
 
 # Blocks that do not run, by their page or text, and why.
 EXCLUDED_BLOCKS: Final = {
-    r"docs/stores/(aws|azure|conjur|doppler|google|infisical|kubernetes|onepassword|openbao)\.md": _SERVER,
+    r"docs/stores/(aws|azure|conjur|doppler|google|infisical|kubernetes|onepassword|openbao|others)\.md": _SERVER,
     r"docs/guides/(leases|offline)\.md": _SERVER,
     r"^\$ bao ": _SERVER,
     r"\| ssh shop\.example\.com ": _SERVER,
     r"docs/reference/leases\.md\n(aws iam |#!/bin/sh -e)": _SERVER,
+    r"\bglab variable |\bsh gitlab-variable ": _SERVER,
     r"docs/performance\.md": "measures speed",
     r"inspect\.getsource": "counts the lines of the source",
     r"docs/reference/library\.md": "a fragment in a docstring",
@@ -43,6 +44,10 @@ EXCLUDED_COMMANDS: Final = {
     r"debugpy|--inspect-brk": "waits for a debugger",
     r"yubikey\.txt|store restore .* yubikey-identity": "needs a hardware key",
     r"--install-timer$": "depends on the scheduler that the machine has",
+    r"^systemctl --user stop 'factorywager-\*'; find |^crontab -l \| grep -v -e '-m factorywager ' \| crontab -$"
+    r"|^for f in ~/Library/LaunchAgents/factorywager-\*\.plist; do": "depends on the scheduler that the machine has",
+    r"^fw (secret purge|project remove|protect --passphrase-file)$": _INCOMPLETE,
+    r"^secret-tool lookup service com\.example\.tool account token$": "needs a desktop's keyring",
     r"--copy": "needs a desktop's clipboard",
     r"dbus-run-session|^docker run -it --init|^git -c credential": "does not call this program",
     r"hook (powershell|nushell)": "needs PowerShell or Nushell",
@@ -80,6 +85,10 @@ REPLACED: Final = {
     ),
     r"^fw team restrict production$": rf"{_IMPORT_PROFILES} && \g<0>",
     r"^fw team add nina --profile production$": r"fw team add nina nina.pub && fw team restrict production && \g<0>",
+    r"^fw run -- pytest$": r"\g<0> >&2",  # which prints its duration
+    r"(?<=^fw rename )OLD NEW$": "api-token new-token",
+    r"^(fw (setup|run) --profile )NAME(?=$| -- flask run$)": r"\1production",
+    r"^\.venv/bin/python app\.py$": "~/lib/venv/bin/python app.py",
     r"(?<=^fw status )PATH$": ".",
     r"(?<=^fw team add server )KEY": '"$(FACTORYWAGER_HOME=~/nina fw team key)"',
     r"^(?=(eval|\(umask) .* export --secrets)": "fw import >&2; ",
@@ -215,6 +224,10 @@ _ADD_DEPLOY_SCRIPT: Final = "echo 'printenv API_TOKEN' > deploy.sh && chmod +x d
 _PUSH: Final = "fw push command --profile production -- railway {name}"
 _CREATE_VENV: Final = "python -m venv --without-pip ~/lib/venv && export VIRTUAL_ENV=~/lib/venv"
 _CREATE_KEY: Final = "FACTORYWAGER_HOME=~/lib/{0} fw team key > {0}.pub"
+_ADD_PYTHON_APP: Final = """echo 'import os; print(os.getenv("STRIPE_KEY"))' >> app.py"""
+_ADD_NODE_APP: Final = "echo 'console.log(process.env.STRIPE_KEY)' > app.js"
+_ADD_STAGING: Final = "echo STRIPE_KEY=example_9Df3mH15tWg7 > .env.staging && fw import .env .env.staging"
+_COMMIT: Final = "git add factorywager.* && git commit -qm Share"
 _ADD_MEMBER: Final = _CREATE_KEY + " && fw team add {0} {0}.pub"
 
 # What pages assume besides, from a release on.  A new row in `BEFORE_PAGE` would change the earlier releases' scripts.
@@ -300,6 +313,47 @@ BEFORE_PAGE_SINCE: Final = {
             _CREATE_KEY.format("nina"),
         ],
         r"start/(laptop|team)\.md \(": [_IMPORT, "fw team init alice", _ADD_MEMBER.format("nina")],
+    },
+    "fea9af8": {
+        r"(concepts|reference/environment)\.md$": [_ADD_STRIPE_KEY, _IMPORT, f"{_STORE} --service com.example.deploy"],
+        r"guides/backup\.md \(": [
+            _IMPORT_PROFILES,
+            "fw team init alice && fw team restrict production",
+            _CREATE_KEY.format("KEY"),
+        ],
+        r"guides/containers\.md \(": [_ADD_STAGING],
+        r"guides/import\.md$": [_ADD_STRIPE_KEY, "echo DATABASE_URL=postgres://app:example-5Rt1xq@db/shop >> .env"],
+        r"guides/library\.md$": [
+            _ADD_STRIPE_KEY,
+            _IMPORT,
+            "echo 'import factorywager; factorywager.load()' > app.py",
+            _ADD_PYTHON_APP,
+        ],
+        r"guides/projects\.md$": [
+            "printf 'API_KEY=example_1Uw4dY26\\nPORT=3000\\n' > .env && echo .env > .gitignore",
+            "printf 'API_KEY=example_8Bd1kF93\\nPORT=80\\n' > .env.production",
+            _ADD_STRIPE_KEY,
+            "fw import .env && git add .gitignore .env.example .env.production",
+            _COMMIT,
+        ],
+        r"guides/run\.md$": ["echo '{}' > key.json"],
+        r"(guides/same-commands|reference/run|docs/rules)\.md$": [
+            _ADD_STRIPE_KEY,
+            _ADD_PYTHON_APP,
+            _ADD_NODE_APP,
+            _ADD_STAGING,
+        ],
+        r"docs/rules\.md$": ["echo STRIPE_KEY= > .env.example && git add .env.example", _COMMIT],
+        r"reference/formats\.md": ["printf '[pypi]\\nusername = alice\\npassword = example_3Fe7\\n' > .pypirc"],
+        r"reference/import\.md$|start/ci\.md \(": [_IMPORT],
+        r"reference/rotation\.md$": ["printf example_3Wy6fA48 | fw set SESSION_KEY"],
+        r"reference/team\.md$": [
+            _ADD_STRIPE_KEY,
+            "sed -i s/DATABASE_PASSWORD/DB_PASSWORD/ .env && fw import",
+            "fw team init alice && fw allow && fw team push --yes",
+            f"{_COMMIT} && git branch -M main && git commit -q --allow-empty -m Next",
+            "mkdir ~/.ssh && ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519",
+        ],
     },
 }
 
