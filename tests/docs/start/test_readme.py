@@ -170,6 +170,7 @@ def test_the_pasted_commands_install_import_and_run(
     for program in ("uv", "npm", "node"):  # not their folder, which has another `fw`
         projects.write_program(home, program, f'exec "{tools / program}" "$@"')
     index = {name: value for name, value in os.environ.items() if re.match("(?i)UV_|SSL_|.*_PROXY$", name)}
+    index["UV_NO_PROGRESS"] = "1"  # the harness is slow to erase a progress bar
     path = f"{home}/.local/bin:{home}/bin:{os.defpath}"
     shell = machine("ada", "clone", **index | {"PATH": path, "PYTHONPATH": "", "UV_PYTHON": sys.executable})
     (installing,), (importing, running) = _list_commands("Install"), _list_commands("")

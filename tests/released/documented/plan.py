@@ -397,7 +397,12 @@ APPENDED: Final = {
     r"^load_dotenv\(\)": 'import os; print(os.getenv("API_TOKEN"), os.getenv("COLOUR"))',
     r"contrib\.django": "print(SECRET_KEY, sorted(DATABASES['default'].items()), EMAIL_HOST_PASSWORD)",
     r'"/region"': f"{_REQUEST}print(client.get('/region').json())",
-    r"lifespan=lifespan": f"{_REQUEST}print(client.app_state['config'].stripe_key.get_secret_value())",
+    r"(?s)\A(?!.*stripe_key).*lifespan=lifespan": (
+        f"{_REQUEST}print(client.app_state['config'].database_url.get_secret_value())"
+    ),
+    r"(?s)stripe_key.*lifespan=lifespan": (
+        f"{_REQUEST}print(client.app_state['config'].stripe_key.get_secret_value())"
+    ),
     r"click\.Group": "import os; os.environ['TOOL_TOKEN'] = 'made-up'; cli(['deploy'])",
     r"ProjectSource\(": "class Used(Config, extra='ignore'):\n    stripe_key: str = 'none'\nprint(Used().stripe_key)",
     r"unittest\.TestCase": "unittest.main()",
