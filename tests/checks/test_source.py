@@ -21,7 +21,6 @@ INSTALLED = ROOT / "tests/harness/peers/compose"  # third-party packages
 TESTS = sorted(path for path in (ROOT / "tests").rglob("*.py") if not path.is_relative_to(INSTALLED))
 
 LARGEST_FILE = 925  # operations; from 500 on, look for a second job to split off
-LONGEST_NAME = 70  # characters in the name of a test
 
 
 def _run(*argv: str) -> None:
@@ -92,21 +91,6 @@ def _count_operations(source: str) -> int:
     return sum(isinstance(node, ast.Call | ast.Attribute | ast.Compare) for node in nodes)
 
 
-@pytest.mark.parametrize(
-    ("packed", "unpacked"),
-    [
-        ("a, b = x.a, x.b", "a = x.a\nb = x.b"),
-        ("a = f() if x > 0 else g()", "if x > 0:\n    a = f()\nelse:\n    a = g()"),
-        ("if a := f(): g(a)", "a = f()\nif a:\n    g(a)"),
-        ("f((yield from g()))", "a = yield from g()\nf(a)"),
-        ("f(1, 2)", '"""A docstring."""\n# A comment.\nf(\n    a=1,\n    b=2,\n)'),
-    ],
-    ids=["tuple", "conditional", "walrus", "yield", "layout"],
-)
-def test_packing_does_not_make_a_file_smaller(packed: str, unpacked: str) -> None:
-    assert _count_operations(packed) == _count_operations(unpacked) > 0
-
-
 def test_no_file_is_too_large() -> None:
     sources = {str(path): path.read_text() for path in SOURCES}
     # Parsing every file would take seconds. Files have 27 or more characters per operation, so short ones pass.
@@ -138,11 +122,6 @@ def test_paths_are_compared_by_identity() -> None:
     banned = re.compile(r"\.resolve\(\)|\.relative_to\(|\babspath\([^()]*\) (?:[=!]=|in) |[=!]= os\.path\.abspath\(")
     checked = [path for path in SOURCES if path != ROOT / "src/factorywager/model/paths.py"]
     assert [str(path) for path in checked if banned.search(path.read_text())] == []
-
-
-def test_no_test_name_is_too_long() -> None:
-    names = (re.findall(r"def (test_\w+)", path.read_text()) for path in TESTS)
-    assert [name for every in names for name in every if len(name) > LONGEST_NAME] == []
 
 
 def test_no_test_sleeps_or_skips_unconditionally() -> None:

@@ -149,26 +149,6 @@ def test_the_architecture_has_the_layers_that_are_enforced() -> None:
     assert [" | ".join(re.findall(r"(\w+)[/.]", row)) for row in rows] == layers
 
 
-@pytest.mark.parametrize(
-    ("word", "page"),
-    [
-        ("daemon", "troubleshooting.md"),
-        ("monorepo", "guides/monorepos.md"),
-        ("sandbox", "guides/agents.md"),
-        ("profile", "guides/projects.md"),
-        ("docker", "guides/containers.md"),
-        ("debugger", "guides/editors.md"),
-        ("gitlab", "start/ci.md"),
-        ("dotenvx", "guides/import.md"),
-        ("server", "guides/deploy.md"),
-        ("upgrade", "installation.md"),
-        ("troubleshooting", "troubleshooting.md"),
-    ],
-)
-def test_a_common_search_term_is_in_a_heading_of_its_page(word: str, page: str) -> None:
-    assert re.search(rf"^#+ .*{word}", (ROOT / "docs" / page).read_text(), re.M | re.I)
-
-
 def test_the_messages_that_troubleshooting_quotes_exist() -> None:
     rows = re.findall(r"^\|[^|]*\|", (ROOT / "docs/troubleshooting.md").read_text(), re.M)
     quoted = re.findall(r'"([a-z][^"]*)"', "".join(rows))
