@@ -151,16 +151,9 @@ def check_compose(compose: Compose, written: str) -> None:
 
 
 @pytest.mark.long
-@settings(max_examples=60)
+@settings(max_examples=max(60, often(400)))
 @given(_VALUES)
 def test_docker_compose_reads_the_same_or_a_remark_says_so(compose: Compose, written: str) -> None:
-    check_compose(compose, written)
-
-
-@pytest.mark.long
-@settings(max_examples=often(400))
-@given(_VALUES)
-def test_docker_compose_reads_the_same_or_a_remark_says_so_often(compose: Compose, written: str) -> None:
     check_compose(compose, written)
 
 

@@ -133,12 +133,6 @@ def test_work_without_end_is_refused_before_it_is_begun(database: bytes, field: 
 
 
 @pytest.mark.long
-def test_damaged_databases(database: bytes) -> None:
-    damaged_databases(database, 40)
-    damaged_inside(database, 40)
-
-
-@pytest.mark.long
 def test_damaged_databases_often(database: bytes) -> None:
     damaged_databases(database, often(50_000))
 

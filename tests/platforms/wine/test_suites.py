@@ -1,4 +1,7 @@
-"""The suites that run on Windows, run there: a failure or a skip in Wine is a failure here."""
+"""The suites that run on Windows, run there: a failure or a skip in Wine is a failure here.
+
+Those of Credential Manager are steps of the workflow, which `workflow/test_jobs.py` runs.
+"""
 
 from __future__ import annotations
 
@@ -44,18 +47,6 @@ def _run(wine: Wine, directory: Path, *selection: str) -> Counter[str]:
     cases = list(ElementTree.parse(report).iter("testcase"))
     assert [case.attrib["name"] for case in cases if len(case)] == [], said  # children: failure, error, skipped
     return Counter(case.attrib["classname"].removesuffix(".TestStores").rpartition(".")[2] for case in cases)
-
-
-def test_the_conformance_suite_passes_on_credential_manager(wine: Wine, tmp_path: Path) -> None:
-    suite = wine.path(ROOT / "tests/stores/conformance/test_stores.py")
-    passed = _run(wine, tmp_path, suite, "-k", "[credential")
-    assert passed["test_stores"] > 140
-
-
-def test_the_tests_of_credential_manager_pass(wine: Wine, tmp_path: Path) -> None:
-    passed = _run(wine, tmp_path, wine.path(ROOT / "tests/stores/credential_manager"))
-    assert passed["test_entries"] > 30
-    assert passed["test_calls"] > 40
 
 
 @pytest.mark.long

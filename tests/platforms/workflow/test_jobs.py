@@ -128,6 +128,7 @@ def test_actionlint_accepts_the_workflows() -> None:
         pytest.param(job, step, marks=[pytest.mark.release] if step in (JOURNEY, CONFORMANCE, STORE_TESTS) else [])
         for job, steps in EMULATED.items()
         for step in steps
+        if (job, step) not in {("macos", JOURNEY), ("macos", "Read with the second Python")}  # the next test runs both
     ],
 )
 def test_a_step_passes(runner: Runner, step: str) -> None:

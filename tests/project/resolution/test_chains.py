@@ -178,12 +178,6 @@ def _try(root: Any) -> None:
 
 
 @pytest.mark.long
-def test_chains(tmp_path: Any) -> None:
-    for _ in range(300):
-        _try(tmp_path)
-
-
-@pytest.mark.long
 @pytest.mark.timeout(1200)
 def test_many_chains(tmp_path: Any) -> None:
     for _ in range(often(10_000)):

@@ -164,11 +164,6 @@ def _damage(inputs: int, seed: int) -> None:
 
 
 @pytest.mark.long
-def test_damaged_replies() -> None:
-    _damage(3_000, 1)
-
-
-@pytest.mark.long
 def test_a_hundred_thousand_damaged_replies() -> None:
     _damage(often(100_000), random.randrange(1 << 30))
 

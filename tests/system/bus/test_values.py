@@ -153,11 +153,6 @@ def _damage(inputs: int, seed: int) -> None:
 
 
 @pytest.mark.long
-def test_damaged_values() -> None:
-    _damage(3_000, 1)
-
-
-@pytest.mark.long
 def test_fifty_thousand_damaged_values() -> None:
     import resource  # which Windows has not
 
