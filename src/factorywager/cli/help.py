@@ -26,12 +26,13 @@ _RUN: Final = {"run -- npm start": "run your app with its secrets"}
 
 # The two commands of a folder, by its contents.
 _FIRST_STEPS: Final = {
-    "a project": {"setup": "enter the secrets that are missing"} | _RUN,
+    "a project": {"setup": DESCRIPTIONS["setup"].summary} | _RUN,
     "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
 _FOOTER: Final = f"""\
-Also: {", ".join(UTILITIES)}. From the Bun.secrets guide: {", ".join(GUIDE_COMMANDS)}.
+Also: rename (a secret), allow (trust a manifest), {", ".join(UTILITIES)}.
+From the Bun.secrets guide: {", ".join(GUIDE_COMMANDS)}.
 Run `fw help COMMAND` for details.
 """
 

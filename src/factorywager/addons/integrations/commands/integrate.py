@@ -1,4 +1,4 @@
-"""Configure a tool such as git, Docker or npm to get its credentials from the store.
+"""Make git, Docker or npm use the store, or start Node and Python apps without `fw run`.
 
 The changes to the tool's configuration files are shown. Plaintext credentials in those files are moved to the store.
 If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to set up only certain hosts, URLs or
