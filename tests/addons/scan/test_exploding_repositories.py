@@ -139,11 +139,12 @@ def test_objects_too_large_together_are_refused_largest_first(
     assert skipped.why == "git object is too large to unpack: 4,194,304 bytes"
 
 
-@pytest.mark.parametrize("since", [None, 1.0])
+@pytest.mark.parametrize("since", [None, 1.0, 0.0, 31536000.0, -1e9])
 def test_damage_hides_nothing_whatever_the_dates(
-    since: float | None, made: Path, keep: Callable[..., None], search: Search
+    since: float | None, made: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
+    monkeypatch.setenv("GIT_COMMITTER_DATE", "1990-01-01T00:00:00Z")
     for number in range(5):
         (made / "f").write_text(f"{number} {_VALUE}")
         _git(made, "add", "f")

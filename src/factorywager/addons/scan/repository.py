@@ -124,7 +124,8 @@ class RepositorySearch:
             if since is None:
                 objects = yield from self._search_wanted(every, None, around_damage=True)
             else:
-                listing = ("rev-list", "--all", "--reflog", "--objects", "--no-object-names", f"--since={since:.0f}")
+                limit = f"--max-age={max(since, 0):.0f}"  # --since would take a small number for a day of this month
+                listing = ("rev-list", "--all", "--reflog", "--objects", "--no-object-names", limit)
                 try:
                     objects = yield from self._search_wanted(_ObjectSelection((), listing), None)
                 except PlatformError as error:
