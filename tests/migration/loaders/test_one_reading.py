@@ -122,6 +122,18 @@ def test_certain_lines_are_exported_silently(loader: str, written: list[str], co
     assert parse_output(output, lines) == expected
 
 
+@pytest.mark.parametrize(
+    ("form", "load"), [("dotenv", "cp out .env"), ("docker", "export $(grep -v '^#' out)"), ("sh", ". ./out")]
+)
+def test_next_reads_an_escaped_dollar_from_an_exported_file(form: str, load: str, command: CommandLine) -> None:
+    project = Project(command, {**APPS["next"].files, ".env": f"API_TOKEN={TOKEN}\nPRICE=x\\$y\n"}, ["PRICE"])
+    assert command("import").status == 0
+    assert "kept the backslash" in command("export", "--format", form, "-o", "out").err
+    app = APPS["next"].probe.build_command(project.root, ["PRICE"])
+    output = project.start(["sh", "-c", f'{load}; exec "$@"', "sh", *app], {}, through_fw=False)
+    assert parse_output(output, ["PRICE"]) == {"PRICE": "x$y"}
+
+
 @pytest.mark.parametrize("loader", ["next", "python-dotenv", None])
 def test_a_misquoted_line_does_not_stop_an_import(loader: str | None, command: CommandLine) -> None:
     secret = make_secret("SERVICE_SECRET")
