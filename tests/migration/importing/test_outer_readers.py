@@ -76,6 +76,25 @@ def test_a_nested_run_and_a_later_line_under_direnv(command: CommandLine) -> Non
     assert start(command, "direnv exec . $RUN printenv LATER") == (f"x:{SECRET}\n", "")
 
 
+@pytest.mark.parametrize(
+    ("files", "choice"),
+    [
+        ({".env.ci": "DATABASE_URL=sqlite://\n"}, "load_dotenv('.env.' + os.getenv('STAGE', 'ci'))"),
+        ({"conftest.py": "import os\nos.environ.setdefault('DATABASE_URL', 'sqlite://')\n"}, "import conftest"),
+    ],
+)
+def test_a_job_keeps_the_database_that_its_code_chooses(
+    command: CommandLine, files: dict[str, str], choice: str
+) -> None:
+    """As with 1.8.0. With plaintext, direnv's value would win."""
+    require("direnv")
+    code = "import os\nfrom dotenv import load_dotenv\n{}\nload_dotenv()\nprint(os.environ['DATABASE_URL'])\n"
+    files = {".envrc": "dotenv\n", ".env": PASSWORD + URL, "app.py": code.format(""), **files}
+    python = f"direnv allow; direnv exec . $RUN {sys.executable}"
+    compare_with_plaintext(command, {**files, "job.py": code.format(choice)}, f"{python} app.py")
+    assert start(command, f"{python} job.py") == ("sqlite://\n", "")
+
+
 def test_a_makefile_that_exports_the_file(command: CommandLine) -> None:
     require("make")
     compare_with_plaintext(command, {**MAKEFILE, **TEST_FILE, ".env": PASSWORD + URL}, "make")
