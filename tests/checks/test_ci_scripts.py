@@ -13,7 +13,7 @@ from harness.parts import require
 from mutation.areas import AREAS
 
 ROOT = Path(__file__).parents[2]
-STAGES = ["run", "long", "versions", "lowest", "coverage", "mutation"]
+STAGES = re.findall(r"stages=\((.+)\)", (ROOT / ".ci/full").read_text())[0].split()
 
 
 def _expand_braces(path: str) -> list[str]:
@@ -52,7 +52,7 @@ def _commit(repository: Path) -> None:
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     """The real `.ci/full`, with stages that run the shell code in the ignored file `stage.log`."""
-    scripts = [f".ci/{name}" for name in ("run", "databases", "versions", "lowest", "coverage", "mutate")]
+    scripts = [f".ci/{name}" for name in ("run", "databases", "versions", "lowest")]
     for name in (*scripts, ".venv/bin/python"):
         script = tmp_path / name
         script.parent.mkdir(parents=True, exist_ok=True)
@@ -84,12 +84,22 @@ def test_full_status_needs_every_stage_to_pass_on_this_commit(checkout: Path) ->
     assert _run_full(checkout, "status") == 1
 
 
+@pytest.mark.external
+def test_full_runs_the_long_tests_of_each_folder_once(checkout: Path) -> None:
+    assert _run_full(checkout, stage='echo "$@" >> arguments.log') == 0
+    runs = [line.split() for line in (checkout / "arguments.log").read_text().splitlines()]
+    for file in (*ROOT.glob("tests/*/test_*.py"), *ROOT.glob("tests/*/*/test_*.py"), ROOT / "tests/new/test_new.py"):
+        folders = {folder.as_posix() for folder in file.relative_to(ROOT).parents}
+        exclusions = {f"--ignore={folder}" for folder in folders}
+        assert sum(bool(folders.intersection(run)) and exclusions.isdisjoint(run) for run in runs) == 1, file
+
+
 @pytest.mark.long
 def test_full_stops_at_a_failure_which_replaces_an_earlier_pass(checkout: Path) -> None:
     assert _run_full(checkout) == 0
     assert _run_full(checkout, "run", "mistyped") == 2
-    assert _run_full(checkout, "long", "lowest", stage="test $0 != .ci/databases") == 1
-    assert _read_results(checkout) == [*(f"{stage} passed" for stage in STAGES), "long failed"]
+    assert _run_full(checkout, "services", "lowest", stage="test $0 != .ci/databases") == 1
+    assert _read_results(checkout) == [*(f"{stage} passed" for stage in STAGES), "services failed"]
     assert _run_full(checkout, "status") == 1
 
 
