@@ -424,5 +424,15 @@ def warn(warning: str | Warning, kind: type[Warning]) -> None:
     warnings.warn(warning, kind, stacklevel=level - 1 if _is_internal_file(frame.f_code.co_filename) else level)
 
 
+def warn_and_continue(warning: Warning) -> None:
+    """Warn, but do not raise where warnings are errors, as under ``-W error``."""
+    import warnings
+
+    try:
+        warn(warning, type(warning))
+    except type(warning):
+        warnings.showwarning(warning, type(warning), __file__, 0)
+
+
 def _is_internal_file(file: str) -> bool:
     return file.startswith(_PACKAGE_DIR) or f"{os.sep}asyncio{os.sep}" in file

@@ -32,8 +32,15 @@ def test_a_file_without_a_manifest_is_reported_until_it_is_loaded(tmp_path):
         assert not factorywager.load()
     assert "SHOP_REGION" not in os.environ
     load_dotenv(".env")
-    with warnings.catch_warnings(action="error"):
+    with warnings.catch_warnings(action="always", record=True) as shown:
         assert not factorywager.load(tmp_path)
+    assert not shown
+
+
+def test_the_report_does_not_stop_a_program_whose_warnings_are_errors():
+    with warnings.catch_warnings(action="error", record=True) as shown:
+        assert not factorywager.load()
+    assert [warning.category for warning in shown] == [BestPracticeWarning]
 
 
 def test_a_file_beside_the_program_is_reported(tmp_path, monkeypatch):

@@ -120,12 +120,18 @@ OVERRIDING_CALLS = {
 }
 
 
+def _raise_warning(warning, *_):
+    if isinstance(warning, UserWarning):
+        raise warning
+
+
 def run_code(directory, environment, code):
     """Return the code's result, or the name of its error. A warning is an error."""
     os.chdir(directory)
     os.environ.clear()
     os.environ.update(environment)
     warnings.simplefilter("error", UserWarning)
+    warnings.showwarning = _raise_warning  # for `warn_and_continue`
     warnings.filterwarnings("ignore", "no system keyring")
     try:
         exec(code, globals())

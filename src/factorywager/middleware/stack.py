@@ -19,13 +19,12 @@ An operation skips the middleware that does not handle its verb, so unused middl
 
 from __future__ import annotations
 
-import warnings
 from _thread import allocate_lock
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
-from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn
+from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn_and_continue
 from ..flow import Deadline, Flow
 from ..model.operation import Operation, Verb
 from ..model.ref import Ref, is_reserved
@@ -375,7 +374,4 @@ def warn_observer_failure(what: str, error: Exception) -> None:
     text = f"{what}: {error}" if isinstance(error, FactoryWagerError) else f"{what} ({type(error).__name__})"
     warning = ObserverWarning(f"{text}; the operation's result is not affected")
     warning.__cause__ = error
-    try:
-        warn(warning, ObserverWarning)
-    except ObserverWarning:
-        warnings.showwarning(warning, ObserverWarning, __file__, 0)
+    warn_and_continue(warning)

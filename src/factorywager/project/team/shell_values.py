@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import BestPracticeWarning, FactoryWagerError, warn
+from ...errors import BestPracticeWarning, FactoryWagerError, warn_and_continue
 from ..hints import format_project_command
 from .copies import open_team_source, read_entries, wipe_entries
 from .entries import find_source, list_team_refs
@@ -38,7 +38,7 @@ def warn_of_shell_values(resolver: Resolver, lookups: Iterable[ChainLookup], *, 
     if names:
         pull = format_project_command(resolver, "team pull", *names)
         problem = f"your shell's {', '.join(names)} is used in place of the team's value"
-        warn(f"{problem}; unset it, or run `{pull}`", BestPracticeWarning)
+        warn_and_continue(BestPracticeWarning(f"{problem}; unset it, or run `{pull}`"))
 
 
 def _prefers_file(resolver: Resolver, name: str) -> bool:
