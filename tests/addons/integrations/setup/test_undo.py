@@ -186,6 +186,15 @@ def test_git_gets_no_plaintext_file_that_it_would_not_read(place: Place) -> None
     assert not Path(place.helpers.env["HOME"], ".git-credentials").exists()
 
 
+def test_a_login_that_git_stored_later_is_written_back_too(place: Place) -> None:
+    place.write("gitconfig", "[credential]\n\thelper = store\n")
+    file = _write(place, "git")
+    done_by(place, "git")
+    place.helpers.set("git:https://bob@a.example", "made-up-2")
+    done_by(place, "git", "--undo")
+    assert sorted(file.read_text().split()) == ["https://ada:made-up-1@a.example", "https://bob:made-up-2@a.example"]
+
+
 def test_options_below_our_ssh_line_do_not_join_the_host_above(place: Place) -> None:
     file = _write(place, "ssh")
     done_by(place, "ssh")
