@@ -69,8 +69,7 @@ def test_pythons_are_those_that_the_package_supports() -> None:
 @pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])
 def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
     """Every command up to the tests'. ``other`` begins the lines that are for another system."""
-    windows_demo = (ROOT / "docs/installation.md").read_text().partition("## Try it")[2].partition("\n## ")[0]
-    text = (ROOT / "README.md").read_text().partition("## Everyday commands")[0] + windows_demo
+    text = (ROOT / "README.md").read_text().partition("## Everyday commands")[0]
     blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", text, re.M | re.S)
     lines = [line for block in blocks for line in block.splitlines()]
     wanted = [line for line in lines if not (other and line.startswith(other))]

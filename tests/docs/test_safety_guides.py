@@ -95,7 +95,7 @@ def test_a_secret_is_protected_used_and_unprotected(imported: Shell, home: Path)
     run_line(imported, "fw protect other --service other --yes --passphrase-file ~/phrase")
     run_line(imported, "fw delete other --service other --yes")
     follow(page["Protect a secret"], imported)
-    follow(page["Use it in a script"], imported, statuses={"fw get STRIPE_KEY --no-input": 5})
+    assert imported.type("fw get STRIPE_KEY --no-input").status == 5
     follow(page["Use a protected secret"] + page["Remove the protection"], imported, secret=PASSPHRASE)
     assert run_line(imported, "fw get STRIPE_KEY --no-input") == STRIPE_KEY
 

@@ -86,8 +86,6 @@ _UNTYPED: Final = {
     "fw project forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
     "fw secret edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
     "fw secret otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
-    "python3 -m venv .venv && .venv/bin/pip install -q": "installs from an index; test_package.py installs the wheel, "
-    "and tests/addons/demo runs the demo",
     "uv tool install --compile-bytecode": "installs from an index",
     "FACTORYWAGER_BUILD_PLATFORM=any uv build": "needs an index; tests/packaging/test_dependency.py runs it",
     "uv add vendor/": "the same",

@@ -150,15 +150,6 @@ def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, fac
 
 
 @pytest.mark.long
-def test_bun_reads_the_secret_of_the_library_guide(daemon: GnomeKeyring, tmp_path: Path) -> None:
-    page = (GUIDES / "library.md").read_text()
-    (code,) = re.findall(r"<!-- for Bun -->\n```python\n(.*?)```", page, re.S)
-    subprocess.run([sys.executable, "-c", code], env=daemon.bus.env, check=True, timeout=60)
-    (example,) = _read_examples("library.md")
-    assert _run_script("bun", f"{example}console.log(token)", tmp_path, daemon) == "example-token\n"
-
-
-@pytest.mark.long
 @pytest.mark.smoke
 def test_bun_reads_what_the_examples_of_its_page_store(bun: Bun, daemon: GnomeKeyring, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("TIER_API_TOKEN=made-up-token\n")

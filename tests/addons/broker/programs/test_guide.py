@@ -56,7 +56,8 @@ def test_a_reader_of_the_guide_gets_an_agent_that_works(servers: Services) -> No
         shell = Shell(env, folder)
         try:
             assert shell.type("fw import --yes").status == 0
-            follow(text, shell, edit=write_mcp_file, statuses={"fw agent run -- sh -c 'fw get GITHUB_TOKEN'": 4})
+            follow(text, shell, edit=write_mcp_file)
+            assert shell.type("fw agent run -- sh -c 'fw get GITHUB_TOKEN'").status == 4
         finally:
             shell.close()
     assert ("GET", API, "/user") in servers.seen
