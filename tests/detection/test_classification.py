@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import string
-import time
+from functools import partial
 
 import pytest
 from hypothesis import given, settings
@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from factorywager.detection.indirect_values import describe_indirect_value
 from factorywager.detection.tokens import TOKENS, TokenKind, identify_token
 from factorywager.formats.classification import find_command_passwords, find_suspicion, judge_value
+from harness.growth import check_linear_time
 
 pytestmark = pytest.mark.external
 
@@ -387,9 +388,7 @@ def test_anything_may_be_asked(key: str, value: str) -> None:
 )
 def test_a_long_value_takes_linear_time(piece: str) -> None:
     """1 MB, the longest file there may be: quadratic time would be minutes."""
-    began = time.process_time()
-    find_suspicion("X", piece * (1_000_000 // len(piece)))
-    assert time.process_time() - began < 20
+    check_linear_time(lambda count: partial(find_suspicion, "X", piece * count), 1_000_000 // len(piece))
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ import io
 import lzma
 import os
 import random
-import resource
 import tarfile
 import zipfile
 from collections.abc import Callable
@@ -19,6 +18,7 @@ import zstandard
 
 from factorywager.addons.scan.scan import ScanReport
 from factorywager.addons.scan.unpacking import UnpackLimits
+from harness.growth import check_memory_growth
 
 pytestmark = pytest.mark.external
 
@@ -164,9 +164,10 @@ def test_an_archive_in_name_only_is_searched_as_it_is(
 
 @pytest.mark.smoke
 @pytest.mark.long
+@pytest.mark.linux("/proc")
 def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
-    zeros = gzip.compress(bytes(64 << 20))
+    zeros = gzip.compress(bytes(256 << 20), compresslevel=1)  # more than the scan may hold in memory
     (tmp_path / "large").write_bytes(zeros)
     (tmp_path / "wide").write_bytes(_zip(zeros))
     data = _TEXT
@@ -181,9 +182,8 @@ def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_
     header = tarfile.TarInfo("./PaxHeaders/x")
     header.type, header.size = tarfile.XHDTYPE, 1 << 40
     (tmp_path / "header").write_bytes(header.tobuf(tarfile.GNU_FORMAT) + bytes(2048))
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    report = search(tmp_path, bounds=UnpackLimits(size=32 << 20, members=1000))
+    with check_memory_growth(200):
+        report = search(tmp_path, bounds=UnpackLimits(size=32 << 20, members=1000))
     told = {Path(each.path.partition("!")[0]).name: each.why for each in report.skipped}
     assert set(told) == {"large", "wide", "deep", "many", "header"}
     assert report.findings == []
-    assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 1 << 19  # KiB

@@ -11,14 +11,17 @@ import os
 import random
 import subprocess
 import sysconfig
-import time
 from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
+from factorywager.detection.assignments import parse_assignment
 from factorywager.detection.tokens import GENERIC_TOKENS, TOKENS
 from factorywager.matching.detector import SecretDetector
+from harness.growth import check_linear_time
 from harness.parts import require
 from harness.planted import credentials, logins, places
 from harness.planted.credentials import Credential
@@ -165,22 +168,26 @@ def test_the_standard_library_holds_no_secret() -> None:
     ["password=a1b2c3d4,", "token='", 'f("token","', "SECRET ", "password=", '"a_token":"', "token.secret-key_", "a_"],
 )
 def test_look_alikes_take_linear_time(piece: str) -> None:
-    data = piece.encode() * (200_000 // len(piece))
-    detector = SecretDetector()
-    began = time.process_time()
-    detector.search(data, 0, len(data))
-    assert time.process_time() - began < 8
+    search = SecretDetector().search
+    check_linear_time(
+        lambda count: partial(search, piece.encode() * count, 0, len(piece) * count), 200_000 // len(piece)
+    )
 
 
 @pytest.mark.long
 def test_lines_of_settings_are_each_read_once() -> None:
-    """1 MB of them took 16 seconds of processor time."""
     chance = random.Random(SEED)
     lines = [f"NAME_{at}_TOKEN={chance.randbytes(16).hex()}\n" for at in range(20_000)]
-    data = "".join(lines).encode()
-    began = time.process_time()
-    assert len(SecretDetector().search(data, 0, len(data))) >= len(lines) * 0.99
-    assert time.process_time() - began < 10
+    detector = SecretDetector()
+
+    def search(count: int) -> None:
+        data = "".join(lines[:count]).encode()
+        assert len(detector.search(data, 0, len(data))) >= count * 0.99
+
+    check_linear_time(lambda count: partial(search, count), len(lines))
+    with patch("factorywager.matching.detector.parse_assignment", wraps=parse_assignment) as parse:
+        search(200)
+    assert parse.call_count == 200
 
 
 def test_an_assignment_across_parts_of_a_file_is_found(found: Callable[[str], bool]) -> None:

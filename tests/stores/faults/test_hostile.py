@@ -7,7 +7,6 @@ The readers of single messages have a hundred thousand of their own (tests/syste
 from __future__ import annotations
 
 import random
-import resource
 import time
 import warnings
 from collections.abc import Callable, Iterator, Sequence
@@ -27,18 +26,15 @@ from factorywager.system.bus.wire.received import IncomingMessage
 from factorywager.testing import FakeSecretService
 from factorywager.testing.secret_service import PERSONALITIES
 from factorywager.testing.secret_service.tamper import DAMAGE, damage
+from harness.growth import check_memory_growth
 from harness.plugin.repeats import often
 
 from .operations import NAME, NEW, OPERATIONS, SERVICE, fill
 
-pytestmark = pytest.mark.external
+pytestmark = [pytest.mark.external, pytest.mark.linux("/proc")]
 
 MOST_SECONDS = 20.0  # for one input, on a machine that does other things too
 MOST_MEBIBYTES = 300  # by which all inputs together may make the process grow
-
-
-def _grown(since: int) -> float:
-    return (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - since) / 1024
 
 
 # --- what a caller passes -----------------------------------------------------------------------------
@@ -88,9 +84,9 @@ def _call(secrets: Secrets, chance: random.Random) -> Any:
             return secrets.get_or_create(one, two, lambda: three)
 
 
+@check_memory_growth(MOST_MEBIBYTES)
 def _pass_anything(secrets: Secrets, inputs: int, seed: int) -> None:
     chance = random.Random(seed)
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     for turn in range(inputs):
         began = time.monotonic()
         try:
@@ -100,7 +96,6 @@ def _pass_anything(secrets: Secrets, inputs: int, seed: int) -> None:
         except Exception as error:
             raise AssertionError(f"seed {seed}, turn {turn}") from error
         assert time.monotonic() - began < MOST_SECONDS
-    assert _grown(before) < MOST_MEBIBYTES
 
 
 @pytest.fixture(autouse=True)
@@ -245,9 +240,9 @@ _OTHER_BODIES: list[tuple[str, tuple[Any, ...]]] = [
 ]
 
 
+@check_memory_growth(MOST_MEBIBYTES)
 def _answer_anything(inputs: int, seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     chance = random.Random(seed)
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     buses: list[HostileBus] = []
 
     def connect(cls: type, deadline: Deadline) -> HostileBus:
@@ -282,7 +277,6 @@ def _answer_anything(inputs: int, seed: int, monkeypatch: pytest.MonkeyPatch) ->
                 raise AssertionError(f"seed {seed}, turn {turn}: {operation} of {SERVICE}/{NAME}") from error
             assert time.monotonic() - began < MOST_SECONDS
             del buses[:-2]
-    assert _grown(before) < MOST_MEBIBYTES
 
 
 @pytest.mark.smoke
@@ -308,8 +302,7 @@ def test_daemons_answer_anything_over_a_socket(fake: FakeSecretService, monkeypa
         return (_spoiled(data, chance) if chance.randrange(4) == 0 else data), None
 
     monkeypatch.setattr("factorywager.testing.secret_service.bus.maybe_damage", spoil)
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    with Secrets("secret-service", interactive=True, timeout=0.1) as secrets:
+    with check_memory_growth(MOST_MEBIBYTES), Secrets("secret-service", interactive=True, timeout=0.1) as secrets:
         for turn in range(often(700)):
             operation = chance.choice(list(OPERATIONS))
             if turn % 10 == 0:
@@ -324,4 +317,3 @@ def test_daemons_answer_anything_over_a_socket(fake: FakeSecretService, monkeypa
             except Exception as error:
                 raise AssertionError(f"seed {seed}, turn {turn}: {operation} of {SERVICE}/{NAME}") from error
             assert time.monotonic() - began < MOST_SECONDS
-    assert _grown(before) < MOST_MEBIBYTES

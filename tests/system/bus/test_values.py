@@ -27,6 +27,7 @@ from factorywager.system.bus.wire.message import (
     parse_type_signature,
 )
 from factorywager.system.bus.wire.received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
+from harness.growth import check_memory_growth
 from harness.plugin.repeats import often
 
 MEBIBYTE = 1 << 20
@@ -153,12 +154,10 @@ def _damage(inputs: int, seed: int) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.linux("/proc")
 def test_fifty_thousand_damaged_values() -> None:
-    import resource  # which Windows has not
-
-    before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    _damage(often(50_000), random.randrange(1 << 30))
-    assert (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before) / 1024 < MOST_MEBIBYTES
+    with check_memory_growth(MOST_MEBIBYTES):
+        _damage(often(50_000), random.randrange(1 << 30))
 
 
 @pytest.mark.parametrize(
