@@ -11,6 +11,7 @@ import threading
 import time
 from collections.abc import Callable
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -198,11 +199,15 @@ asyncio.run(main())
 # --- deadline -----------------------------------------------------------------------------------------
 
 
-def test_a_deadline_counts_down_and_stops_at_zero() -> None:
-    deadline = Deadline(0.02)
-    assert 0 < deadline.remaining() <= 0.0201  # a sum and a difference of floats
+def test_a_deadline_counts_down_and_stops_at_zero(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = int(time.monotonic()) + 1  # after the pauses of earlier tests
+    monkeypatch.setattr("factorywager.flow.request.time", SimpleNamespace(monotonic=lambda: now))
+    deadline = Deadline(20)
+    now += 5
+    assert deadline.remaining() == 15
     assert not deadline.passed
-    eventually(lambda: deadline.passed, "the deadline passed")
+    now += 16
+    assert deadline.passed
     assert deadline.remaining() == 0
 
 

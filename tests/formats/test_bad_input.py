@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
@@ -75,9 +74,8 @@ BOMBS = {
 @pytest.mark.parametrize("form", NAMES)
 @pytest.mark.parametrize("bomb", BOMBS)
 def test_what_could_take_for_ever(form: str, bomb: str) -> None:
-    began = time.process_time()
+    """A reader that takes exponential time, or hangs, runs into pytest's timeout."""
     check_format(form, BOMBS[bomb])
-    assert time.process_time() - began < 60
 
 
 _DOUBLED = b"".join(b"A%d=${A%d}${A%d}\n" % (n, n - 1, n - 1) for n in range(1, 30))

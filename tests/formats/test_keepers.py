@@ -6,7 +6,6 @@ import io
 import json
 import logging
 import random
-import time
 import zipfile
 from hashlib import sha256
 
@@ -126,10 +125,11 @@ def work(database: bytes, field: bytes, value: int) -> bytes:
 @pytest.mark.long
 @pytest.mark.parametrize(("field", "value"), [(b"I", 1 << 60), (b"M", 1 << 60), (b"I", 5 << 20)])
 def test_work_without_end_is_refused_before_it_is_begun(database: bytes, field: bytes, value: int) -> None:
-    began = time.process_time()
+    def reserve_memory(size: int) -> None:
+        pytest.fail("the key derivation was about to begin")
+
     with pytest.raises(TooLongError, match=r"any\.kdbx"):
-        unlock(work(database, field, value), "any.kdbx")
-    assert time.process_time() - began < 5
+        keepass.unlock(work(database, field, value), "any.kdbx", kdbx.PASSWORD, reserve_memory=reserve_memory)
 
 
 @pytest.mark.long

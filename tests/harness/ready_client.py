@@ -23,6 +23,8 @@ import os, sys
 if not sys.argv[1].startswith(("serve", "--write-error=")) and "PLAIN_CALLS" in os.environ:
     with open(os.environ["PLAIN_CALLS"], "a", errors="surrogateescape") as calls:
         print(*sys.argv[3 if sys.argv[1].startswith("--waited=") else 2 :], file=calls)
+if "SHOW_WAIT" in os.environ:
+    sys.exit(sys.argv[1])
 from factorywager.cli.daemon.plain import main
 main()
 """
@@ -32,6 +34,7 @@ def install(directory: Path) -> None:
     """Put the client into a directory, under its names.
 
     The plain program adds a line for each command that it runs to the file that the variable ``PLAIN_CALLS`` names.
+    With ``SHOW_WAIT``, it only prints its first argument, in which the client says how long it has waited.
     """
     (compiler,) = require("cc")
     client, *links = (directory / name for name in NAMES)

@@ -10,7 +10,6 @@ import json
 import socket
 import ssl
 import threading
-import time
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -128,14 +127,6 @@ class Running:
             return ask(client, method, path, headers, body)
         finally:
             client.close()
-
-    def processor_time(self) -> float:
-        """The seconds for which the broker's thread has worked."""
-
-        async def here() -> float:
-            return time.thread_time()
-
-        return asyncio.run_coroutine_threadsafe(here(), self.loop).result()
 
 
 def ask(

@@ -140,10 +140,12 @@ def test_the_broker_puts_a_token_into_requests(apps: GitHubApps, tmp_path: Path)
 @pytest.mark.parametrize(("app", "kind"), [(CLIENT, "users"), (APP, "orgs")])
 def test_an_app_is_found_by_each_of_its_names(apps: GitHubApps, app: str, kind: str) -> None:
     apps.kind = kind
+    began = time.time()
     granted = User(apps, app=app).obtain()
+    elapsed = time.time() - began
     assert {*granted.values} == {"token"}
     assert granted.seconds is not None
-    assert 3590 < granted.seconds <= 3601
+    assert 3600 - elapsed - 2 < granted.seconds <= 3601  # both ends may be rounded
     assert apps.asked == [{}]
 
 

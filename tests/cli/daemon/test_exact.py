@@ -121,35 +121,33 @@ def test_a_file_that_takes_only_a_part(fresh: Ready) -> None:
     assert fresh.plain_calls == 4  # two `set`, the first `get`, and the one without the daemon
 
 
-def _time_plain_start(ready: Ready, *words: str) -> float:
-    """Run the client; return the seconds until it executed the plain program, at most."""
-    calls, begun = ready.plain_calls, time.monotonic()
-    client = ready.begin(*words)
-    eventually(lambda: ready.plain_calls > calls, "the plain program")
-    seconds = time.monotonic() - begun
-    assert client.communicate() == (b"made-up-value\n", b"")
-    return seconds
+def _read_wait(ready: Ready, *words: str) -> int:
+    """Run the client; return the milliseconds that it waited for the daemon, which it caps at its own limit."""
+    return int(ready(*words, env={"SHOW_WAIT": "1"}).err.removeprefix("--waited="))
 
 
 @pytest.mark.parametrize("limit", [("--timeout", "1"), ("--timeout=1",)])
 def test_a_stopped_daemon_does_not_outlast_the_timeout(fresh: Ready, limit: tuple[str, ...]) -> None:
     os.kill(fresh.start(), signal.SIGSTOP)
     fresh("get", "token", *limit)  # a waiting worker may answer this one
-    assert _time_plain_start(fresh, "get", "token", *limit) < 5
+    assert _read_wait(fresh, "get", "token", *limit) <= 1000
+    assert fresh.refused("get", "token", *limit).out == b"made-up-value\n"
 
 
 def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: GnomeKeyring) -> None:
-    """The client waits 5 s for the daemon, so a second full attempt would end after 25 s at the earliest."""
+    """The client waits 5 s for the daemon, and the plain program deducts that from the timeout."""
     keyring.start()
     fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "FACTORYWAGER_STORE": "secret-service"}
     fresh.plain("set", "token", stdin=b"made-up-value")
     fresh.start()
     assert fresh.served("get", "token").out == b"made-up-value\n"
     keyring.freeze()
+    words = ("get", "token", "--timeout", "3600")
+    assert 0 < _read_wait(fresh, *words) <= 5000
     begun = time.monotonic()
-    done = fresh("get", "token", "--timeout", "20")
-    assert 20 <= time.monotonic() - begun < 25
-    assert (done.status, "within 20 s" in done.err) == (11, True)
+    done = fresh("--waited=3597000", "fw", *words, program="factorywager-plain")
+    assert time.monotonic() - begun >= 3
+    assert (done.status, "within 3600 s" in done.err) == (11, True)
 
 
 def test_a_tool_that_sends_too_much(ready: Ready) -> None:

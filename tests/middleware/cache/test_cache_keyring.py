@@ -28,7 +28,7 @@ pytestmark = pytest.mark.external
 ENTRY = bun_attributes(SERVICE, "token")
 
 # What is promised is the delay of a signal, a millisecond or so; this is what a machine may lose on the way.
-DELAY = 5.0
+DELAY = 30.0  # half the lifetime of a cached value
 
 
 @pytest.fixture

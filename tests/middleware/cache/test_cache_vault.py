@@ -6,6 +6,7 @@ import os
 import signal
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -15,7 +16,6 @@ from factorywager.stores.vault.store import VaultStore
 from harness.caller import Caller
 from harness.child import start_python
 from harness.process import WAIT_TIMEOUT, Process
-from harness.timing import under
 
 from .conftest import SERVICE
 
@@ -78,6 +78,13 @@ def cached(store: VaultStore, other: Other, open_secrets: Callable[..., Caller])
 
 def _look(secrets: Caller) -> str | None:
     return secrets.wrapped.operations.cache.lookup((SERVICE, "token"))
+
+
+def _look_without_waiting(secrets: Caller) -> str | None:
+    with patch("factorywager.stores.vault.engine.time") as clock:
+        value = _look(secrets)
+    assert clock.sleep.call_count == 0
+    return value
 
 
 def _gives(secrets: Caller, value: str | None) -> None:
@@ -151,8 +158,7 @@ def test_a_cache_lookup_does_not_wait_for_a_writer(cached: Caller, home: Path, o
     blocking.run(writer.access.open(Terms(Deadline(5), False)))
     with writer.access.borrow(Deadline(5)) as opened:
         opened.engine.execute("begin exclusive")
-        with under(0.5):
-            assert [_look(cached) for _ in range(20)] == [None] * 20
+        assert [_look_without_waiting(cached) for _ in range(20)] == [None] * 20
         opened.engine.execute("rollback")
     assert _look(cached) == "one"  # it was never wiped
     writer.close()
@@ -171,7 +177,6 @@ def test_a_writer_that_is_stopped_at_any_moment_holds_up_no_look(cached: Caller,
     other.process.write(b"for turn in range(2000): secrets.set('busy', str(turn))\n")
     for _ in range(50):
         other.process.send(signal.SIGSTOP)
-        with under(0.5):
-            _look(cached)
+        _look_without_waiting(cached)
         other.process.send(signal.SIGCONT)
         cached.get(SERVICE, "token")

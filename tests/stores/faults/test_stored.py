@@ -27,7 +27,7 @@ def test_what_was_acknowledged_is_named(
     fake: FakeSecretService, open_secrets: Callable[..., Caller], fault: Fault, skip: int
 ) -> None:
     """It was empty where the connection ended, whatever had been stored."""
-    secrets = open_secrets("secret-service", interactive=True, timeout=2)
+    secrets = open_secrets("secret-service", interactive=True, timeout=2 if fault is Fault.NEVER_ANSWERS else 60)
     fake.arm(fault, "CreateItem", skip=skip)
     with pytest.raises(StoreError) as caught:
         secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})
@@ -47,7 +47,7 @@ def test_a_lost_search_does_not_hide_what_was_stored(
 ) -> None:
     if "KeePassXC" in str(fake.personality):
         pytest.skip("needs a daemon that is written to in one go")
-    secrets = open_secrets("secret-service", interactive=True, timeout=2)
+    secrets = open_secrets("secret-service", interactive=True, timeout=60)
     fake.arm(Fault.DISCONNECTS, "SearchItems", skip=2)
     with pytest.raises(StoreError) as caught:
         secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})

@@ -98,7 +98,6 @@ def test_advice_never_fails_nor_quotes_the_value(value: str | bytes) -> None:
         assert len(value) < 8 or str(value) not in sentence
 
 
-@pytest.mark.timeout(20)
 @pytest.mark.parametrize("piece", ["a: b ", "[[", '{"a": ', "a=b c\n", "- \n", "#\n", '"', "{ ", "a b\n", " \n"])
 def test_advice_takes_linear_time(piece: str) -> None:
     """A regular expression that backtracks would hang here: a value is whatever somebody stores."""

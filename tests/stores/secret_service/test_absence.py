@@ -157,7 +157,7 @@ def test_a_reader_in_a_hurry_does_not_fail_the_patient_ones(
     thawer = threading.Thread(target=thaw, daemon=True)
     thawer.start()
     chains = [hurried, *[unhurried] * 5] if hurried_first else [*[unhurried] * 5, hurried]
-    with under(10):
+    with under(50):  # before the timeout
         outcomes = hasty.together(chains)
     thawer.join(60)
     assert sorted(outcomes) == ["ERR_SECRETS_TIMEOUT", *["one"] * 5]

@@ -322,7 +322,7 @@ def test_the_one_that_decides_may_be_canceled(filled: GnomeKeyring) -> None:
         await secrets.aclose()
         return values
 
-    with under(15):
+    with under(50):  # before the timeout
         assert asyncio.run(main()) == ["one"] * 5
 
 

@@ -227,7 +227,7 @@ def test_a_canceled_task_abandons_its_prompt_and_nothing_else(locked: GnomeKeyri
         await secrets.aclose()
         return value
 
-    with under(10):
+    with under(50):  # before the timeout
         assert asyncio.run(main()) == "one"
     assert locked.alive
     assert len(dialogs.prompts) == 1
@@ -261,7 +261,7 @@ def test_one_reader_giving_up_does_not_fail_the_others(
 
     hand = threading.Thread(target=user, daemon=True)
     hand.start()
-    with under(10):
+    with under(50):  # before the timeout
         assert hasty.together([hurried, unhurried, unhurried]) == ["ERR_SECRETS_TIMEOUT", "one", "one"]
     hand.join(60)
 

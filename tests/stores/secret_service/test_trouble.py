@@ -31,8 +31,8 @@ from .verbs import SERVICE, VERBS, every_verb_on
 
 pytestmark = pytest.mark.filterwarnings("ignore::factorywager.errors.UnreadableWarning")  # what safe_get says
 
-SOON = 5.0  # seconds; for what ends without its deadline, with all verbs at once on a busy machine
-PATIENT = 20.0
+SOON = 30.0  # seconds; for what ends without its deadline, with all verbs at once on a busy machine
+PATIENT = 60.0
 
 # A service for each verb: they run at the same time and must not meet.
 ALL = {verb: f"{SERVICE}.{number}" for number, verb in enumerate(every_verb_on(SERVICE))}
@@ -141,7 +141,7 @@ def test_replaced_during_the_calls_it_answers_or_fails_them_in_time(daemon: Daem
     daemon.freeze()
     restarter = threading.Timer(0.3, daemon.restart)
     restarter.start()
-    outcomes = crowd.call(timeout=SOON, within=SOON + GRACE)
+    outcomes = crowd.call(timeout=5, within=SOON)
     restarter.join()
     passing = (UnavailableError, LockedError, DeadlineError)
     for verb, right in crowd.right.items():

@@ -145,12 +145,12 @@ def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: P
     assert integrate(place, tool, "--undo").status == 3  # nothing is written down
 
 
-def _answering(place: Place, script: str) -> str:
+def _answering(place: Place, script: str, *options: str) -> str:
     """Let git's helper be another program; returns what the command says."""
     _with_login(place, "git")
     before = _everything(place)
     (place.helpers.path / "git-credential-factorywager").write_text(f"#!/bin/sh\n{script}\n")
-    done = integrate(place, "git", "--timeout", "2")
+    done = integrate(place, "git", *options)
     assert done.status == PlatformError.exit_status
     assert _everything(place) == before
     assert place.helpers.names() == []
@@ -164,7 +164,7 @@ def test_another_login_than_the_one_that_left_is_no_answer(place: Place) -> None
 @pytest.mark.long
 def test_a_tool_that_hangs_is_ended_and_has_not_answered(place: Place) -> None:
     process = place.home.parent / "process"
-    assert "timed out after 2 seconds" in _answering(place, f"echo $$ > {process}; exec sleep 60")
+    assert "timed out after 2 seconds" in _answering(place, f"echo $$ > {process}; exec sleep 60", "--timeout", "2")
     assert place.run(["ps", "-o", "stat=", "-p", process.read_text().strip()])[:1] in ("", "Z")
 
 
