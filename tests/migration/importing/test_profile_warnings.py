@@ -78,7 +78,7 @@ def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> N
 def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, app: dict[str, str]) -> None:
     import_files(command, {**FILES, **app}, *FILES)
     (command.directory / ".env.production").unlink()
-    warning = ".env.production not found, so the command gets the profile's secrets with the settings of .env;"
+    warning = ".env.production not found, so the command gets the settings of .env, and may inherit its secrets;"
     assert warning in command("run", *PRODUCTION, "--", "true").err
     assert warning in command("check", *PRODUCTION).err
     assert warning in command("run", *PRODUCTION, "--", "true").err

@@ -88,7 +88,7 @@ def test_a_value_that_the_preload_script_cannot_quote_is_rejected(shop: Checkout
 )
 def test_a_reference_that_the_loader_cannot_expand_is_reported(shop: Checkout, named: str, text: str) -> None:
     shop.add({named: text}, DJANGO)
-    frozen = "warning: * the value that .env.local used to override" if "shadowed" in text else None
+    frozen = "warning: * to what .env.local used to override" if "shadowed" in text else None
     shop.deliver().assert_messages(frozen, f"warning: django-environ cannot expand the reference for KEY in {named},")
 
 

@@ -12,6 +12,8 @@ from typing import Final, NamedTuple
 from ...model.paths import identify_path, make_relative_path
 from ...project.dotenv.file_names import is_example, parse_mode
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
+from ...project.dotenv.source_files import read_source
+from ...project.location import is_within
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
@@ -24,6 +26,7 @@ from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
 _SHELL_SETTINGS: Final = re.compile(r"\.envrc|.*mise.*\.toml")
+_LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -109,6 +112,12 @@ class RepositorySurvey:
                 for runner in self._runners[parent]:
                     readers.setdefault(runner.loader, runner)
         return list(readers.values())
+
+    def is_loaded_by_library(self, path: str) -> bool:
+        """Whether code beside or below this file uses `factorywager.load`, which is no loader that `run` must serve."""
+        folders = [folder for folder in self._tree.folders if is_within(folder, os.path.dirname(path))]
+        files = (file for folder in folders for file in join_paths(folder, self._tree.folders[folder]))
+        return any(_LIBRARY_LOAD.search(read_source(file)) for file in files if file.endswith(".py"))
 
     def find_caveats(self, path: str) -> list[Caveat]:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""

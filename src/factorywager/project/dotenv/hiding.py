@@ -155,17 +155,19 @@ def _find_cause(resolver: Resolver, variable: str, app_line: AppLine | None, arg
         return _describe_override(resolver, layout, overriding, variable)
     is_shadowed = app_line is not None and app_line.line.form == "reference" and app_line.line.is_shadowed
     if app_line is not None and is_shadowed and not layout.is_overridden_by_entry(variable):
-        return _describe_shadowed(resolver, app_line)
+        return describe_shadowed(resolver, app_line)
     return _find_missing_reference(resolver, layout, variable, argv)
 
 
-def _describe_shadowed(resolver: Resolver, app_line: AppLine) -> HidingLine:
+def describe_shadowed(resolver: Resolver, app_line: AppLine) -> HidingLine:
+    """Describe a line that has outlived its ``.local`` twin.  `setup` offers to replace only a reference."""
     layout, file, line = app_line
+    edit = "" if line.form == "reference" else "remove that line, and "
 
     def describe(names: Sequence[str]) -> str:
         return (
             f"{_locate(names, 'set', file)} to what {format_path(file.path)}.local used to override, so `fw set` has "
-            f"no effect; {_advise_command(resolver, layout, 'setup')} at a terminal"
+            f"no effect; {edit}{_advise_command(resolver, layout, 'setup')} at a terminal"
         )
 
     return HidingLine(line.name, "shadowed", file, VariableWarning(line.name, describe))

@@ -64,6 +64,7 @@ class OwnKeys:
             key = yield from store.get(IDENTITY_REF, terms)
         if key is None:
             hint = "run `fw team key` to create one, then ask a member to add you with `fw team add`"
+            hint = f"if a backup has your key, run `fw store restore FILE`; otherwise, {hint}"
             if DELIVERED_VARIABLE in os.environ:
                 hint = (
                     f"set {TEAM_IDENTITY_FILE.variable} for this command too: `fw run` does not pass it on; or {hint}"

@@ -1,0 +1,147 @@
+"""Advice with several steps, or with an edit, names the right step first, and the app then gets its value."""
+
+from __future__ import annotations
+
+import re
+import sys
+
+import pytest
+
+from harness.terminal import Terminal
+
+from .situations import make_value, write_project
+from .user import User
+
+pytestmark = pytest.mark.external
+
+TOKEN, OTHER = make_value("token"), make_value("other")
+FILES = {".gitignore": ".env*\n", ".env": f"API_TOKEN={TOKEN}\nPORT=3000\n"}
+NEXT = {"package.json": '{"dependencies": {"next": "16.0.0"}}'}
+PRINT = "-- printenv API_TOKEN"
+
+
+@pytest.fixture
+def ada(tmp_path):
+    user = User(tmp_path / "ada")
+    user.directory = user.home / "shop"
+    return user
+
+
+def write(user, files):
+    write_project(user, user.directory, files)
+
+
+def list_commands(message):
+    return re.findall("`fw (.+?)`", message)
+
+
+def answer(user, line, question, text):
+    terminal = Terminal([sys.executable, "-m", "factorywager", *line.split()], env=user.env, directory=user.directory)
+    terminal.expect(question)
+    terminal.type(f"{text}\n")
+    assert terminal.end() == 0, terminal.screen
+
+
+def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
+    write(ada, {**FILES, **NEXT, ".env.local": f"API_TOKEN={OTHER}\n"})
+    ada.do("import")
+    (ada.directory / ".env.local").unlink()
+    warning = ada.fw("run -- true").err
+    report = ada.fw("check").err
+    assert (warning in report, report.count("used to override")) == (True, 1)
+    answer(ada, list_commands(warning)[-1], "[y/N]", "y")
+    assert ada.shell("fw run -- sh -c '. ./.env; echo $API_TOKEN' 2>&1").strip() == OTHER
+
+
+def test_a_shadowed_comment_must_be_removed_first(ada):
+    write(ada, {**FILES, ".env.local": f"API_TOKEN={OTHER}\n"})
+    ada.do("import")
+    (ada.directory / ".env.local").unlink()
+    app = "from factorywager.contrib.dotenv import dotenv_values; print(dotenv_values('.env')['API_TOKEN'])"
+    assert "remove that line, and run `fw setup`" in ada.start("python", "-c", app).err
+    ada.shell("sed -i /API_TOKEN/d .env; fw setup")
+    done = ada.start("python", "-c", app)
+    assert (done.out.decode().strip(), done.err) == (OTHER, "")
+
+
+def test_the_key_of_dotenvx_leads_to_its_values(ada):
+    write(ada, {**FILES, ".env.keys": f"DOTENV_PRIVATE_KEY={(TOKEN + OTHER).encode().hex()[:64]}\n"})
+    done = ada.fw("import .env.keys")
+    assert (done.status, "its name" in done.err, "`dotenvx decrypt`" in done.err) == (20, False, True)
+    ada.do(list_commands(done.err)[0])  # .env is as that command leaves it
+    assert ada.do(f"run {PRINT}").strip() == TOKEN
+
+
+def test_a_new_computer_is_told_to_restore_before_it_creates_a_key(ada, tmp_path):
+    write(ada, FILES)
+    for line in ("import", "team init ada", "team push API_TOKEN --yes"):
+        ada.do(line)
+    ada.shell("fw store backup ../saved/ --sheet > ../sheet")
+    laptop = User(tmp_path / "laptop")
+    laptop.directory = ada.directory
+    (first,) = {list_commands(laptop.fw(line).err)[0] for line in (f"run {PRINT}", "get API_TOKEN --store team")}
+    laptop.do(first.replace("FILE", "../saved --key ../sheet"))
+    assert laptop.do("get API_TOKEN --store team").strip() == TOKEN
+
+
+@pytest.mark.parametrize(
+    ("name", "keys"),
+    [("HTTPS_PROXY", "{}"), ("API_TOKEN", '{ chain = ["own"] }\n[sources.own]\nkind = "store"\nservice = "personal"')],
+    ids=["a dangerous variable", "another service"],
+)
+def test_allow_comes_before_a_setup_that_needs_it(ada, name, keys):
+    write(ada, {"factorywager.toml": f'[project]\nname = "shop"\n[secrets]\n{name} = {keys}\n'})
+    allow, setup = list_commands(ada.fw("run -- true").err)
+    assert list_commands(ada.fw("check").err) == [allow, setup]
+    assert list_commands(ada.fw(setup, TOKEN).err) == [allow]
+    ada.do(allow)
+    ada.do(setup, TOKEN)
+    assert ada.do(f"run -- printenv {name}").strip() == TOKEN
+
+
+@pytest.mark.parametrize("call", ["import factorywager; factorywager.load()", "from factorywager import load; load()"])
+def test_the_library_counts_as_loading_the_file(ada, call):
+    write(ada, {**FILES, "src/app.py": "import factorywager\n"})
+    assert "Found nothing that loads" in ada.fw("import --dry-run").err
+    (ada.directory / "src/app.py").write_text(f"{call}\nimport os\nprint(os.environ['API_TOKEN'], os.environ['PORT'])")
+    assert "Found nothing that loads" not in ada.fw("import").err
+    assert ada.shell("python src/app.py").split() == [TOKEN, "3000"]
+
+
+def test_an_unshared_profile_is_not_said_to_have_its_own_secrets(ada, tmp_path):
+    write(ada, {**FILES, ".env.production": f"API_TOKEN={OTHER}\nPORT=80\n"})
+    bob = User(tmp_path / "bob")
+    key = bob.do("team key").strip()
+    for line in ("import .env .env.production", "team init ada", f"team add bob {key}", "team push API_TOKEN --yes"):
+        ada.do(line)
+    bob.directory = ada.directory
+    bob.shell("mv .env.production ..")
+    start = f"run --profile production {PRINT} PORT"
+    done = bob.fw(start)
+    assert done.out.decode().split() == [TOKEN, "3000"]
+    assert "gets the settings of .env, and may inherit its secrets; get it from" in done.err
+    bob.shell("mv ../.env.production .")
+    answer(bob, list_commands(bob.fw(start).err)[0], "Value for API_TOKEN", OTHER)
+    assert bob.do(start).split() == [OTHER, "80"]
+
+
+@pytest.mark.parametrize(
+    ("file", "profile", "start", "why"),
+    [
+        (".env", "default", r"a\$", "read its value differently"),
+        (".env.production", "production", r"a\$", "read its value differently"),
+        (".env.production", "production", "a$", "`fw set DB_PASSWORD < FILE`"),
+    ],
+)
+def test_a_line_on_which_the_loaders_disagree_has_a_way_out(ada, file, profile, start, why):
+    seed = f"require('dotenv').config({{ path: '{file}' }})\n"
+    write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
+    assert f'{why}"' in ada.fw(f"import {file} --json").out.decode()
+    advice = ada.fw(f"import {file}").err
+    assert "remove it from this line" in advice
+    ada.shell(f"sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=/' {file}")
+    for command in list_commands(advice.partition("this line")[2]):
+        ada.do(command.removesuffix("< FILE"), f"a${OTHER}")
+    assert ada.do(f"get DB_PASSWORD --profile {profile}").strip() == f"a${OTHER}"
+    assert "DB_PASSWORD" not in ada.fw(f"check --profile {profile}").err
+    assert (ada.fw("get DB_PASSWORD").status == 0) == (profile == "default")
