@@ -128,7 +128,7 @@ def test_another_users_bus_is_not_absent(filled: GnomeKeyring, tmp_path: Path, m
             env=env,
             capture_output=True,
             text=True,
-            timeout=60,
+            timeout=280,  # it may have to compile every module
         )
         assert done.stdout.splitlines() == ["AccessDeniedError True"] * 2, done.stderr
         assert not list(home.rglob("vault*"))
