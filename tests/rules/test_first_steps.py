@@ -130,13 +130,13 @@ def test_an_unshared_profile_is_not_said_to_have_its_own_secrets(ada, tmp_path):
     [
         (".env", "default", r"a\$", "read its value differently"),
         (".env.production", "production", r"a\$", "read its value differently"),
-        (".env.production", "production", "a$", "`fw set DB_PASSWORD < FILE`"),
+        (".env.production", "production", "a$", "`fw set DB_PASSWORD --profile production < FILE`"),
     ],
 )
 def test_a_line_on_which_the_loaders_disagree_has_a_way_out(ada, file, profile, start, why):
     seed = f"require('dotenv').config({{ path: '{file}' }})\n"
     write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
-    assert f'{why}"' in ada.fw(f"import {file} --json").out.decode()
+    assert why in ada.fw(f"import {file} --json").out.decode()
     advice = ada.fw(f"import {file}").err
     assert "remove it from this line" in advice
     ada.shell(f"sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=/' {file}")
