@@ -180,8 +180,8 @@ def _list_remaining_steps(
                 found, value = FoundValue(note.key, edit_values[note.name]), Secret(edit_values[note.name])
             if found is None or value is None or not fingerprints.matches_value(note.hash, value):
                 raise ConflictError(
-                    f"the value of {note.key} has changed, because it is built from environment variables that changed",
-                    hint="restore those variables, or run `fw secret migrate --undo` and migrate again",
+                    f"the value of {note.key} has changed since the migration started",
+                    hint="run `fw secret migrate --undo`, then migrate again",
                 )
             state: Literal["new", "unchanged", "conflict"] = "unchanged"
             if note.name in lost:
