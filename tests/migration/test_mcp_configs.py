@@ -258,6 +258,7 @@ def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool
 
 
 @long
+@pytest.mark.smoke
 def test_undo_does_not_drop_the_token_of_a_deleted_server(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
     fw("import", ".mcp.json")

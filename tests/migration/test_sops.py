@@ -132,6 +132,28 @@ def test_a_changed_file_needs_force_and_undo_restores_the_value(command: Command
     assert b"db-password" in command("list", "--all", "--json").out
 
 
+def test_two_files_with_different_values_do_not_share_an_entry(command: CommandLine) -> None:
+    _encrypt(command, "a.yaml", "DB_PASSWORD: Xk29one\n")
+    _encrypt(command, "b.yaml", "DB_PASSWORD: Xk29two\n")
+    done = command("import", "a.yaml", "b.yaml", "--force")
+    assert done.status == 12
+    assert "DB_PASSWORD has different values in these files" in done.err
+    assert json.loads(command("list", "--all", "--json").out) == []
+
+
+def test_an_import_fails_if_run_would_give_another_value(command: CommandLine) -> None:
+    (command.directory / "old.json").write_text('{"DB_PASSWORD": "Xk29old"}')
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\n[sources.old]\nkind = "file"\npath = "old.json"\n'
+        '[secrets.DB_PASSWORD]\nchain = ["old", "store"]\n'
+    )
+    before = _encrypt(command, ".env", "DB_PASSWORD=Xk29\n")
+    done = command("import")
+    assert done.status == 12
+    assert "would not give DB_PASSWORD the same value as sops" in done.err
+    assert (command.directory / ".env").read_bytes() == before
+
+
 def test_variables_that_cannot_be_delivered_are_named(command: CommandLine) -> None:
     _encrypt(command, ".env", "GOOD=Xk29\nexport BAD=Xk29\nTOKEN=op://dev/shop/token\n")
     done = command("import", "--json")

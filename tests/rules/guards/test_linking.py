@@ -16,6 +16,7 @@ from factorywager.project.dotenv.linking import is_fresh, plan_blanks, plan_copi
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.lock import FileLock
+from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import NEXT, PRODUCTION, PYTHON
 from rules.test_changes import NEW, change
 
@@ -121,6 +122,19 @@ def test_the_user_is_asked_only_about_a_line_that_can_be_replaced(ada, shop, fil
     ada.sit_at_terminal("no")
     ada.do(line, NEW)
     assert sum("KEY" in question for question in ada.questions) == count
+
+
+def test_a_line_that_is_edited_during_the_question_stays(ada, shop, monkeypatch):
+    def edit_and_agree(*_, default):
+        file = shop.root / ".env"
+        file.write_text(file.read_text().replace("typed", "edited"))
+        return "yes"
+
+    shop.add({".env": "KEY=typed"}, declare=DECLARED)
+    ada.sit_at_terminal()
+    monkeypatch.setattr(Prompts, "choose_answer", edit_and_agree)
+    assert "KEY was edited in .env meanwhile" in ada.fw("set KEY", NEW).err
+    assert read(shop) == "KEY=edited"
 
 
 def test_set_leaves_a_checkout_that_was_not_set_up(ada, shop):

@@ -140,6 +140,7 @@ def test_only_those_that_were_named_are_taken(daemon: GnomeKeyring, command: Com
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_another_value_of_ours_is_a_conflict_and_nothing_is_written(daemon: GnomeKeyring, command: CommandLine) -> None:
     theirs = Peer("python-keyring", daemon.bus.env)
     theirs.set(SERVICE, "token", "theirs")
@@ -166,7 +167,9 @@ def test_two_writers_that_disagree_are_a_conflict_until_one_is_named(
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("value", [b"\xff\xfe made up", b"made\0up", "made up".encode("utf-16")])
+@pytest.mark.parametrize(
+    "value", [b"\xff\xfe made up", pytest.param(b"made\0up", marks=pytest.mark.smoke), "made up".encode("utf-16")]
+)
 def test_a_value_that_is_not_text_is_an_error_that_does_not_show_it(
     value: bytes, daemon: GnomeKeyring, command: CommandLine
 ) -> None:

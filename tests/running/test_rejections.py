@@ -1,0 +1,79 @@
+"""`run` starts nothing, and `export` prints nothing, if a value would arrive changed or in the wrong place."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.model.settings import BROKER_ENV
+from harness.command_line import CommandLine, Done
+
+pytestmark = pytest.mark.external
+
+_REFERENCE = "fw://local.shop/key"
+
+
+def _declare(command: CommandLine, text: str) -> None:
+    (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\nservice = "local.shop"\n{text}\n')
+
+
+def _store(command: CommandLine, name: str, value: str) -> None:
+    assert command("set", name, stdin=value.encode()).status == 0
+
+
+def _assert_rejected(done: Done, message: str) -> None:
+    assert done.status != 0
+    assert done.out == b""
+    assert message in done.err
+    assert "made-up" not in done.err
+
+
+@pytest.mark.parametrize(
+    ("form", "value", "message"),
+    [
+        ("dotenv", "made-up\r\nkey", "a carriage return"),
+        ("dotenv-expand", "made-up\r\nkey", "a carriage return"),
+        ("dotenv-expand", "made-up #'`\"", "this combination of quotes"),
+        ("option-file", "mysql://ada:made-up%0Akey@db.example/shop", "a newline"),
+    ],
+)
+def test_a_value_that_a_format_cannot_hold(command: CommandLine, form: str, value: str, message: str) -> None:
+    _declare(command, "[secrets.KEY]")
+    _store(command, "KEY", value)
+    _assert_rejected(command("export", "--secrets", "--format", form), message)
+
+
+def test_a_value_that_systemd_does_not_encrypt(command: CommandLine) -> None:
+    _declare(command, "[secrets.KEY]")
+    _store(command, "KEY", "made-up")
+    program = command.directory / "systemd-creds"
+    program.write_text("#!/bin/sh\nexit 1\n")
+    program.chmod(0o755)
+    done = command("export", "--secrets", "--format", "systemd-creds", env={"PATH": str(command.directory)})
+    _assert_rejected(done, "cannot encrypt KEY")
+
+
+def test_two_values_for_one_file(command: CommandLine) -> None:
+    _declare(command, '[secrets]\nONE = { as = { file = "key" } }\nTWO = { as = { file = "key" } }')
+    _store(command, "ONE", "made-up-1")
+    _store(command, "TWO", "made-up-2")
+    _assert_rejected(command("run", "--files", "folder", "--", "echo", "started"), "would both be written")
+
+
+def test_a_token_that_npm_would_print_in_an_error(command: CommandLine) -> None:
+    _store(command, _REFERENCE, "made-up\nkey")
+    done = command("run", "--", "echo", "started", env={"npm_config_//npm.example/:_authToken": _REFERENCE})
+    _assert_rejected(done, "multiple lines")
+
+
+def test_a_secret_argument_that_an_agent_could_see(command: CommandLine) -> None:
+    _store(command, _REFERENCE, "made-up")
+    done = command("run", "--no-project", "--resolve-args", "--", "echo", _REFERENCE, env={BROKER_ENV: ""})
+    _assert_rejected(done, "takes a secret as an argument")
+
+
+def test_a_lease_for_a_project_that_is_not_allowed(command: CommandLine) -> None:
+    _declare(
+        command, '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n[secrets.KEY]\nchain = ["lender"]'
+    )
+    _assert_rejected(command("run", "--", "echo", "started"), "not allowed to request leases")
+    assert not (command.directory / "asked").exists()
