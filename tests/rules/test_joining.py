@@ -254,6 +254,14 @@ def test_a_repeated_line_is_kept_for_a_loader_that_takes_the_first(join):
     check_joining(team, "mine")
 
 
+def test_a_copy_of_the_imported_file_is_not_exported(join):
+    team = join("next")
+    team.write({".env": EXAMPLE})
+    team.set_up("y")
+    team.write({".env.local": (team.folder / ".env").read_text() + "SKIP_AUTH=1\n"})
+    assert "SKIP_AUTH" not in team.bob.do("export --format dotenv")
+
+
 def test_a_monorepo_asks_once_about_the_root_s_line(join):
     team = join("next", ".env.local", "apps/web")
     (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}\n")

@@ -12,27 +12,38 @@ HEADER: Final = (
     "# The secrets are stored by FactoryWager. Start the app with: fw run -- COMMAND",
     "# Do not upload this file: use fw push instead, as fw help push explains.",
 )
+# For a file that the manifest does not list, and that `setup` has adopted.  A mere copy of a listed file lacks it.
+ADOPTED_HEADER: Final = (HEADER[0], "# Do not upload this file. Keep this line: it tells fw to read the file.")
 # `remove_header` looks for exact lines, so this has every wording that a release has written.
-KNOWN_LINES: Final = (*HEADER, "# Do not upload this file: use fw push instead, as the Deploy guide explains.")
+KNOWN_LINES: Final = (
+    *HEADER,
+    ADOPTED_HEADER[1],
+    "# Do not upload this file: use fw push instead, as the Deploy guide explains.",
+)
 
 _BOM: Final = "\ufeff"
 _NEWLINE: Final = r"\r\n?|\n"
 _HEADER_LINE: Final = f"(?:{'|'.join(map(re.escape, KNOWN_LINES))})"
 
 
-def add_header(raw: bytes) -> bytes:
+def add_header(raw: bytes, lines: tuple[str, str] = HEADER) -> bytes:
     """The file with the comment, in its own newlines; unchanged if it has one of the comment's lines already."""
     if remove_header(raw) != raw:
         return raw
     text = raw.decode("utf-8", "surrogateescape")
     newline = found[0] if (found := re.search(_NEWLINE, text)) else "\n"
-    comment, at = newline.join(HEADER), 0
+    comment, at = newline.join(lines), 0
     if text.startswith((_BOM, "#!")):  # the first line stays first: not every loader skips a byte order mark
         spans = [line.span for line in index_lines(text.replace(_BOM, " ", 1)).values()]
         ends = (end for end in re.finditer(_NEWLINE, text) if not any(a < end.start() < b for a, b in spans))
         at = next((end.end() for end in ends), -1)
     text = text + newline + comment if at < 0 else text[:at] + comment + newline + text[at:]
     return text.encode("utf-8", "surrogateescape")
+
+
+def mark_adopted(raw: bytes) -> bytes:
+    """The file with `ADOPTED_HEADER` as its comment."""
+    return add_header(remove_header(raw), ADOPTED_HEADER)
 
 
 def remove_header(raw: bytes) -> bytes:
