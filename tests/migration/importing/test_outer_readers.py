@@ -113,6 +113,37 @@ def test_a_placeholder_before_the_file_is_loaded(command: CommandLine, name: str
     assert start(command, "$RUN printenv DB_PASSWORD") == (f"{SECRET}\n", "")
 
 
+def test_a_script_that_asks_fw_has_no_placeholder(command: CommandLine) -> None:
+    script = "set -eu\nDB_PASSWORD=$(fw get DB_PASSWORD)\n. ./.env\necho $DB_PASSWORD\n"
+    import_files(command, {**DOTENV, "deploy.sh": script, ".env": PASSWORD})
+    assert start(command, f"PATH={Path(sys.executable).parent}:$PATH sh deploy.sh") == (f"{SECRET}\n", "")
+
+
+def test_a_target_that_empties_a_secret_keeps_its_mock(command: CommandLine) -> None:
+    require("make")
+    import_files(command, {**MAKEFILE, ".env": PASSWORD + URL})
+    target = "mock: export DB_PASSWORD=\nmock: ; @$(RUN) sh -c 'echo $${DB_PASSWORD:-mock}'\n"
+    write(command, {"Makefile": MAKEFILE["Makefile"] + target})
+    assert start(command, "make mock")[0] == "mock\n"
+
+
+def test_a_job_s_variable_wins_although_it_equals_its_line(command: CommandLine) -> None:
+    files = {**NEXT, ".env": PASSWORD, ".env.production": f"DB_PASSWORD={OTHER}\n"}
+    import_files(command, files, ".env", ".env.production")
+    write(command, {".env": "DB_PASSWORD=${JOB_PASSWORD}\n"})
+    line = "JOB_PASSWORD=job DB_PASSWORD=job FACTORYWAGER_PROFILE=production $RUN printenv DB_PASSWORD"
+    assert start(command, line)[0] == "job\n"
+
+
+@pytest.mark.parametrize("files", [{"start.sh": ". ./.env\n"}, {"app.py": "import dotenv; dotenv.load_dotenv()"}])
+def test_a_semicolon_after_the_quotes_is_no_part_of_the_value(command: CommandLine, files: dict[str, str]) -> None:
+    import_files(command, {**files, ".env": PASSWORD})
+    write(command, {".env": read(command, ".env") + 'export REGION="north";\n'})
+    done = command("get", "REGION")
+    assert done.out.strip() == b"north"
+    assert "differently" in done.err
+
+
 def test_node_s_option_in_a_project_with_another_loader(command: CommandLine) -> None:
     line = f"$RUN {find_node()} --env-file=.env -p process.env.DB_PASSWORD"
     compare_with_plaintext(command, {**NEXT, **TEST_FILE, ".env": PASSWORD}, line)
