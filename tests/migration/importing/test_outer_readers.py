@@ -149,6 +149,12 @@ def test_node_s_option_in_a_project_with_another_loader(command: CommandLine) ->
     compare_with_plaintext(command, {**NEXT, **TEST_FILE, ".env": PASSWORD}, line)
 
 
+def test_github_masks_the_value_that_next_unescapes(command: CommandLine) -> None:
+    import_files(command, {**NEXT, **TEST_FILE, ".env": f"DB_PASSWORD={SECRET}\\$kLm\n"})
+    masks = command("export", "--secrets", "--format", "github", "-o", "variables").out.decode().split()
+    assert masks == [f"::add-mask::{SECRET}\\$kLm", f"::add-mask::{SECRET}$kLm"]
+
+
 def test_run_warns_of_sudo(command: CommandLine) -> None:
     import_files(command, {".env": PASSWORD, "sudo": "#!/bin/sh\n"})
     (command.directory / "sudo").chmod(0o700)
