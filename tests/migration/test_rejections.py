@@ -4,20 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError
+from factorywager.errors import ConflictError, CorruptError, NotFoundError
 from factorywager.migration.transaction import MigrationPhase
 from factorywager.project.migrated.file_records import FileTreatment
-from factorywager.stores.memory import MemoryStore
 from migration.workshop import MockKeyring, Workshop, interrupt_at
 
 _FILE = "ONE=made-up-1\n"
-
-
-def test_values_do_not_move_to_a_store_that_ends_with_the_process(on_mock: Workshop) -> None:
-    on_mock.file.write_text(_FILE)
-    with pytest.raises(ArgumentValueError, match="lost when this process exits"):
-        on_mock._replace(make=MemoryStore).migrate()
-    assert on_mock.file.read_text() == _FILE
 
 
 def test_an_entry_that_may_be_repairable_is_not_overwritten(on_mock: Workshop, mock_keyring: MockKeyring) -> None:

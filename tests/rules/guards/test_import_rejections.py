@@ -60,14 +60,14 @@ def test_a_local_file_does_not_displace_a_protected_value(ada):
 
 @pytest.mark.usefixtures("imported")
 def test_undo_of_one_variable_deletes_nothing_in_another_service(ada):
-    ada.do("set api-key --service shared", OTHER)
+    ada.do("set api-key --service shared", VALUE)
     with Path("factorywager.toml").open("a") as manifest:
         manifest.write(
             '[sources.shared]\nkind = "store"\nservice = "shared"\n[defaults]\nchain = ["store", "shared"]\n'
         )
     ada.do("allow")
     assert_rejected(ada, "import --undo --only API_KEY", "a value outside this project's part of your store")
-    assert reveal(VaultStore(), "shared", "api-key") == OTHER
+    assert reveal(VaultStore(), "shared", "api-key") == VALUE
 
 
 def test_an_import_does_not_change_a_setting_that_refers_to_a_later_line(ada):

@@ -56,6 +56,12 @@ def test_a_few_entries_are_listed_as_in_the_whole_listing(alice: Member) -> None
     assert run(list_named(operations, SERVICE, ["one"])) == whole[:1]
 
 
+def test_a_damaged_line_does_not_look_like_a_deletion_to_sync(alice: Member) -> None:
+    _change(alice, b'"name":"two"', _cut)
+    with pytest.raises(CorruptError):
+        run(alice.store.revisions(SERVICE, alice.terms()))
+
+
 def test_a_damaged_line_of_keys_is_named(alice: Member) -> None:
     for change in (_cut, lambda line: line.replace(b'{"keys":"YWdl', b'{"keys":"YWdm')):
         before = (alice.place / TEAM_FILE_NAME).read_bytes()

@@ -1,0 +1,52 @@
+"""Writes that are rejected because they would lose a secret or its key."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.middleware.audit.checkpoint_storage import save_to_openbao
+from factorywager.middleware.protection.key_files import wrap_to_key_file
+from factorywager.operations import Operations
+from factorywager.stores.memory import MemoryStore
+from harness.backups import KEY
+
+SERVICE = "com.example.shop"
+
+
+class _ForgetfulStore(MemoryStore):
+    def _write(self, ref, value, options):
+        pass
+
+
+def test_an_empty_value_does_not_become_the_generated_secret():
+    secrets = Secrets(MemoryStore(), service=SERVICE)
+    with pytest.raises(ArgumentValueError, match="not empty"):
+        secrets.get_or_create("key", make=lambda: "")
+    assert secrets.get("key") is None
+
+
+def test_a_generated_value_that_the_store_drops_is_not_returned():
+    with pytest.raises(PlatformError, match="disappeared each time"):
+        Secrets(_ForgetfulStore(), service=SERVICE).get_or_create("key", make=lambda: "made-up")
+
+
+def test_an_audit_checkpoint_does_not_replace_a_secret():
+    server = Secrets(MemoryStore(), service=SERVICE)
+    server.set("key", "made-up")
+    with pytest.raises(ConflictError, match="something other than a checkpoint"):
+        run(save_to_openbao(server.operations, Operations(MemoryStore()), f"{SERVICE}/key", "audit/1\n"))
+    assert server.get("key") == "made-up"
+
+
+@pytest.mark.linux("/dev/fd")
+def test_protection_does_not_rely_on_an_identity_that_can_be_read_only_once():
+    reader, writer = os.pipe()
+    os.write(writer, f"{KEY}\n".encode())
+    os.close(writer)
+    with open(reader), pytest.raises(ArgumentValueError, match="not a regular file"):
+        wrap_to_key_file(bytes(32), f"/dev/fd/{reader}", None, print)

@@ -1,0 +1,40 @@
+"""A checked write fails if the store does not return the value."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.errors import PlatformError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations, checked
+from factorywager.stores.memory import MemoryStore
+
+REF = Ref("com.example.shop", "key")
+
+
+class _TruncatingStore(MemoryStore):
+    def _write(self, ref, value, options):
+        super()._write(ref, Secret(value.reveal()[:4]), options)
+
+
+def test_a_truncated_value_is_not_reported_as_stored():
+    value = Secret("made-up")
+    with pytest.raises(PlatformError, match="verification failed"):
+        run(checked.overwrite_many(Operations(_TruncatingStore()), REF.service, {REF.name: value}))
+    assert value.reveal() == "made-up"
+
+
+def test_a_generated_value_is_not_returned_if_another_process_has_replaced_it(monkeypatch):
+    operations = Operations(MemoryStore())
+    get_or_create = Operations.get_or_create
+
+    def create_and_lose(self, ref, make):
+        created = yield from get_or_create(self, ref, make)
+        yield from self.set(ref, Secret("theirs"))
+        return created
+
+    monkeypatch.setattr(Operations, "get_or_create", create_and_lose)
+    with pytest.raises(PlatformError, match="verification failed"):
+        run(checked.get_or_create(operations, REF, lambda: Secret("ours")))
+    assert run(operations.require(REF)).reveal() == "theirs"

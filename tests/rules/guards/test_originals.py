@@ -1,0 +1,96 @@
+"""A move or an edit keeps the original unless the result is complete and current."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.cli.secrets.commands import relocation
+from factorywager.cli.vault.project_move import ProjectMove
+from factorywager.errors import ConflictError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.stores.split import SplitKeyring
+from factorywager.stores.store import PLAIN
+from factorywager.stores.vault.store import VaultStore
+from migration.workshop import MockKeyring
+
+pytestmark = pytest.mark.external
+
+REF = Ref("local.shop", "key")
+
+
+@pytest.fixture
+def split(tmp_path):
+    """A keyring with one project, and an empty vault."""
+    keyring = MockKeyring()
+    keyring.reach = do_nothing
+    Secrets(keyring).set(*REF, "original")
+    with closing(SplitKeyring(keyring, VaultStore, str(tmp_path))) as store:
+        yield store
+
+
+def do_nothing(*_):
+    yield from ()
+
+
+def move_to_vault(split):
+    run(ProjectMove(split, Operations(split), to_vault=True).move(REF.service))
+
+
+def test_a_project_does_not_get_an_unused_value_of_the_vault(split):
+    Secrets(split.vault).set(REF.service, "other", "unused")
+    with pytest.raises(ConflictError, match="has its own value"):
+        move_to_vault(split)
+    assert Secrets(split).get(REF.service, "other") is None
+    assert Secrets(split).get(*REF) == "original"
+
+
+def test_a_project_stays_in_the_keyring_if_a_copy_is_missing(split, monkeypatch):
+    monkeypatch.setattr(VaultStore, "merge_entries", do_nothing)
+    with pytest.raises(PlatformError, match="differs from the original"):
+        move_to_vault(split)
+    assert Secrets(split).get(*REF) == "original"
+
+
+def test_a_project_stays_in_the_keyring_if_it_gets_a_secret_meanwhile(split, monkeypatch):
+    def add_secret(_, terms):
+        return split.keyring.set(Ref(REF.service, "other"), Secret("newer"), terms, PLAIN)
+
+    monkeypatch.setattr("factorywager.cli.vault.project_move.wait_until_saved", add_secret)
+    with pytest.raises(ConflictError, match="changed a secret during the move"):
+        move_to_vault(split)
+    assert Secrets(split).get(REF.service, "other") == "newer"
+
+
+def test_rename_keeps_a_value_that_was_stored_meanwhile(ada, monkeypatch):
+    write_targets = relocation._write_targets
+
+    def write_and_interfere(session, transfers):
+        write_targets(session, transfers)
+        with Secrets() as secrets:
+            secrets.set(session.service, "old", "newer")
+
+    ada.do("set old", "original")
+    monkeypatch.setattr(relocation, "_write_targets", write_and_interfere)
+    assert ada.fw("rename old new").status == ConflictError.exit_status
+    assert [ada.do("get -n old"), ada.do("get -n new")] == ["newer", "original"]
+
+
+def test_rename_keeps_previous_versions_that_were_not_copied(ada, monkeypatch):
+    ada.do("set old", "first")
+    ada.do("set old", "second")
+    monkeypatch.setattr(VaultStore, "inherit", do_nothing)
+    assert "did not save the previous versions" in ada.fw("rename old new").err
+    assert ada.do("get -n old --version 1") == "first"
+
+
+def test_an_edit_is_not_cut_at_the_size_limit(ada):
+    ada.do("set key", "original")
+    (ada.home / "long").write_text("x" * 2**21)
+    done = ada.fw("secret edit key --allow-disk", VISUAL=f"cp {ada.home / 'long'}")
+    assert "the text is longer than" in done.err
+    assert ada.do("get -n key") == "original"
