@@ -16,6 +16,7 @@ from factorywager.operations import Operations
 from factorywager.stores.split import SplitKeyring
 from factorywager.stores.store import PLAIN
 from factorywager.stores.vault.store import VaultStore
+from harness.protection import create_key
 from migration.workshop import MockKeyring
 
 pytestmark = pytest.mark.external
@@ -94,3 +95,9 @@ def test_an_edit_is_not_cut_at_the_size_limit(ada):
     done = ada.fw("secret edit key --allow-disk", VISUAL=f"cp {ada.home / 'long'}")
     assert "the text is longer than" in done.err
     assert ada.do("get -n key") == "original"
+
+
+def test_an_internal_key_is_not_copied_into_a_project(ada):
+    key = create_key(VaultStore()).ref
+    assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}").err
+    assert ada.fw("get fw://local.shop/key").status == 3
