@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from contextlib import closing
+from unittest.mock import patch
 
 import pytest
 
 from factorywager.errors import ConflictError
-from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.stores.fields import FieldsStore
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.store import PLAIN, Terms
+from factorywager.stores.store import PLAIN
 from factorywager.stores.vault.store import VaultStore
+from harness.store_writes import TERMS, check_stale_writes
 
 REF = Ref("com.example.shop", "key")
 
@@ -43,11 +44,24 @@ def _open_fields():
 
 @pytest.mark.parametrize("open_store", [VaultStore, MemoryStore, _open_fields])
 def test_a_newer_value_is_neither_replaced_nor_deleted(open_store):
-    terms = Terms(Deadline(None), False)
     with closing(open_store()) as store:
-        first = run(store.revise(REF, Secret("first"), None, terms))
-        run(store.set(REF, Secret("newer"), terms, PLAIN))
-        for value, revision in [(Secret("ours"), first), (Secret("ours"), None), (None, first)]:
-            with pytest.raises(ConflictError):
-                run(store.revise(REF, value, revision, terms))
-            assert run(store.get(REF, terms)).reveal() == "newer"
+        check_stale_writes(store)
+
+
+def test_the_revision_of_a_field_does_not_replace_an_entry_that_now_hides_it():
+    paths = MemoryStore()
+    store = FieldsStore(paths, _OneSecret())
+    first = run(store.revise(REF, Secret("first"), None, TERMS))
+    run(paths.set(REF, Secret("newer"), TERMS, PLAIN))
+    with patch.object(paths, "revise") as revise, pytest.raises(ConflictError):
+        run(store.revise(REF, Secret("ours"), first, TERMS))
+    revise.assert_not_called()
+
+
+def test_a_field_is_not_reported_as_purged(monkeypatch):
+    monkeypatch.setattr(MemoryStore, "purge", MemoryStore.delete, raising=False)
+    store = _open_fields()
+    run(store.set(REF, Secret("first"), TERMS, PLAIN))
+    with pytest.raises(ConflictError, match="cannot purge one field"):
+        run(store.purge(REF, TERMS))
+    assert run(store.get(REF, TERMS)).reveal() == "first"

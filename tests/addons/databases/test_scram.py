@@ -46,3 +46,20 @@ def test_a_malformed_challenge(challenge: bytes) -> None:
         proof.answer(
             messages.AUTH_SASL_CONTINUE.to_bytes(4) + challenge.replace(b"NONCE", nonce).replace(b"SALT", SALT)
         )
+
+
+@pytest.mark.parametrize("demand", [messages.AUTH_PASSWORD, messages.AUTH_MD5])
+@pytest.mark.parametrize("option", [{"channel_binding": "require"}, {"auth_methods": frozenset({"scram-sha-256"})}])
+def test_a_weaker_method_than_the_url_requires_gets_no_password(demand: int, option: dict) -> None:
+    policy = TlsPolicy(TlsMode.VERIFY_FULL, **option)
+    proof = PasswordProof(Login("app", "made-up"), "db:5432", policy, None, in_clear=True)
+    with pytest.raises(PlatformError, match=r"channel_binding|require_auth"):
+        proof.answer(demand.to_bytes(4) + b"salt")
+    assert not proof.is_given
+
+
+def test_a_second_request_gets_no_password() -> None:
+    proof = PasswordProof(Login("app", "made-up"), "db:5432", TlsPolicy(TlsMode.VERIFY_FULL), None, in_clear=True)
+    proof.answer(messages.AUTH_MD5.to_bytes(4) + b"salt")
+    with pytest.raises(PlatformError, match="a second time"):
+        proof.answer(messages.AUTH_PASSWORD.to_bytes(4))

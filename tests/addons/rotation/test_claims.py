@@ -76,6 +76,7 @@ def _stored(machine: Machine) -> str:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:

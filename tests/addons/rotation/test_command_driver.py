@@ -81,6 +81,7 @@ def test_killed_before_every_step(program: Path, undo: bool) -> None:
         ('echo \'{"verbs": ["dance"]}\'', CorruptError, "lists an unknown verb"),
         ('[ $1 = install ] && exit 1; echo \'{"verbs": ["install"]}\'', ConflictError, "rejected the new value"),
         ('[ $1 = install ] && exit 2; echo \'{"verbs": ["install"]}\'', PlatformError, "the target is unknown"),
+        ('echo \'{"verbs": ["install", "mint"]}\'; [ $1 != mint ]', PlatformError, "the target is unknown"),
     ],
 )
 def test_a_program_that_fails(program: Path, script: str, kind: type[Exception], message: str) -> None:
@@ -100,3 +101,11 @@ def test_no_program(tmp_path: Path) -> None:
         run(mine.rotate(RotationTask(ref, "command", {})))
     with pytest.raises(PlatformError, match="cannot run"):
         run(mine.rotate(RotationTask(ref, "command", {"command": os.fspath(tmp_path / "nothing")})))
+
+
+def test_a_failed_revocation_leaves_the_rotation_unfinished(program: Path) -> None:
+    program.write_text("""#!/bin/sh\necho '{"verbs": ["install", "revoke"]}'; [ $1 != revoke ]\n""")
+    mine = rotations()
+    with pytest.raises(PlatformError, match="revoke` exited with status 1"):
+        run(mine.rotate(RotationTask(store("login", "first"), "command", {"command": str(program)})))
+    assert run(mine.journals())[0].is_unfinished

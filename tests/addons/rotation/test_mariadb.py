@@ -48,6 +48,17 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", _SMOKE, indirect=True)
+def test_a_password_that_others_have_set_is_not_replaced(server: Database) -> None:
+    ref = store("login", server.renew())
+    theirs = []
+    mine = rotations(changing(drivers.make, "install", before=lambda: theirs.append(server.renew())))
+    with pytest.raises(ConflictError, match="changed by someone else"):
+        run(mine.rotate(RotationTask(ref, "mariadb", server.options)))
+    assert server.accepts(theirs[0])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("server", _SMOKE, indirect=True)
 def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Database) -> None:
     """The server's cache lets the old password in without the plaintext, but it would not let the new one in."""
     url = server.renew().partition("?")[0]

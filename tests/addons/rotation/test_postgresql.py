@@ -421,3 +421,14 @@ def test_a_standby_is_noticed_before_anything_is_done() -> None:
         assert (stored(ref), run(mine.journals())) == (standby.url(ADMIN), [])
     finally:
         standby.stop()
+
+
+@pytest.mark.external
+def test_a_password_that_others_have_set_is_not_replaced(server: Postgres) -> None:
+    role = Role(server, _WAYS["by another"])
+    ref = store("login", role.renew())
+    theirs = []
+    mine = rotations(changing(drivers.make, "install", before=lambda: theirs.append(role.renew())))
+    with pytest.raises(ConflictError, match="changed by someone else"):
+        run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
+    assert role.accepts(theirs[0])

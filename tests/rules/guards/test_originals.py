@@ -3,20 +3,28 @@
 from __future__ import annotations
 
 from contextlib import closing
+from unittest.mock import Mock, patch
 
 import pytest
 
+from factorywager.addons.integrations.setup.files import CONFIGURATION_FILE
 from factorywager.blocking import Secrets
 from factorywager.cli.secrets.commands import relocation
 from factorywager.cli.vault.project_move import ProjectMove
-from factorywager.errors import ConflictError, PlatformError
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError, UnavailableError
 from factorywager.flow.blocking import run
-from factorywager.model import Ref, Secret
+from factorywager.formats.age.file import MAX_HEADER_SIZE, AgeEncryptor
+from factorywager.formats.age.keys import Stanza
+from factorywager.migration import adopt
+from factorywager.model import Foreign, Ref, Secret
 from factorywager.operations import Operations
 from factorywager.stores.split import SplitKeyring
 from factorywager.stores.store import PLAIN
 from factorywager.stores.vault.store import VaultStore
-from harness.protection import create_key
+from factorywager.system.age_plugin import AgePlugin
+from factorywager.system.files import exchange
+from factorywager.system.terminal.input_buffer import MAX_INPUT_SIZE
+from harness.protection import create_key, make_unlocker, protect
 from migration.workshop import MockKeyring
 
 pytestmark = pytest.mark.external
@@ -101,3 +109,61 @@ def test_an_internal_key_is_not_copied_into_a_project(ada):
     key = create_key(VaultStore()).ref
     assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}").err
     assert ada.fw("get fw://local.shop/key").status == 3
+
+
+def test_adopt_keeps_an_original_whose_protected_copy_has_changed(ada):
+    entry = Foreign(service=REF.service, name=REF.name, store="vault", writer="keytar", handle="1")
+    adoption = adopt.Adoption(entry, Secret("original"), "unchanged")
+    with closing(VaultStore()) as store, patch.object(adopt, "_remove") as remove:
+        protect(store, *REF, "original")
+        operations = Operations(store, unlocker=make_unlocker())
+        run(operations.get(REF))  # the plan unlocks it
+        protect(store, *REF, "newer")
+        with pytest.raises(ConflictError, match="just stored a different value"):
+            run(adopt.apply_adoptions(operations, [adoption], {}, remove=True))
+    remove.assert_not_called()
+
+
+@pytest.mark.parametrize("name", ["fw://team@local.shop/key", "fw://local.shop/key?field=/password"])
+def test_a_reference_to_another_store_or_a_field_does_not_replace_the_entry(ada, name):
+    ada.do("set fw://local.shop/key", "original")
+    assert "expected a plain reference" in ada.fw(f"set {name}", "other").err
+    assert ada.do("get -n fw://local.shop/key") == "original"
+
+
+def test_standard_input_is_not_cut_at_the_size_limit(ada):
+    ada.do("set key", "original")
+    assert "standard input is longer than" in ada.fw("set key", "x" * (MAX_INPUT_SIZE + 1)).err
+    assert ada.do("get -n key") == "original"
+
+
+def test_a_changed_file_is_kept_where_files_cannot_be_exchanged(tmp_path, monkeypatch):
+    monkeypatch.setattr(exchange, "_exchange", lambda *_: False)
+    path = tmp_path / ".env"
+    path.write_text("newer")
+    draft = exchange.FileDraft(str(path), f"{path}.draft", CONFIGURATION_FILE)
+    draft.write(b"ours")
+    with pytest.raises(ConflictError):
+        draft.swap(b"original")
+    assert path.read_text() == "newer"
+
+
+def test_recovery_keeps_a_draft_that_may_be_the_only_copy(tmp_path):
+    path = tmp_path / "draft"
+    path.write_text("original")
+    draft = exchange.FileDraft(str(tmp_path / ".env"), str(path), CONFIGURATION_FILE)
+    with pytest.raises(ConflictError, match="was interrupted"):
+        draft.recover(lambda data: data == b"original", lambda data: data == b"ours")
+    assert path.read_text() == "original"
+
+
+@pytest.mark.parametrize("reply", [([], None), ([Stanza(("mock",), b"")], "no device")], ids=["nothing", "error"])
+def test_nothing_is_encrypted_without_the_key_of_a_plugin(reply):
+    with patch.object(AgePlugin, "_run", return_value=reply), pytest.raises(UnavailableError):
+        AgeEncryptor([AgePlugin(Mock(plugin="mock"), None)])
+
+
+def test_nothing_is_encrypted_with_a_header_too_large_to_read():
+    recipient = Mock(wrap=lambda _: Stanza(("mock",), bytes(MAX_HEADER_SIZE)))
+    with pytest.raises(ArgumentValueError, match="too many recipients"):
+        AgeEncryptor([recipient])

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import socket
 from collections.abc import Callable, Iterator
+from contextlib import closing
 
 import pytest
 
@@ -22,10 +23,14 @@ from factorywager.errors import (
     UnavailableError,
 )
 from factorywager.flow.blocking import run
-from factorywager.model import Ref
+from factorywager.model import Ref, Secret
+from factorywager.stores.aws.fields import JsonFields
+from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.stores.aws.store import AwsStore
+from factorywager.stores.store import PLAIN
 from harness.mocks.aws import REGION, Moto
 from harness.servers.web_server import WebServer
+from harness.store_writes import TERMS, check_racing_write, check_stale_writes, expect_failed_write
 
 pytestmark = pytest.mark.external
 
@@ -308,3 +313,34 @@ def test_an_older_answer_of_aws_is_not_believed(answering: Callable[..., WebServ
     with Secrets(AwsStore(), interactive=False, timeout=60) as secrets:
         secrets.set(SERVICE, "x", "new")
         assert [secrets.get(SERVICE, "x") for _ in range(3)] == ["new", "old", "old"]
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_stale_writes(store)
+    check_racing_write(store, after="_describe", exists=True)
+
+
+def test_a_conditional_write_keeps_a_newer_parameter(store):
+    with closing(ParameterStore()) as parameters:
+        check_stale_writes(parameters)
+        check_racing_write(parameters, after="_read_revision")
+
+
+def test_a_field_of_a_deleted_secret_is_not_reported_as_written(store):
+    ref = Ref(SERVICE, "deleted-fields")
+    with pytest.raises(ConflictError):
+        run(JsonFields(store).change_fields(ref, TERMS, lambda _: {"key": "made-up"}))
+    assert run(store.get(ref, TERMS)) is None
+
+
+def test_a_rejected_write_is_an_error(store, secrets):
+    ref = Ref(SERVICE, "rejected")
+    revision = run(store.revise(ref, Secret("original"), None, TERMS))
+    with expect_failed_write(store._session, "PutSecretValue", "ResourceNotFoundException"):
+        secrets.set(*ref, "ours")
+    with expect_failed_write(store._session, "UpdateSecretVersionStage"):
+        run(store.revise(ref, Secret("ours"), revision, TERMS))
+    assert secrets.get(*ref) == "original"
+    secrets.delete(*ref)
+    with expect_failed_write(store._session, "PutSecretValue", "ResourceNotFoundException"):
+        run(store.create(ref, Secret("ours"), TERMS, PLAIN))

@@ -16,6 +16,7 @@ from factorywager.stores.azure.names import decode_ref, encode_secret_name
 from factorywager.stores.azure.store import AzureStore
 from factorywager.stores.azure.translate import parse_resource
 from harness.mocks.azure import TOKEN, KeyVault, refusal
+from harness.store_writes import check_racing_write, expect_failed_write
 
 SERVICE = "com.example.azure"
 
@@ -162,3 +163,13 @@ def test_vaults_of_other_clouds_name_what_the_token_is_for(
 def test_no_vault_gets_a_token_for_anything_else(vault: str, resource: str, wanted: str | None) -> None:
     challenge = f'Bearer authorization="https://login.example/t", resource="{resource}"'
     assert parse_resource(challenge, vault) == (wanted or resource)
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_racing_write(store, after="set")
+
+
+def test_a_rejected_write_is_an_error(store, monkeypatch):
+    monkeypatch.setattr("factorywager.stores.azure.store._MAX_ATTEMPTS", 1)
+    with expect_failed_write(store._api, "PUT"):
+        Secrets(store).set("com.example.rejected", "key", "made-up")

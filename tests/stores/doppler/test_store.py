@@ -23,6 +23,7 @@ from factorywager.stores.doppler.store import DopplerStore
 from factorywager.stores.store import Terms
 from harness.mocks.doppler import MANAGED, DopplerApi, refusal
 from harness.samples import ODD_TEXTS
+from harness.store_writes import TERMS, check_stale_writes, expect_failed_write
 
 SERVICE = "com.example.doppler"
 
@@ -151,3 +152,12 @@ def test_a_change_in_between_is_not_overwritten(store: DopplerStore, server: Dop
         None,
     ]  # the second answer is lost
     assert change("two", first) not in (None, first)
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_stale_writes(store)
+
+
+def test_a_rejected_write_is_an_error(store):
+    with expect_failed_write(store._api, "POST"):
+        blocking.run(store.revise(Ref("com.example.rejected", "key"), Secret("made-up"), None, TERMS))

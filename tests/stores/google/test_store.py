@@ -14,6 +14,7 @@ from factorywager.flow import Deadline, blocking
 from factorywager.stores.google.store import GoogleStore
 from factorywager.stores.store import Terms
 from harness.mocks.google import SecretManager, refusal
+from harness.store_writes import check_racing_write, expect_failed_write
 
 pytestmark = pytest.mark.external
 
@@ -148,3 +149,12 @@ def test_a_service_account_and_who_pays(
     with Secrets(store, interactive=False, timeout=60) as secrets:
         assert secrets.get(SERVICE, "absent") is None
     assert b"\r\nx-goog-user-project: payer\r\n" in server.requests[-1]
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_racing_write(store, after="_read_revision")
+
+
+def test_a_rejected_write_is_an_error(store):
+    with expect_failed_write(store._api, "POST", "NOT_FOUND"):
+        Secrets(store).set("com.example.rejected", "key", "made-up")

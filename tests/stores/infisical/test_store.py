@@ -19,6 +19,7 @@ from factorywager.errors import (
 from factorywager.stores.infisical.store import InfisicalStore
 from harness.mocks.infisical import PROJECT, InfisicalApi, refusal
 from harness.samples import ODD_TEXTS
+from harness.store_writes import check_racing_write, check_stale_writes, expect_failed_write
 
 SERVICE = "com.example.infisical"
 
@@ -179,3 +180,13 @@ def test_a_server_without_version_4_is_asked_in_version_3(secrets: Secrets, serv
     paths = [request.split(b" ")[1] for request in server.requests[before:]]
     assert sum(path.startswith(b"/api/v4/") for path in paths) == 1
     assert all(path.startswith((b"/api/v3/", b"/api/v1/")) for path in paths[2:])
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_stale_writes(store)
+    check_racing_write(store, after="set")
+
+
+def test_a_rejected_write_is_an_error(store):
+    with expect_failed_write(store._api, "PATCH"):
+        Secrets(store).set("com.example.rejected", "key", "made-up")

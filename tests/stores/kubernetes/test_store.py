@@ -21,6 +21,7 @@ from factorywager.stores.kubernetes.store import KubernetesStore
 from factorywager.stores.store import Terms
 from harness.servers.kube_apiserver import MARKS, Namespace
 from harness.servers.kube_gateway import Gateway, refusal
+from harness.store_writes import check_racing_write, check_stale_writes
 
 from .test_encoding import NAMES
 
@@ -153,3 +154,8 @@ def test_what_one_may_not_do_is_known(store: KubernetesStore, cluster: Namespace
     cluster.log_in({"secrets": "get", "secrets:ours": "update"})
     assert blocking.run(store.refused("theirs", ["a", "b"], terms, deletes=False)) == {"a", "b"}
     assert blocking.run(store.refused("ours", ["a"], terms, deletes=True)) == set()
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_stale_writes(store)
+    check_racing_write(store, after="_read")

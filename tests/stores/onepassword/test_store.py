@@ -19,6 +19,7 @@ from factorywager.errors import (
 )
 from factorywager.stores.onepassword.store import OnePasswordStore
 from harness.mocks.onepassword import Connect, refusal
+from harness.store_writes import expect_failed_write
 
 SERVICE = "com.example.onepassword"
 
@@ -153,3 +154,8 @@ def test_only_the_secret_s_own_field_is_written(secrets: Secrets, server: Connec
     assert written.startswith(b"PATCH")
     assert b"wendy" not in written
     assert server.items[item]["fields"][0]["value"] == "wendy"
+
+
+def test_a_rejected_write_is_an_error(store):
+    with expect_failed_write(store._api, "POST"):
+        Secrets(store).set("com.example.rejected", "key", "made-up")

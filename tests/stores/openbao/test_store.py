@@ -31,6 +31,7 @@ from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.store import Terms
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.web_server import WebServer
+from harness.store_writes import TERMS, check_racing_write
 
 pytestmark = pytest.mark.external
 
@@ -254,3 +255,22 @@ def test_a_mark_of_who_looks_after_an_entry_stays_with_it(store: OpenBaoStore) -
     secrets.set("token", "two")
     assert run(store.owners(service, terms)) == {"token": "me", "later": "me"}
     assert secrets.get("later") is None
+
+
+def test_a_conditional_write_keeps_a_newer_value(store):
+    check_racing_write(store, after="_change")
+
+
+def test_a_value_does_not_hide_the_fields_of_a_secret(store, server):
+    path = "secret/data/com.example.fields/login"
+    server.api("POST", path, {"data": {"password": "original"}})
+    with pytest.raises(ConflictError, match="has custom fields"):
+        Secrets(store).set("com.example.fields", "login", "ours")
+    assert server.api("GET", path)[1]["data"]["data"] == {"password": "original"}
+
+
+def test_a_field_of_a_deleted_secret_is_not_reported_as_written(store):
+    ref = Ref("com.example.fields", "deleted")
+    with pytest.raises(ConflictError):
+        run(store.change_fields(ref, TERMS, lambda _: {"key": "made-up"}))
+    assert run(store.get(ref, TERMS)) is None

@@ -217,3 +217,15 @@ def test_under_the_broker_a_tool_gets_a_placeholder(operations: Operations, monk
     assert run(keyring.get("a.test", "ada")) == "placeholder"
     with pytest.raises(FactoryWagerError, match="cannot be stored or deleted"):
         run(keyring.delete("a.test", "ada"))
+
+
+@pytest.mark.parametrize(
+    ("tool", "texts", "message"),
+    [
+        ("docker", ['{"auths": {"a.test": {"auth": "made-up"}}}'], "is not USER:PASSWORD"),
+        ("pnpm", ["//a.test/:tokenHelper=/example/other\n", None, None], "already uses the token helper"),
+    ],
+)
+def test_a_credential_that_cannot_be_moved_stays_in_use(tool: str, texts: list[str | None], message: str) -> None:
+    with pytest.raises(FactoryWagerError, match=message):
+        _plan(tool, texts, "a.test")

@@ -174,3 +174,19 @@ def test_terraform_stores_and_forgets() -> None:
     forgotten = asked("terraform", "forget", "app.terraform.io")
     assert isinstance(forgotten, CredentialRequest)
     assert (forgotten.action, forgotten.value) == ("erase", None)
+
+
+@pytest.mark.parametrize(
+    ("tool", "value"),
+    [("askpass", "x" * 2000), ("git", "x" * 70_000), ("git", "one\ntwo"), ("kubectl", "one\ntwo")],
+    ids=["long for ssh", "long for git", "lines for git", "lines for kubectl"],
+)
+def test_a_tool_does_not_get_a_part_of_a_value(tool: str, value: str) -> None:
+    question = CredentialRequest(tool, "get", ("a.test",))
+    with pytest.raises(CorruptError, match=r"exceeds|multiple lines"):
+        registry.helper(tool).answer(question, FoundCredential("ada", Secret(value)))
+
+
+def test_git_gets_nothing_without_a_host() -> None:
+    with pytest.raises(ArgumentValueError, match="a host or path"):
+        asked("git", "get", data="protocol=https\n")

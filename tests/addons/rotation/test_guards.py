@@ -1,0 +1,147 @@
+"""A rotation stops before it would leave the store without a valid value. The targets are mocks."""
+
+from __future__ import annotations
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from addons.rotation.campaign import rotations, store, stored
+from addons.rotation.test_state_machine import Door
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.drivers import rabbitmq
+from factorywager.addons.rotation.embedded_secret import replace_credentials
+from factorywager.addons.rotation.record import UNTIL_DEPLOYED
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.detection.login import Login
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow.blocking import run
+from factorywager.operations import Operations
+
+pytestmark = pytest.mark.external
+
+URL = "amqp://app:original@queue.test/"
+TWO_URLS = json.dumps({"one": URL, "two": "amqp://app:another@other.test/"})
+ALTERNATING = {"users": ["app", "next"], "admin": "admin"}
+
+
+def do_nothing(*_, **__):
+    yield from ()
+
+
+@pytest.fixture
+def door(tmp_path):
+    return Door(tmp_path / "door", Facts(overlap=True))
+
+
+@pytest.fixture
+def task(door):
+    return RotationTask(store("login", door.renew()), "door", {}, overlap=0)
+
+
+def test_the_old_value_stays_valid_if_the_store_drops_the_new_one(door, task, monkeypatch):
+    monkeypatch.setattr(Operations, "set_many", do_nothing)
+    with pytest.raises(PlatformError, match="did not return what was written"):
+        run(rotations(door.make).rotate(task))
+    assert door.accepts(stored(task.ref))
+
+
+def test_a_rotation_is_unfinished_while_the_old_value_works(door, task, monkeypatch):
+    monkeypatch.setattr(Door, "revoke", do_nothing)
+    mine = rotations(door.make)
+    with pytest.raises(ConflictError, match="still accepts the old value"):
+        run(mine.rotate(task))
+    assert run(mine.journals())[0].is_unfinished
+
+
+def test_undo_keeps_the_new_value_if_the_old_one_does_not_work(door, task, monkeypatch):
+    mine = rotations(door.make)
+    journal = run(mine.rotate(task))
+    monkeypatch.setattr(Door, "install", do_nothing)
+    with pytest.raises(ConflictError, match="no longer accepts the old value"):
+        run(mine.undo(journal))
+    assert door.accepts(stored(task.ref))
+
+
+def test_the_old_value_is_not_revoked_for_a_stored_one_that_does_not_work(door, task):
+    old = stored(task.ref)
+    mine = rotations(door.make)
+    journal = run(mine.rotate(task._replace(overlap=UNTIL_DEPLOYED)))
+    store("login", "mistyped")
+    with pytest.raises(ConflictError, match="the target rejects its value"):
+        run(mine.resume(journal, waits=False))
+    assert door.accepts(old)
+
+
+def test_new_credentials_do_not_replace_one_of_two_at_random():
+    with pytest.raises(ArgumentValueError):
+        replace_credentials(TWO_URLS, Login("app", "newer"))
+
+
+class MockRabbitMq:
+    """A server on which somebody else changes the password during the first management request."""
+
+    def __init__(self):
+        self.node_type = "disc"
+        self.status = 200
+        self.methods = []
+
+    def accepts(self, value):
+        return value == URL and not self.methods
+
+    def request(self, client, method, url, deadline, **_):
+        self.methods.append(method)
+        user = {"password_hash": "b3RoZXJz", "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ""}
+        document = [{"type": self.node_type}] if "/nodes" in url else user
+        reply = SimpleNamespace(status=self.status if method == "PUT" else 200, body=json.dumps(document))
+        return SimpleNamespace(perform=lambda: reply)
+
+
+@pytest.fixture
+def queue(monkeypatch):
+    server = MockRabbitMq()
+    monkeypatch.setattr(rabbitmq, "HttpRequest", server.request)
+    monkeypatch.setattr(rabbitmq.RabbitMqDriver, "accepts", server.accepts)
+    monkeypatch.setattr(rabbitmq.RabbitMqDriver, "facts", Facts())
+    store("admin", "amqp://admin:made-up@queue.test/")
+    return server
+
+
+def check_rejected(value, options, message):
+    ref = store("login", value)
+    with pytest.raises((ArgumentValueError, ConflictError, PlatformError), match=message):
+        run(rotations().rotate(RotationTask(ref, "rabbitmq", options)))
+    assert stored(ref) == value
+
+
+@pytest.mark.parametrize(
+    ("value", "options", "message"),
+    [
+        (URL, {}, "changed by someone else"),
+        (URL, ALTERNATING, "changed by someone else"),
+        (URL.replace("app", "third"), ALTERNATING, "must contain a URL for app or next"),
+        ("other:original", {"url": "amqp://app@queue.test/"}, "may be USER:PASSWORD"),
+        (TWO_URLS, {}, "several credentials"),
+    ],
+    ids=["changed", "changed alternating", "third user", "user and password", "two passwords"],
+)
+def test_a_password_that_may_be_another_is_not_replaced(queue, value, options, message):
+    check_rejected(value, options, message)
+    assert "PUT" not in queue.methods
+
+
+def test_a_server_that_would_forget_the_password_gets_none(queue):
+    queue.node_type = "ram"
+    check_rejected(URL, {}, "only RAM nodes")
+    assert "PUT" not in queue.methods
+
+
+def test_no_password_goes_to_a_management_api_without_tls(queue):
+    check_rejected(URL, {"management": "http://queue.test"}, "does not use TLS")
+    assert not queue.methods
+
+
+def test_a_failed_change_is_not_stored(queue):
+    queue.status = 500
+    check_rejected(URL.replace("original", "outdated"), {"admin": "admin"}, "returned HTTP 500")

@@ -1,0 +1,44 @@
+"""In a team, a command does not replace or share a value that the user has not chosen."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE
+from rules.guards.test_personal_values import import_next_project
+from rules.local_team import OTHER, PRODUCTION, declare_drivers, load_team
+
+pytestmark = pytest.mark.external
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, declare_drivers)
+
+
+def test_force_without_a_name_replaces_nothing(team):
+    team.alice.do("set API_KEY", OTHER)
+    assert "require the names" in team.alice.fw("team pull --force --yes").err
+    assert team.alice.read_own("") == OTHER
+
+
+def test_a_profile_does_not_rotate_a_value_that_it_inherits(team):
+    team.declare('[secrets.SALT]\nrotate = { driver = "generated" }')
+    team.alice.do("set SALT", OTHER)
+    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes").err
+    assert team.alice.read("", "SALT") == OTHER
+
+
+def test_an_infected_machine_gets_no_new_values(team):
+    assert "clean this machine" in team.alice.answer("rotate --leaked --all", "n").err
+    assert (team.alice.read(""), team.valid) == (DEVELOPMENT, {LIVE})
+
+
+def test_setup_does_not_put_a_personal_value_in_the_team_file(tmp_path_factory):
+    team = load_team(tmp_path_factory, import_next_project)
+    team.manifest.write_text(team.manifest.read_text().replace('"store", ', ""))
+    dotenv = team.directory / ".env"
+    dotenv.write_text(f"API_KEY={OTHER}\n")
+    assert "not read from your own store" in team.carol.answer("setup", "mine").err
+    assert team.alice.read("--store team") == DEVELOPMENT
+    assert OTHER in dotenv.read_text()
