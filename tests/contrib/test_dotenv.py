@@ -11,7 +11,7 @@ import dotenv
 import pytest
 
 from factorywager.contrib.dotenv import dotenv_values, find_dotenv, load_dotenv
-from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from factorywager.testing import IsolatedSecrets
 from harness.parts import require_package
 
@@ -89,3 +89,10 @@ def test_the_file_beside_the_program_is_found(file: Path, tmp_path: Path, run) -
 def test_a_reference_within_a_text_is_refused(isolated_secrets: IsolatedSecrets) -> None:
     with pytest.raises(ArgumentValueError, match="URL"):
         dotenv_values(stream=io.StringIO("URL=postgres://u:fw://com.example.shop/token@h"))
+
+
+@pytest.mark.external
+def test_references_are_not_followed_past_a_broken_manifest(file: Path) -> None:
+    file.with_name("factorywager.toml").write_text("[project")
+    with pytest.raises(FactoryWagerError, match=r"factorywager\.toml"):
+        dotenv_values(file)

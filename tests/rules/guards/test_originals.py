@@ -167,3 +167,10 @@ def test_nothing_is_encrypted_with_a_header_too_large_to_read():
     recipient = Mock(wrap=lambda _: Stanza(("mock",), bytes(MAX_HEADER_SIZE)))
     with pytest.raises(ArgumentValueError, match="too many recipients"):
         AgeEncryptor([recipient])
+
+
+def test_unfinished_standard_input_is_not_stored(ada):
+    ada.do("set key", "original")
+    with patch("factorywager.cli.terminal.secret_input.read_into", side_effect=[4, None]):  # 4 bytes, then a timeout
+        assert "standard input was not closed" in ada.fw("set key").err
+    assert ada.do("get -n key") == "original"

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import sys
 from pathlib import Path
-from unittest.mock import Mock, patch
+from unittest.mock import MagicMock, Mock, patch
 
 import pytest
+from keyring.errors import PasswordSetError
 
 from factorywager.cli.disk_consent import confirm_disk
 from factorywager.contrib.keyring import Keyring
@@ -21,11 +22,13 @@ from factorywager.errors import (
 )
 from factorywager.flow.blocking import run
 from factorywager.formats import sops
-from factorywager.model import Ref
+from factorywager.model import Ref, Secret
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.credential_manager import entry
 from factorywager.stores.forwarded.store import ForwardedStore
+from factorywager.stores.vault.store import VaultStore
 from factorywager.system.database_tls.client_defaults import read_libpq_defaults
+from factorywager.system.terminal.prompts import Prompts
 from harness.store_writes import TERMS
 
 pytestmark = pytest.mark.external
@@ -86,3 +89,14 @@ def test_rekey_reports_records_that_the_old_key_still_opens(ada):
     assert (done.status, "still use the old key" in done.err) == (PlatformError.exit_status, True), done
     ada.do("rotate key --undo")
     assert ada.do("get -n key") == "original"
+
+
+def test_python_keyring_reports_a_failed_write(ada):
+    with patch.object(VaultStore, "set", side_effect=PlatformError("the disk failed")), pytest.raises(PasswordSetError):
+        Keyring().set_password("https://a.test/", "ada", "made-up")
+
+
+def test_a_value_that_was_never_typed_twice_is_not_used():
+    prompts = MagicMock(secret=Secret)  # each answer is its question
+    with pytest.raises(CanceledError, match="did not match"):
+        Prompts.new_secret(prompts, "Passphrase")

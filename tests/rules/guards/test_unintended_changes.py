@@ -6,7 +6,7 @@ import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE
 from rules.guards.test_personal_values import import_next_project
-from rules.local_team import OTHER, PRODUCTION, declare_drivers, load_team
+from rules.local_team import CONFLICT, OTHER, PRODUCTION, declare_drivers, load_team
 
 pytestmark = pytest.mark.external
 
@@ -42,3 +42,13 @@ def test_setup_does_not_put_a_personal_value_in_the_team_file(tmp_path_factory):
     assert "not read from your own store" in team.carol.answer("setup", "mine").err
     assert team.alice.read("--store team") == DEVELOPMENT
     assert OTHER in dotenv.read_text()
+
+
+def test_no_second_team_is_created_beside_that_of_another_branch(ada):
+    ada.directory = ada.home / "shop"
+    ada.shell("git init -qb main && git commit -qm first --allow-empty && git switch -qc adopt")
+    ada.do("team init ada")
+    ada.shell("git add . && git commit -qm team && git switch -q main")
+    ada.sit_at_terminal("yes")
+    assert ada.fw("team init ada").status == CONFLICT
+    assert not (ada.directory / "factorywager.team").exists()

@@ -272,3 +272,10 @@ def test_a_folder_of_a_program_that_lists_nothing(lines: str) -> None:
     _write("[plain]\nget = ['echo', '{entry}']\n")
     with Secrets("plain", timeout=60, interactive=False) as secrets:
         assert secrets.get("a", "b") == "a/b"
+
+
+def test_a_write_that_fails_as_missing_is_an_error() -> None:
+    argv = json.dumps(["sh", "-c", "cat > /dev/null; echo no such folder >&2; exit 1", "{entry}"])
+    _write(f'[broken]\nget = {argv}\nset = {argv}\nmissing = "no such"\n')
+    with Secrets("broken") as secrets, pytest.raises(PlatformError, match="`set` command reported"):
+        secrets.set(SERVICE, "token", "made-up")
