@@ -25,9 +25,7 @@ from harness.store_writes import check_racing_write, check_stale_writes
 
 from .test_encoding import NAMES
 
-pytestmark = MARKS
-
-pytestmark = pytest.mark.external
+pytestmark = [*MARKS, pytest.mark.smoke]
 
 SERVICE = "com.example.kubernetes"
 
