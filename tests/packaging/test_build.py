@@ -55,7 +55,8 @@ def test_the_source_archive_passes_on_its_commit_and_links(tmp_path: Path) -> No
     """It is unpacked and patched in another repository, as a distribution's packager would do."""
     commit = commit_all(copy_project(tmp_path / "clone"))
     with tarfile.open(_build(tmp_path / "clone", "sdist", FACTORYWAGER_BUILD_REPOSITORY=REPOSITORY)) as archive:
-        archive.extractall(tmp_path / "unpacked", filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
+        archive.extractall(tmp_path / "unpacked")
     (source,) = (tmp_path / "unpacked").iterdir()
     commit_all(source)
     wheel = _build(source, "wheel")

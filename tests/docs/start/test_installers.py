@@ -169,6 +169,8 @@ def test_an_installation_follows_the_readme(
     if source != "git":
         installation.install("native" if source == "pure" else "pure", replacing=True)
         assert shell.type(get).text == "example-token\n"
+    if source == "pure":  # a daemon that is still starting writes bytecode into the folder that is being removed
+        eventually(lambda: shell.type(get).status == 0 and servers(runtime), "a daemon")
 
 
 @pytest.mark.parametrize("source", ["native", "pure"])
