@@ -85,5 +85,5 @@ def test_both_ways_find_the_same_in_real_files(times: int, detector: SecretDetec
     """Some of Python's own tests hold keys."""
     top = Path(sysconfig.get_path("stdlib"))
     files = [path for path in (*top.glob("*.py"), *top.glob("test/**/*.p[ye]*")) if path.suffix in (".py", ".pem")]
-    chosen = [path for path in random.sample(files, times) if path.stat().st_size < 100_000]
+    chosen = [path for path in random.sample(files, min(times, len(files))) if path.stat().st_size < 100_000]
     assert [path for path in chosen if _differ(detector, path.read_bytes())] == []

@@ -361,7 +361,7 @@ def test_a_checkout_without_the_file_is_told_how_to_get_it(
 @pytest.mark.parametrize(
     ("checkout", "message"),
     [
-        ("own", "warning: .env.production not found*settings of .env;*create it"),
+        ("own", "warning: .env.production not found*settings of .env,*create it"),
         ("worktree", "warning: .env.production not found*to copy it"),
         ("ci", "warning: .env.production not found"),
     ],
