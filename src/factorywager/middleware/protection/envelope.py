@@ -82,7 +82,7 @@ class Envelope(NamedTuple):
         if not is_own:
             raise CorruptError(
                 "the protected value was encrypted for another secret",
-                hint="use `fw secret copy` or `fw rename` to give a protected value another name",
+                hint="use `fw secret copy` or `fw secret move` to give a protected value another name",
             )
         return Secret(value)
 
