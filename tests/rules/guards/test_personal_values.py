@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import subprocess
 import sys
 from contextlib import chdir, closing
@@ -141,10 +140,8 @@ def test_another_machine_gets_the_team_s_value_for_an_overridden_line(team):
 def test_a_start_warns_if_an_overridden_line_hides_the_stored_value(team):
     choose_value(team.carol, ".env.local")
     (team.directory / ".env.local").unlink()
-    assert "change that line to `API_KEY=`, and run `fw setup API_KEY`" in read_key(team.carol)[1]
-    path = team.directory / ".env"
-    path.write_text(re.sub("API_KEY=.*", "API_KEY=", path.read_text()))
-    team.carol.do("setup API_KEY")
+    assert "run `fw setup` at a terminal" in read_key(team.carol)[1]
+    team.carol.answer("setup", "y")
     assert read_key(team.carol) == (OTHER, "")
 
 
