@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import json
+import os
+import shutil
+import subprocess
+import sys
+
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE
@@ -12,11 +18,47 @@ from .test_personal_values import import_next_project, read_key
 pytestmark = pytest.mark.external
 
 
-def test_only_production_fails_for_a_non_member(tmp_path_factory):
-    team = load_team(tmp_path_factory, import_next_project)
+def restrict_production(team):
+    import_next_project(team)
     (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
     team.alice.do("import .env.production --yes")
     team.alice.do("team restrict production")
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, restrict_production)
+
+
+@pytest.mark.parametrize(
+    ("command", "status"),
+    [
+        ("next build", 4),
+        ("next start", 4),
+        ("npm run release", 4),
+        ("npm run build", 4),
+        ("next dev", 0),
+        ("next build/server.js", 0),
+        ("npm run dev", 0),
+        ("npm run stage", 0),
+    ],
+)
+def test_a_non_member_cannot_build_without_production_s_secrets(team, tmp_path, command, status):
+    scripts = {
+        "build": "next build",
+        "release": "npm run build && ./upload",
+        "dev": "npm run build:css && next dev",
+        "stage": "vite build --mode staging",
+    }
+    (team.directory / "package.json").write_text(json.dumps({"dependencies": {"next": "15"}, "scripts": scripts}))
+    (tmp_path / command.split()[0]).symlink_to(shutil.which("echo"))
+    argv = [sys.executable, "-m", "factorywager", "run", "--", *command.split()]
+    env = team.carol.env | {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}"}
+    done = subprocess.run(argv, cwd=team.directory, env=env, capture_output=True, check=False)
+    assert (done.returncode, bool(done.stdout)) == (status, status == 0), done.stderr
+
+
+def test_only_production_fails_for_a_non_member(team):
     for _ in range(2):
         value, messages = read_key(team.carol)
         assert value == DEVELOPMENT

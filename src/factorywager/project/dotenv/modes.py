@@ -27,6 +27,7 @@ _TEST_PATTERN: Final = re.compile(
 # A folder such as /tmp/test, or the shell's own `test`.
 _NOT_A_TEST: Final = re.compile(r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s")
 _MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
+_BUILD: Final = r"(?:(?<![^\s'\"])build|\bnext start)(?![^\s;&|'\"])(?![^;&|\n]*--mode)"
 _PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
 _NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
 _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
@@ -43,6 +44,11 @@ def find_modes(argv: Sequence[str], environment: Mapping[str, str], directory: s
     if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
         modes.append(TEST)
     return normalize_modes(modes)
+
+
+def is_production_build(argv: Sequence[str], directory: str) -> bool:
+    """Whether a command makes or serves a build, for which frameworks choose production without showing the mode."""
+    return any(re.search(_BUILD, text) for text in find_scripts(argv, directory) or [" ".join(argv)])
 
 
 def normalize_modes(names: Iterable[str]) -> set[str]:
