@@ -145,6 +145,14 @@ def test_a_start_warns_if_an_overridden_line_hides_the_stored_value(team):
     assert read_key(team.carol) == (OTHER, "")
 
 
+def test_that_warning_does_not_stop_a_program_that_makes_warnings_errors(team):
+    choose_value(team.carol, ".env.local")
+    (team.directory / ".env.local").unlink()
+    argv = [sys.executable, "-W", "error", "-c", "import factorywager; factorywager.load()"]
+    done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, text=True, check=False)
+    assert (done.returncode, "used to override" in done.stderr) == (0, True), done.stderr
+
+
 @pytest.mark.parametrize("way", ["set", "import"])
 def test_a_new_personal_secret_is_nothing_to_the_others(team, way):
     if way == "set":
