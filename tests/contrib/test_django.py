@@ -160,3 +160,18 @@ def test_a_url_that_is_none_is_not_shown(vault: Path, django: Run) -> None:
     done = django("-c", "from django.db import connection; connection.ensure_connection()")
     assert "DATABASE_URL is not a valid database URL" in done.stderr
     assert "hidden" not in done.stderr
+
+
+@pytest.mark.external
+def test_a_missing_secret_of_a_service_does_not_become_none(monkeypatch: pytest.MonkeyPatch) -> None:
+    from django.core.exceptions import ImproperlyConfigured
+
+    from factorywager.contrib.django import secret
+
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    password = secret("password", service="com.example.late")
+    with pytest.raises(ImproperlyConfigured, match="password not found"):
+        str(password)
+    with Secrets("vault") as secrets:
+        secrets.set("com.example.late", "password", "made-up")
+    assert str(password) == "made-up"

@@ -16,9 +16,10 @@ from factorywager.addons.broker import http2, process_main
 from factorywager.addons.broker.commands import mcp_tools
 from factorywager.addons.broker.commands.mcp_project import AgentProject, SecretsSnapshot
 from factorywager.addons.broker.commands.mcp_server import build_server
-from factorywager.addons.broker.exchange import admit_request
+from factorywager.addons.broker.exchange import ClientRequest, admit_request
 from factorywager.addons.broker.http2_peer import ReceivedFrame
 from factorywager.addons.broker.placeholder import make_placeholder
+from factorywager.addons.broker.plain_http import PlainHttpForwarder
 from factorywager.addons.broker.project_credentials import ProjectCredentials
 from factorywager.addons.broker.rejection import Rejection
 from factorywager.addons.broker.response_masker import ResponseMasker
@@ -144,3 +145,13 @@ def test_an_mcp_request_needs_a_rule_and_a_whole_response(monkeypatch: pytest.Mo
             tools.request("GET", f"https://{API}", {"Authorization": f"${name}"})
     with pytest.raises(PlatformError, match="cut off"):
         tools.request("GET", f"https://{API}")
+
+
+@pytest.mark.external
+def test_a_plain_request_cannot_change_the_host_that_the_proxy_sees() -> None:
+    """The client and the routes are mocks."""
+    forwarder = PlainHttpForwarder(Mock(), Mock(**{"find_proxy.return_value.authorization": None}))
+    request = ClientRequest("GET", "/a", [], API, 80)
+    assert forwarder._admit_unchanged(request).target == f"http://{API}/a"
+    with pytest.raises(Rejection):
+        forwarder._admit_unchanged(request._replace(target=".other.test/a"))

@@ -387,3 +387,10 @@ def test_a_bad_response_is_never_a_value(
         threading.Thread(target=respond, daemon=True).start()
         with pytest.raises(error, match=text):
             secrets.get("com.example.shop", "x")
+
+
+def test_nothing_is_forwarded_from_an_untrusted_project(machines: Machines, path: Path) -> None:
+    machines.write_manifest(MANIFEST + 'SHARED = { from = "fw://com.example.other/shared" }\n')
+    machines.store("com.example.other", {"shared": LOGIN})
+    done = machines.here("forward", str(path.parent), "echo", "started")
+    assert (done.status, done.out, path.exists()) == (AccessDeniedError.exit_status, b"", False), done.err

@@ -414,3 +414,10 @@ while input(): print(sts.get_caller_identity()['Arn'], flush=True)"""
         assert not any(mark.encode() in each for mark in marks for each in server.requests)
     finally:
         process.stop()
+
+
+def test_a_session_without_its_token_is_not_granted(answering: Callable[..., WebServer]) -> None:
+    """STS is a mock."""
+    answering(200, SAID.format("2100-01-01T00:00:00Z").replace("made-up-too", ""))
+    with pytest.raises(CorruptError, match="the response from AWS does not contain"):
+        obtained(role=f"{ROLE}deploy")

@@ -287,3 +287,16 @@ def test_each_server_has_its_own_address(server: str, api: str) -> None:
 def test_a_server_without_tls_is_not_used() -> None:
     with pytest.raises(ArgumentValueError, match="does not use TLS"):
         get_api_url("http://github.example.test")
+
+
+def test_a_rejected_revocation_fails_and_can_be_repeated(apps: GitHubApps, monkeypatch: pytest.MonkeyPatch) -> None:
+    """GitHub is a mock."""
+    monkeypatch.setattr(module, "_PROPAGATION_DELAY", 0)
+    user = User(apps)
+    granted = user.obtain()
+    apps.faults = [403]
+    with pytest.raises(FactoryWagerError, match="HTTP 403"):
+        user.revoke(granted.key)
+    assert len(apps.valid) == 1
+    user.revoke(granted.key)
+    assert not apps.valid

@@ -162,6 +162,7 @@ def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespac
     assert cluster.accepts(granted.values["token"].reveal())
 
 
+@pytest.mark.smoke
 def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> None:
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
@@ -202,6 +203,7 @@ def test_a_refusal_says_what_to_do(
     assert hint in str(caught.value.hint)
 
 
+@pytest.mark.smoke
 def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
     cluster.log_in({**_TOKENS, "secrets": "create"})
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)

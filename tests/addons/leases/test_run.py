@@ -5,13 +5,20 @@ from __future__ import annotations
 import os
 import random
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from factorywager.addons.leases.openbao import OpenBaoLeaseIssuer
+from factorywager.errors import AccessDeniedError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.model import Secret
+from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.plugin.repeats import often
-from harness.process import Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.lender import LENT, STAYS, Lending
 
 pytestmark = pytest.mark.external
@@ -192,3 +199,16 @@ def test_a_token_of_a_role(shop: CommandLine, lending: Lending) -> None:
     token = done.out.decode().strip()
     assert token.startswith("s."), done.err
     assert lending.server.api("POST", "auth/token/lookup", {"token": token})[0] == 403
+
+
+def test_a_token_that_may_not_revoke_itself_does_not_count_as_revoked(lending: Lending) -> None:
+    server = lending.server
+    server.api(
+        "POST", "sys/policies/acl/lookup", {"policy": 'path "auth/token/lookup-self" { capabilities = ["read"] }'}
+    )
+    _, created = server.api("POST", "auth/token/create", {"policies": ["lookup"], "no_default_policy": True})
+    token = created["auth"]["client_token"]
+    source = {"path": "database/creds/shop", "reached": {"BAO_ADDR": server.address}, "request": None}
+    with closing(OpenBaoLeaseIssuer(source, {})) as issuer, pytest.raises(AccessDeniedError, match="to revoke itself"):
+        run(issuer.revoke(Secret(token), Terms(Deadline(WAIT_TIMEOUT), False)))
+    assert server.api("POST", "auth/token/lookup", {"token": token})[0] == 200

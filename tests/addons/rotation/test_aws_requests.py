@@ -12,6 +12,7 @@ import pytest
 from addons.rotation.campaign import SERVICE, operations
 from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.driver import Means
+from factorywager.errors import CorruptError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from harness.servers.web_server import WebServer
@@ -65,3 +66,15 @@ def test_a_request_is_signed_for_the_region_that_has_the_partition_s_users(
     server = served()
     assert accepts(server, value, environment)
     assert re.findall(rb"Credential=\w+/\d+/([a-z0-9-]+)/sts/", server.requests[0]) == [region.encode()]
+
+
+@pytest.mark.external
+def test_no_key_is_created_if_its_secret_could_not_be_stored(served: Callable[..., WebServer]) -> None:
+    """AWS, a mock here, shows a secret only once, and the escaped one would not be replaced by it."""
+    server = served()
+    value = json.dumps({**KEY, "SecretAccessKey": "madeup/madeupmadeup"}).replace("/", "\\/")
+    environment = {"AWS_ENDPOINT_URL_STS": server.url, "AWS_ENDPOINT_URL_IAM": server.url}
+    driver = run(drivers.make("aws", Means(Ref(SERVICE, "key"), {}, ".", operations(), environment)))
+    with pytest.raises(CorruptError, match="contains escape sequences"):
+        run(driver.mint(Secret(value), "1-example"))
+    assert server.requests == []

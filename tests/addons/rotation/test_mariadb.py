@@ -203,6 +203,7 @@ def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> Non
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_what_cannot_be_rotated(server: Database) -> None:
     url = server.renew()
     mine = rotations()
@@ -219,8 +220,10 @@ def test_what_cannot_be_rotated(server: Database) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 def test_what_a_new_password_would_change_besides(server: Database) -> None:
-    ref = store("login", server.renew())
+    url = server.renew()
+    ref = store("login", url)
     mine, task = rotations(), RotationTask(ref, "mariadb", server.options)
     with server.session() as session:
         session.query("set global read_only = 1")
@@ -229,6 +232,7 @@ def test_what_a_new_password_would_change_besides(server: Database) -> None:
                 run(mine.rotate(task))
         finally:
             session.query("set global read_only = 0")
+        assert (stored(ref), server.accepts(url)) == (url, True)
         session.query("alter user app@localhost identified by ''")
     with pytest.raises(ConflictError, match="'app'@'localhost' has no password"):
         run(mine.rotate(task))

@@ -198,3 +198,15 @@ def test_what_cannot_be_rotated(server: Development) -> None:
     with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
         run(mine.rotate(RotationTask(store("b", made["auth"]["client_token"]), "openbao", {})))
     assert run(mine.journals()) == []
+
+
+def test_a_token_with_policies_from_an_identity_is_kept(server: Development) -> None:
+    server.api("POST", "auth/token/roles/person", {"allowed_entity_aliases": ["ada"], "orphan": True})
+    auth = server.api("POST", "auth/token/create/person", {"entity_alias": "ada", "policies": ["default"]})[1]["auth"]
+    server.api("POST", f"identity/entity/id/{auth['entity_id']}", {"policies": ["maker"]})
+    token = auth["client_token"]
+    store("admin", TOKEN)
+    ref = store("token", token)
+    with pytest.raises(ConflictError, match="extra policies from an identity"):
+        run(rotations().rotate(RotationTask(ref, "openbao", {"admin": "admin"})))
+    assert (stored(ref), Credential(server, "token").accepts(token)) == (token, True)

@@ -7,6 +7,7 @@ import socket
 import subprocess
 from collections.abc import Iterator, Mapping
 from functools import partial
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
@@ -36,6 +37,7 @@ from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.parts import require
 from harness.servers.postgres import ADMIN, Postgres
+from harness.servers.web_server import Authority
 
 pytestmark = pytest.mark.xdist_group("postgres")
 
@@ -432,3 +434,41 @@ def test_a_password_that_others_have_set_is_not_replaced(server: Postgres) -> No
     with pytest.raises(ConflictError, match="changed by someone else"):
         run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
     assert role.accepts(theirs[0])
+
+
+@pytest.mark.external
+def test_an_expired_role_keeps_its_password(server: Postgres) -> None:
+    role = Role(server, {"admin": "admin"})
+    url = role.renew()
+    ref = store("login", url)
+    server.query("alter role app valid until '2020-01-01'")
+    try:
+        with pytest.raises(ConflictError, match="the password of app expired"):
+            run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
+    finally:
+        server.query("alter role app valid until 'infinity'")
+    assert (stored(ref), role.accepts(url)) == (url, True)
+
+
+@pytest.mark.external
+def test_a_rejected_certificate_does_not_lead_to_a_connection_without_tls(server: Postgres, tmp_path: Path) -> None:
+    role = Role(server, {})
+    url = f"{role.renew()}?sslmode=verify-full&sslrootcert={Authority(tmp_path).file}"
+    ref = store("login", url)
+    with pytest.raises(PlatformError, match="is not trusted"):
+        run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+    assert (stored(ref), role.accepts(url)) == (url, True)
+
+
+@pytest.mark.external
+def test_a_server_that_asks_for_no_password_cannot_confirm_a_new_one(server: Postgres) -> None:
+    role = Role(server, {})
+    url = role.renew()
+    ref = store("login", url)
+    server.allow("trust")
+    try:
+        with pytest.raises(PlatformError, match="allows app to log in without a password"):
+            run(rotations().rotate(RotationTask(ref, "postgresql", {})))
+    finally:
+        server.allow("scram-sha-256")
+    assert (stored(ref), role.accepts(url)) == (url, True)

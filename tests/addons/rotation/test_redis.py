@@ -13,6 +13,7 @@ import pytest
 
 from addons.rotation.campaign import SERVICE, campaign, drawn, held_off, rotations, store, stored
 from factorywager.addons.databases.redis_session import RedisSession
+from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
@@ -22,6 +23,7 @@ from factorywager.flow.blocking import run
 from factorywager.records.journal import Stage
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
+from factorywager.testing.conformance.drivers import changing
 from harness.conda import install_programs
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, Process, eventually
@@ -313,3 +315,21 @@ def test_no_such_user_and_no_right_to_change_one(server: Server) -> None:
     ):
         run(mine.rotate(RotationTask(store("b", url), "redis", {})))
     assert (server.accepts(url), run(mine.journals())) == (True, [])
+
+
+def test_a_revocation_that_is_not_saved_leaves_the_rotation_open(other: Callable[..., str], tmp_path: Path) -> None:
+    """A restart would bring the old password back."""
+    config = tmp_path / "redis.conf"
+    config.write_text(f"requirepass {FIRST}\n")
+    ref = store("cache", other(str(config)))
+
+    def make_unwritable() -> None:
+        config.unlink()
+        config.mkdir()
+
+    mine = rotations(changing(drivers.make, "revoke", before=make_unwritable))
+    with pytest.raises(PlatformError, match="could not save the change to disk"):
+        run(mine.rotate(RotationTask(ref, "redis", {}, overlap=0)))
+    (journal,) = run(mine.journals())
+    assert journal.stage is not Stage.DONE
+    assert _client(stored(ref))

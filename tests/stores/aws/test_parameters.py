@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.blocking import Secrets
-from factorywager.errors import ArgumentValueError, TooLongError
+from factorywager.errors import ArgumentValueError, StoreError, TooLongError
 from factorywager.model import Ref
 from factorywager.stores.aws import parameter_names as parameters
 from factorywager.stores.aws.parameters import ParameterStore
@@ -100,3 +100,14 @@ def test_a_write_keeps_the_key_and_the_rest(store: ParameterStore, server: Moto)
 def test_the_longest_name_has_room_for_the_arn() -> None:
     assert parameters.is_valid_name("/" + "x" * 966)
     assert not parameters.is_valid_name("/" + "x" * 967)
+
+
+def test_a_rejected_overwrite_is_not_a_success(store: ParameterStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The request loses its `Overwrite` flag, so that the mock answers ParameterAlreadyExists."""
+    put = store._put
+    monkeypatch.setattr(store, "_put", lambda ref, value, _, terms: put(ref, value, False, terms))
+    with Secrets(store, service="com.example.overwrite", interactive=False, timeout=60) as secrets:
+        secrets.set("token", "made-up-old")
+        with pytest.raises(StoreError):
+            secrets.set("token", "made-up-new")
+        assert secrets.get("token") == "made-up-old"

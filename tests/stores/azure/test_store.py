@@ -9,7 +9,14 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.secrets.purging import purge
-from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
+from factorywager.errors import (
+    AccessDeniedError,
+    AuthenticationError,
+    ConflictError,
+    PlatformError,
+    StoreError,
+    TooLongError,
+)
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.stores.azure.names import decode_ref, encode_secret_name
@@ -173,3 +180,14 @@ def test_a_rejected_write_is_an_error(store, monkeypatch):
     monkeypatch.setattr("factorywager.stores.azure.store._MAX_ATTEMPTS", 1)
     with expect_failed_write(store._api, "PUT"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
+
+
+@pytest.mark.external
+def test_a_secret_that_is_tagged_with_another_name_is_not_returned(secrets: Secrets, server: KeyVault) -> None:
+    """Key Vault is a mock."""
+    name = encode_secret_name(Ref(SERVICE, "taken"))
+    tags = {"factorywager-service": "com.example.other", "factorywager-name": "theirs"}
+    server._answer("PUT", f"/secrets/{name}", {}, {"value": "made-up-theirs", "tags": tags})
+    with pytest.raises(ConflictError, match="already used for a different name"):
+        secrets.get("taken")
+    assert server.live.pop(name)["value"] == "made-up-theirs"

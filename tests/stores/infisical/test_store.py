@@ -190,3 +190,13 @@ def test_a_conditional_write_keeps_a_newer_value(store):
 def test_a_rejected_write_is_an_error(store):
     with expect_failed_write(store._api, "PATCH"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
+
+
+@pytest.mark.external
+def test_the_mask_of_a_hidden_value_is_not_returned(secrets: Secrets, server: InfisicalApi) -> None:
+    """The mock answers 200 with a masked value, instead of 403."""
+    server.secrets["CLOSED"] = "made-up"
+    server.faults.append((200, {"secret": server._described("CLOSED", {"viewSecretValue": "false"})}))
+    with pytest.raises(AccessDeniedError, match="cannot read its value"):
+        secrets.get("/", "CLOSED")
+    assert secrets.get("/", "CLOSED") == "made-up"

@@ -274,3 +274,29 @@ def test_a_field_of_a_deleted_secret_is_not_reported_as_written(store):
     with pytest.raises(ConflictError):
         run(store.change_fields(ref, TERMS, lambda _: {"key": "made-up"}))
     assert run(store.get(ref, TERMS)) is None
+
+
+def test_a_denied_deletion_fails_and_keeps_the_value(server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
+    server.api("POST", "secret/data/com.example.kept/db", {"data": {"value": "made-up"}})
+    server.api("PUT", "sys/policies/acl/no-delete", {"policy": 'path "secret/*" { capabilities = ["read"] }'})
+    _, created = server.api("POST", "auth/token/create", {"policies": ["no-delete"]})
+    monkeypatch.setenv("BAO_ADDR", server.address)
+    monkeypatch.setenv("BAO_TOKEN", created["auth"]["client_token"])
+    with Secrets("openbao", timeout=30, interactive=False) as secrets:
+        with pytest.raises(AccessDeniedError):
+            secrets.delete("com.example.kept", "db")
+        assert secrets.get("com.example.kept", "db") == "made-up"
+
+
+def test_a_wrapping_token_that_no_login_created_is_not_opened(
+    server: Development, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    wrapped = server.api.wrapped("sys/wrapping/wrap", {"token": "made-up"})
+    monkeypatch.setenv("BAO_ADDR", server.address)
+    monkeypatch.setenv("BAO_WRAPPING_TOKEN", wrapped)
+    with (
+        Secrets("openbao", timeout=30, interactive=False) as secrets,
+        pytest.raises(AuthenticationError, match="contains neither a token nor"),
+    ):
+        secrets.get(SERVICE, "db")
+    assert server.api("POST", "sys/wrapping/lookup", {"token": wrapped})[0] == 200

@@ -12,6 +12,8 @@ import shutil
 import subprocess
 from base64 import b64encode
 from pathlib import Path
+from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -263,3 +265,20 @@ def test_nothing_moves_to_a_store_that_ends_with_the_process(place: Place) -> No
     file = _write(place, "cargo")
     assert "lost when this process exits" in integrate(place, "cargo", "--store", "memory").err
     assert "made-up-1" in file.read_text()
+
+
+def test_an_old_setup_is_not_undone_without_the_variable_for_its_file(place: Place) -> None:
+    """The journal of 1.4.0 is a mock: a current one, read without its layouts."""
+
+    def read_old_run(*arguments: Any) -> Any:
+        return (yield from read_run(*arguments))._replace(entries=(), layouts=None)
+
+    file = _write(place, "kubectl")
+    done_by(place, "kubectl")
+    del place.helpers.env["KUBECONFIG"]
+    with patch("factorywager.addons.integrations.setup.integrations.read_run", read_old_run):
+        done = integrate(place, "kubectl", "--undo")
+    assert done.status != 0
+    assert "does not read in this environment" in done.err
+    done_by(place, "kubectl", "--undo")
+    assert file.read_text() == _FILES["kubectl"][1]
