@@ -77,10 +77,9 @@ class Runner:
         own = {key: self._expand(value) for key, value in step.get("env", {}).items()}
         env = {"CI": "true", "GITHUB_ACTIONS": "true", "LANG": "C.UTF-8", **self.env, **own, **variables}
         script = self._expand(step["run"])
-        timeout = step["timeout-minutes"] * 60 if "timeout-minutes" in step else PATIENCE
         if step.get("shell") == "pwsh":  # with the lines that GitHub adds
             script = f"$ErrorActionPreference = 'stop'\n{script}\nexit $LASTEXITCODE"
-            done = run_powershell(script, env, self.workspace, timeout)
+            done = run_powershell(script, env, self.workspace, PATIENCE)
         else:
             done = subprocess.run(
                 [*self.prefix, *require("bash"), "--noprofile", "--norc", "-eo", "pipefail", "-c", script],
@@ -89,7 +88,7 @@ class Runner:
                 input="",
                 capture_output=True,
                 errors="replace",
-                timeout=timeout,
+                timeout=PATIENCE,
                 check=False,
                 start_new_session=True,
             )

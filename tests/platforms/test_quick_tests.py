@@ -165,6 +165,7 @@ def test_they_pass_on_a_mac(darwin_like: DarwinLike, tmp_path: Path) -> None:
 
 @pytest.mark.release
 @pytest.mark.timeout(2 * PATIENCE)
+@pytest.mark.xdist_group("own prefix")  # so that the other Wine tests do not wait for it
 def test_they_pass_on_windows(wine: Wine) -> None:
     developer = WindowsDeveloper(wine)
     *installation, run_tests = _read_readme_command("powershell").splitlines()
