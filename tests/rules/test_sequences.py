@@ -64,5 +64,9 @@ def test_an_old_branch_may_miss_a_deleted_secret(tmp_path):
     assert "switch to an old branch" in check_walk(tmp_path, "python", 345482).steps
 
 
+def test_pruning_a_profile_s_key_as_documented_leaves_no_warning(tmp_path):
+    assert "remove a production key" in check_walk(tmp_path, "python-modes", 357398).steps
+
+
 def test_a_teammates_shell_reaches_the_container(tmp_path):
     assert "set a variable in the shell" in check_walk(tmp_path, "compose", 425187).steps

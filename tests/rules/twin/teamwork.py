@@ -132,6 +132,8 @@ def forget_key(project, person, environment, name):
         force = ["--force"] if key in person.personal or person.stored[key] != project.shared[key] else []
         person.fw("team", "push", name, "--prune", *force, *environment.options)
         del project.shared[key]
+        if environment.options:  # a push leaves the line in a profile's file
+            person.write(environment.file, files.remove(person.read(environment.file), name))
     project.publish(person)
     for other in _list_others_in(project, person, environment):
         if key in other.stored and was_shared and key not in other.personal | other.protected:
