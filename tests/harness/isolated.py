@@ -150,16 +150,25 @@ class Isolated:
         timeout: float = _PATIENCE,
     ) -> Done:
         """Run a command inside, without a terminal."""
-        done = subprocess.run(
-            self.wrap_command(command, cwd),
-            input=stdin,
-            capture_output=True,
-            env={**self.env, **(env or {})},
-            timeout=timeout,
-            check=False,
-            start_new_session=True,
-        )
+        try:
+            done = subprocess.run(
+                self.wrap_command(command, cwd),
+                input=stdin,
+                capture_output=True,
+                env={**self.env, **(env or {})},
+                timeout=timeout,
+                check=False,
+                start_new_session=True,
+            )
+        except subprocess.TimeoutExpired as error:
+            error.add_note(self._describe_processes())
+            raise
         return Done(done.returncode, done.stdout, done.stderr.decode(errors="replace"))
+
+    def _describe_processes(self) -> str:
+        """List what still runs inside, to tell a hang of ours from one of the program that `fw` waits for."""
+        command = self.wrap_command(["ps", "-eH", "--width", "300", "-o", "pid,stat,wchan:24,args"])
+        return subprocess.run(command, capture_output=True, env=self.env, check=False).stdout.decode(errors="replace")
 
     def check(self, *command: str | Path, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> str:
         """Run a command that must succeed, and return its output."""
