@@ -46,7 +46,7 @@ def compile_patterns(
         examples: texts that end with a match, by the index of the expression.  A literal is an example itself.
 
     Raises:
-        UnavailableError: the engine is not installed, or does not find what it has to find.
+        UnavailableError: the engine is not installed, cannot compile them, or does not find what it has to find.
     """
     hyperscan = load_engine()
     database = _database(hyperscan, expressions, ignores_case or [False] * len(expressions))
@@ -71,7 +71,13 @@ def load_engine() -> Any:
 def _database(hyperscan: Any, expressions: Sequence[str], ignores_case: Sequence[bool]) -> Any:
     database = hyperscan.Database(mode=hyperscan.HS_MODE_BLOCK)
     flags = [hyperscan.HS_FLAG_CASELESS if either else 0 for either in ignores_case]
-    database.compile(expressions=expressions, ids=list(range(len(expressions))), flags=flags)
+    try:
+        database.compile(expressions=expressions, ids=list(range(len(expressions))), flags=flags)
+    except hyperscan.error:  # its Windows build fails now and then with expressions that it usually accepts
+        raise UnavailableError(
+            "hyperscan could not compile the search patterns",
+            hint="try again, and report a bug if it keeps failing",
+        ) from None  # its message may quote a piece of a value
     return database
 
 

@@ -104,6 +104,11 @@ def test_a_set_that_does_not_find_itself_is_refused(monkeypatch: pytest.MonkeyPa
         compile_patterns(expressions)
 
 
+def test_a_failed_compilation_is_refused() -> None:
+    with pytest.raises(UnavailableError, match="could not compile"):
+        compile_patterns(["(made-up"])
+
+
 def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[bytearray] = []
     real = vectorscan._find_matches

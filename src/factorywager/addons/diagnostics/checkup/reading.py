@@ -277,7 +277,7 @@ def _start_detector() -> SecretDetector | None:
     try:
         with _START_LOCK:
             return SecretDetector()
-    except UnavailableError:  # it is an extra
+    except UnavailableError:  # the engine is an extra, and may fail
         return None
 
 
