@@ -45,7 +45,6 @@ FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervi
 FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed_run.py", "running/options.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team/copies.py")
-FOR_COMMAND_LINES += ("project/dotenv/modes.py",)
 FOR_COMMAND_LINES += ("addons/scan/installed_files.py", "addons/scan/proof.py", "addons/sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",
@@ -119,6 +118,7 @@ def test_the_library_names_no_option(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.long
 def test_no_hint_of_the_library_names_an_option() -> None:
     sentences = [(name, text) for name, text in _said() if re.search("[a-z] [a-z]", text)]
+    sentences = [(name, text) for name, text in sentences if "(?:" not in text]  # not a regular expression
     assert [f"{name}: {text!r}" for name, text in sentences if _bare_options(text)] == []
 
 
