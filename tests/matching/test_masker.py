@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import re
+import sys
 from collections.abc import Sequence
 from functools import partial
 from pprint import pformat
@@ -254,6 +255,12 @@ def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
         text = _text(texts, chance)
         pieces = _pieces(text, chance)
         assert _through(Masker(texts, make), pieces, [False] * len(pieces)) == _expected(text, texts)
+
+
+def test_masking_continues_if_the_engine_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "hyperscan", None)
+    masker = Masker(list_masked_forms({"KEY": b"abc-4711-xyz"}), partial(LazyEngineFinder, threshold=40))
+    assert _through(masker, [b"<abc-4711-xyz>\n"] * 3, [False] * 3) == b"<[masked:KEY]>\n" * 3
 
 
 def test_texts_that_the_engine_has_for_its_speed_are_not_found() -> None:

@@ -6,9 +6,11 @@ import os
 import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from importlib.util import find_spec
 from typing import Any, Final
 
+from ..errors import UnavailableError
 from ..matching.anchors import SearchPattern
 from ..matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
 from ..matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
@@ -106,7 +108,8 @@ class LazyEngineFinder:
         if self._left > 0:
             self._left -= len(data) + _CALL_OVERHEAD
             if self._left <= 0:
-                self._find = MaskEngine(self._pieces)
+                with suppress(UnavailableError):  # the Python search is slower, but finds the same
+                    self._find = MaskEngine(self._pieces)
         return self._find(data)
 
 
