@@ -35,7 +35,7 @@ def list_advice(week, person, outcome):
 def _is_possible(week, person, words):
     if words[1:3] in (["team", "add"], ["team", "remove"]):
         return words[2:4] == ["remove", week.unfinished] and week.history.has_latest_roster(person.view)
-    return "NAME" not in words
+    return {"NAME", "MEMBER..."}.isdisjoint(words)  # placeholders that the user chooses
 
 
 def follow_advice(week, person, outcome, depth=0):
