@@ -39,6 +39,20 @@ def test_table(number):
         file.write(f"{number}\\n")
 """
 
+INHERITING = """
+import os, pytest
+def list_inherited():
+    return [name for name, value in os.environ.items() if "developers-own" in value]
+@pytest.fixture(scope="session")
+def shared():
+    return list_inherited()
+@pytest.mark.external
+def test_external(shared):
+    assert shared == list_inherited() == ["PIP_INDEX_URL"]
+def test_quick():
+    assert list_inherited() == []
+"""
+
 
 def _run(directory: Path, *options: str, module: str = MODULE, statuses: tuple[int, ...] = (0, 5)) -> str:
     (directory / "test_made.py").write_text(module)
@@ -86,6 +100,14 @@ def test_every_case_runs_unless_sets_is_given(tmp_path: Path) -> None:
 
     assert list_cases() == list(range(40))
     assert list_cases("--sets", "4", ".") == [0, 10, 20, 30]
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_tests_and_fixtures_inherit_only_listed_variables(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("HOME", "PORT", "npm_config_userconfig", "VAULT_ADDR", "XDG_CACHE_HOME", "PIP_INDEX_URL"):
+        monkeypatch.setenv(name, str(tmp_path / "developers-own"))
+    assert "2 passed" in _run(tmp_path, "test_made.py", module=INHERITING)
 
 
 @pytest.mark.external

@@ -54,7 +54,7 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Release:
     directory = tmp_path_factory.mktemp("release")
     clone = copy_project(directory / "clone")
     made = Release(clone, commit_all(clone), directory / "dist", directory / "dependencies")
-    _run(clone / ".ci/release", sys.executable, made.dist)
+    _run(clone / ".ci/release", sys.executable, made.dist, env=os.environ | CACHES)
     locks = ("-r", ROOT / "requirements/quick.txt", "-r", ROOT / "requirements/pip.txt")  # with hatchling
     _run(
         sys.executable, "-m", "pip", "download", "-q", "--no-deps", "--require-hashes", *locks, "-d", made.dependencies

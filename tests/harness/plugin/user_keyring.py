@@ -27,6 +27,10 @@ _user_buses: Final[set[str]] = set()
 _is_hidden = True
 
 
+def is_quick_test(item: pytest.Item) -> bool:
+    return not (item.get_closest_marker("external") or item.get_closest_marker("long"))
+
+
 def is_hidden_from_child(environment: Mapping[str, str]) -> bool:
     return environment.get("PYTHONPATH", "").startswith(_STARTUP)
 
@@ -41,7 +45,7 @@ def pytest_configure() -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    is_quick = not (item.get_closest_marker("external") or item.get_closest_marker("long"))
+    is_quick = is_quick_test(item)
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(globals(), "_is_hidden", is_quick)
         if is_quick and sys.platform != "linux":  # there, a command's environment has no bus
