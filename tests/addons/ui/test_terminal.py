@@ -72,6 +72,28 @@ def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
         run("kill-server")
 
 
+@pytest.mark.smoke
+@pytest.mark.long
+def test_a_pasted_key_keeps_its_newlines(command: CommandLine) -> None:
+    key = f"-----BEGIN KEY-----\n{_VALUE}\n-----END KEY-----"
+    assert command("set", "token", stdin=b"made-up").status == 0
+    terminal = Terminal(
+        [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
+    )
+    terminal.expect("stored as")
+    terminal.type("s")
+    terminal.expect("[y/N]")
+    terminal.type("y")
+    terminal.expect("paste the value")
+    terminal.type("\x1b[200~" + key.replace("\n", "\r") + "\x1b[201~")  # as tmux pastes
+    terminal.expect("•")
+    terminal.type("\r")
+    terminal.expect("Done.")
+    terminal.type("q")
+    assert terminal.end() == 0
+    assert command("get", "-n", "token").out == key.encode()
+
+
 def test_without_a_terminal_it_names_the_command_that_says_the_same(command: CommandLine) -> None:
     done = command("ui")
     assert done.status == 8

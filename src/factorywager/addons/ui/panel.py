@@ -28,7 +28,9 @@ class PanelInput(Input):
         """Take all of the text: Textual's own input keeps the first line."""
         event.stop()
         event.prevent_default()
-        self.insert_text_at_cursor(event.text if self.password else " ".join(event.text.split()))
+        # Terminals paste a newline as the Enter key, which is a carriage return.
+        text = event.text.replace("\r\n", "\n").replace("\r", "\n")
+        self.insert_text_at_cursor(text if self.password else " ".join(text.split()))
 
 
 class Question(Static, can_focus=True):
