@@ -18,7 +18,7 @@ from ..helpers.git import normalize_account
 from . import git_helpers
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, drop_lines, setting_conflict_error
 from .git_config import GitConfig, GitSetting, covers_url, list_helpers, read_config
-from .git_helpers import HELPER_KEY, OWN_HELPER, is_default_store, is_own
+from .git_helpers import HELPER_KEY, OWN_HELPER, is_custom_store, is_default_store, is_own
 from .logins import StoredLogins
 
 PROGRAM: Final = git_helpers.PROGRAM
@@ -79,39 +79,31 @@ def change(
     program: str,
     config: GitConfig | None = None,
 ) -> ToolChange:
-    text, kept = texts[0] or "", texts[1:]
+    text = texts[0] or ""
     urls = [_normalize_url(place) for place in places]
     known = config or GitConfig()
-    stay = {} if urls else git_helpers.find_host_helpers(known, paths)
-    # By its path: cron, and what a desktop starts, have a PATH without it.  Earlier versions wrote the name.
-    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN_HELPER
-    sections = {}
-    for url in urls or [""]:
-        is_written = any(_format_section(url, [each]) in text for each in (helper, OWN_HELPER))
-        if not is_written or (config and not any(map(is_own, list_helpers(config.general, url)))):
-            sections[url] = [helper]
+    host_helpers = {} if urls else git_helpers.find_host_helpers(known, paths)
+
+    sections = _plan_own_sections(text, urls, program, config)
     if sections:
-        sections |= {url: [each.value for each in helpers] for url, helpers in stay.items()}
-        # The empty value disables the helpers above it: git asks all, and stores what it learns in each.
-        text += "\n" if text and not text.endswith("\n") else ""
-        text += "".join(_format_section(*each) for each in sections.items())
-    added = [GitSetting(paths[0], url, HELPER_KEY, each) for url, names in sections.items() for each in ("", *names)]
+        # Our section would disable the helpers for single hosts, so they are repeated below it.
+        for url, helpers in host_helpers.items():
+            sections[url] = [helper.value for helper in helpers]
+    text, added = _append_sections(text, sections, paths[0])
     disabled = git_helpers.find_disabled(known, added)
-    for each in disabled:
-        if each.origin == paths[0] and each.value.startswith("store ") and not is_default_store(each, paths):
-            error = setting_conflict_error(paths[0], f"git keeps credentials in a custom file (helper = {each.value})")
-            error.hint = f"move that file's lines to {paths[1]}, remove the helper setting, then try again"
-            raise error
+    _reject_custom_store(disabled, paths)
+
     values: dict[str, str] = {}
-    left = [_without_logins(each, urls, stay, values, _asks_by_path(known)) for each in kept]
+    left = [_without_logins(logins, urls, host_helpers, values, _asks_by_path(known)) for logins in texts[1:]]
     text = _pin_default_users(text, values, known.general, paths[0])
-    unused = [
-        url for url in stay if not any(is_default_store(each, paths) for each in list_helpers(known.general, url))
-    ]
-    if not _has_logins(left, urls, unused):
-        disabled = [each for each in disabled if not is_default_store(each, paths)]
-    advice = git_helpers.describe_disabled(disabled) if disabled else None
-    warnings = [f"{warning}; to change that, {fix}" for warning, fix in git_helpers.find_overrides(known, added)]
+
+    # Nobody misses `git credential-store` if each login that git took from it has moved.
+    if not _has_logins(left, urls, _list_hosts_without_store(host_helpers, known, paths)):
+        disabled = [helper for helper in disabled if not is_default_store(helper, paths)]
+
+    advice, warnings = _report_disabled(disabled, known, paths, has_moved_logins=bool(values))
+    for warning, fix in git_helpers.find_overrides(known, added):
+        warnings.append(f"{warning}; to change that, {fix}")
     return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings)
 
 
@@ -167,6 +159,64 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 
     command = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
     return (LoginCall(command, check_output, request, quiet), LoginCall((PROGRAM, "get"), check_output, request))
+
+
+def _plan_own_sections(text: str, urls: Sequence[str], program: str, config: GitConfig | None) -> dict[str, list[str]]:
+    """Return our helper for each URL that does not use it yet. The empty URL stands for all."""
+    # By its path: cron, and what a desktop starts, have a PATH without it.  Earlier versions wrote the name.
+    helper = program.replace(" ", "\\ ") if _PATH.fullmatch(program) else OWN_HELPER
+    sections = {}
+    for url in urls or [""]:
+        is_written = any(_format_section(url, [spelling]) in text for spelling in (helper, OWN_HELPER))
+        is_disabled = config is not None and not any(map(is_own, list_helpers(config.general, url)))
+        if not is_written or is_disabled:
+            sections[url] = [helper]
+    return sections
+
+
+def _append_sections(text: str, sections: Mapping[str, Sequence[str]], path: str) -> tuple[str, list[GitSetting]]:
+    """Return the text with a section for each URL's helpers, and the settings that git will read in them."""
+    added = []
+    for url, helpers in sections.items():
+        if text and not text.endswith("\n"):
+            text += "\n"
+        text += _format_section(url, helpers)
+        # The empty value disables the helpers above it: git asks all, and stores what it learns in each.
+        added += [GitSetting(path, url, HELPER_KEY, value) for value in ("", *helpers)]
+    return text, added
+
+
+def _reject_custom_store(disabled: Sequence[GitSetting], paths: Sequence[str]) -> None:
+    """Raise if the user's main file names a file of logins that would not move. Any other gets a warning."""
+    for helper in disabled:
+        if helper.origin == paths[0] and is_custom_store(helper, paths):
+            problem = f"git keeps credentials in a custom file (helper = {helper.value})"
+            error = setting_conflict_error(paths[0], problem)
+            error.hint = f"move that file's lines to {paths[1]}, remove the helper setting, then try again"
+            raise error
+
+
+def _list_hosts_without_store(urls: Collection[str], config: GitConfig, paths: Sequence[str]) -> list[str]:
+    """Return those of the URLs for which git does not ask `git credential-store`."""
+    return [
+        url for url in urls if not any(is_default_store(helper, paths) for helper in list_helpers(config.general, url))
+    ]
+
+
+def _report_disabled(
+    disabled: Sequence[GitSetting], config: GitConfig, paths: Sequence[str], *, has_moved_logins: bool
+) -> tuple[str | None, list[str]]:
+    """Return the advice on how to copy the disabled helpers' logins, and a warning for each where that is unsafe."""
+    copyable, warnings = [], []
+    for helper in disabled:
+        # People keep a work account apart with a file of its own, or with another helper under `includeIf`.
+        is_for_some_repositories = helper in config.conditional and not is_default_store(helper, paths)
+        if is_custom_store(helper, paths) or (is_for_some_repositories and has_moved_logins):
+            warnings.append(git_helpers.describe_second_account(helper, paths))
+        else:
+            copyable.append(helper)
+    advice = git_helpers.describe_disabled(copyable) if copyable else None
+    return advice, warnings
 
 
 def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[str, list[str], list[str]]:

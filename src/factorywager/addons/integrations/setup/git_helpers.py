@@ -29,6 +29,11 @@ def is_default_store(helper: GitSetting, paths: Sequence[str]) -> bool:
     return name == "store" and options.partition("--file")[2].strip(" ='\"") in ("", "~/.git-credentials", *paths)
 
 
+def is_custom_store(helper: GitSetting, paths: Sequence[str]) -> bool:
+    """Whether it is ``git credential-store`` with a file whose logins `integrate` does not move."""
+    return helper.value.startswith("store ") and not is_default_store(helper, paths)
+
+
 def find_host_helpers(config: GitConfig, paths: Sequence[str]) -> dict[str, list[GitSetting]]:
     """The helpers for single hosts, such as gh's, by URL, wider URLs first.  They are repeated below our section.
 
@@ -65,6 +70,23 @@ def describe_disabled(helpers: Sequence[GitSetting]) -> str:
         f"git no longer uses {_describe(helpers)}, and will prompt for credentials that are only saved there. To "
         f"copy them to the store, fetch or push once with the old helper: `git -c credential.helper={value} push`. To "
         f"undo this, run `fw integrate git --undo`"
+    )
+
+
+def describe_second_account(helper: GitSetting, paths: Sequence[str]) -> str:
+    """The warning for a disabled helper that may have another account than the store for the same host.
+
+    The advice of `describe_disabled` would do harm: the store answers first, and git saves that in the old helper.
+    """
+    warning = (
+        f"git no longer uses {_describe([helper])}. If the store has another account for the same host, git logs in "
+        "with that one, without asking. To go back, run `fw integrate git --undo`"
+    )
+    if not is_custom_store(helper, paths):
+        return warning
+    return (
+        f"{warning}. To move accounts with different usernames, then copy that file's lines to the end of {paths[1]}, "
+        f"replace the `helper` lines in {_describe_origin(helper)} with `username = NAME`, and run `fw integrate git`"
     )
 
 
