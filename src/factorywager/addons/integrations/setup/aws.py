@@ -59,26 +59,23 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     config, credentials = texts
     values: dict[str, str] = {}
     entry = None
-    for profile in places or _profiles(texts):
+    for profile in places or _choose_profiles(config, credentials):
         if not _PROFILE.fullmatch(profile):
             raise ArgumentValueError("invalid AWS profile name")
-        section = "default" if profile == "default" else f"profile {profile}"
+        section = _find_section(config, profile)
         process = f"credential_process = {_quote_word(program)}{_HELPER_ARGUMENTS}{_quote_word(profile)}"
-        helper_lines = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
-        # botocore merges the two files, and takes [profile default] for [default]
-        merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
-        for path, lines in zip(paths, merged, strict=True):
-            if any(_key(line) in _OTHER_SOURCES and line not in helper_lines for line in lines):
-                raise setting_conflict_error(
-                    path, f"profile {profile} already gets its credentials from another source"
-                )
+        _reject_other_sources(paths, texts, profile, process)
+        is_set_up = any(line.strip() == process or _is_own(line, profile) for line in _lines(config, section))
+
+        # The keys of the credentials file win over those of the configuration.
         credentials, found = _without_keys(credentials, profile)
         if not found:
             config, found = _without_keys(config, section)
         name = format_credential_name("aws", profile)
         if found:
             values[name] = _join_keys(found)
-        if not helper_lines:
+
+        if not is_set_up:
             entry = entry if found else name
             config = _add_lines(config, section, process)
     return ToolChange((config, credentials), values, entry)
@@ -109,7 +106,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     profile = login.entry.removeprefix("aws:")
     keys = helper.parse_keys(login.value)
-    section = "default" if profile == "default" else f"profile {profile}"
+    section = _find_section(texts[0], profile)
     processes = (line.partition("=")[2] for line in _lines(texts[0], section) if _key(line) == "credential_process")
 
     def check_output(output: str) -> bool:
@@ -126,21 +123,56 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     )
 
 
-def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
-    """The profiles whose keys are in the files, and no other source; else those that ask the store, or the default."""
+def uses_entry(config: str, name: str) -> bool:
+    """Whether a configuration has a profile that asks for this entry."""
+    return any(_is_own(line, name.removeprefix("aws:")) for line in config.splitlines())
+
+
+def _list_section_names(profile: str) -> list[str]:
+    """The names that a profile's section can have in the configuration, the usual one first."""
+    return ["default", "profile default"] if profile == "default" else [f"profile {profile}"]
+
+
+def _find_section(config: str | None, profile: str) -> str:
+    """The section of a profile. Of ``[default]`` and ``[profile default]``, botocore reads only the later one."""
+    names = _list_section_names(profile)
+    existing = [section for section, _ in _walk(config) if section in names]
+    return existing[-1] if existing else names[0]
+
+
+def _reject_other_sources(paths: Sequence[str], texts: Sequence[str | None], profile: str, process: str) -> None:
+    """Raise if a profile has a source of credentials besides its keys and our line, ``process``."""
     config, credentials = texts
-    sections = [section for text in (credentials, config) for section, _ in _walk(text) if section]
-    plain, interactive = [], []
+    config_lines = [line for section in _list_section_names(profile) for line in _lines(config, section)]
+    foreign_lines = [line for line in config_lines if line.strip() != process and not _is_own(line, profile)]
+
+    # botocore merges the two files.
+    for path, lines in zip(paths, (foreign_lines, _lines(credentials, profile)), strict=True):
+        if any(_key(line) in _OTHER_SOURCES for line in lines):
+            raise setting_conflict_error(path, f"profile {profile} already gets its credentials from another source")
+
+
+def _choose_profiles(config: str | None, credentials: str | None) -> Sequence[str]:
+    """The profiles whose keys can move; else those that ask the store, or the default."""
+    sections = [section for section, _ in (*_walk(credentials), *_walk(config)) if section]
+    movable, set_up = [], []
     for profile in dict.fromkeys(section.removeprefix("profile ") for section in sections):
-        section_lines = _lines(config, "default" if profile == "default" else f"profile {profile}")
-        keys = {_key(line) for line in [*_lines(credentials, profile), *section_lines]}
-        if any(_HELPER_ARGUMENTS in line for line in section_lines):
-            interactive.append(profile)
-        if any(_is_own(line, profile) for line in section_lines):
-            keys.remove("credential_process")
-        if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHER_SOURCES) and _PROFILE.fullmatch(profile):
-            plain.append(profile)
-    return plain or interactive or ("default",)
+        config_lines = _lines(config, _find_section(config, profile))
+        if _has_movable_keys(profile, config_lines, _lines(credentials, profile)):
+            movable.append(profile)
+        if any(_HELPER_ARGUMENTS in line for line in config_lines):
+            set_up.append(profile)
+    return movable or set_up or ("default",)
+
+
+def _has_movable_keys(profile: str, config_lines: Sequence[str], credential_lines: Sequence[str]) -> bool:
+    """Whether a profile's keys are in the files, and it has no other source than our helper."""
+    if not _PROFILE.fullmatch(profile):
+        return False
+    keys = {_key(line) for line in (*credential_lines, *config_lines)}
+    if any(_is_own(line, profile) for line in config_lines):
+        keys.remove("credential_process")
+    return keys.issuperset(_KEYS[:2]) and keys.isdisjoint(_OTHER_SOURCES)
 
 
 def _is_own(line: str, profile: str) -> bool:
