@@ -113,6 +113,17 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     return (LoginCall((f"docker-credential-{helper}", "get"), check_output, registry),)
 
 
+def uses_entry(text: str, name: str) -> bool:
+    """Whether a configuration asks our helper for the registry of this entry."""
+    try:
+        document = parse_json_object(text, "config.json")
+    except CorruptError:  # docker cannot read it either
+        return False
+    registry, _ = parse_credential_name("docker", name) or ("", "")
+    helpers = document.get("credHelpers") or {}
+    return bool(helpers.get(_host(registry), document.get("credsStore")) == _OWN)
+
+
 def _host(registry: str) -> str:
     """The name of a registry among the helpers: only a login in the file may have a URL.  Podman has paths in both."""
     return registry if registry == _HUB or "://" not in registry else registry.partition("://")[2].partition("/")[0]

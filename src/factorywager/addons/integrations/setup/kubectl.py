@@ -144,6 +144,18 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     )
 
 
+def uses_entry(text: str, name: str) -> bool:
+    """Whether a kubeconfig has a user who gets this entry, and has no newer credentials in the file."""
+    for user in _users(text):
+        plugin, plugin_entry = _find_plugin(user[3])
+        if not plugin or format_credential_name("kubectl", plugin_entry) != name:
+            continue
+        fields = _parse_user_fields(user[3].replace(plugin, ""))
+        if fields.keys().isdisjoint(_CREDENTIALS):
+            return True
+    return False
+
+
 def _parse_user_fields(block: str) -> dict[str, str]:
     """A user's credentials, by their keys; a comment is no part of a value."""
     fields = {}

@@ -58,7 +58,7 @@ class StoredLogins:
                 names = yield from self.list_names(name.partition(":")[0])
                 self.operations.unlocker.expected_refs += [Ref(HELPERS_SERVICE, each) for each in names]
             try:
-                value = yield from _read_value(self.operations, entry)
+                value = yield from read_stored_value(self.operations, entry)
             except CorruptError:
                 self.omit(name, "its value is not valid text", service)
             except LockedError as error:
@@ -91,7 +91,8 @@ class StoredLogins:
         return self.was_moved(name) and path not in self.changed
 
 
-def _read_value(operations: Operations, entry: Entry) -> Flow[str | None]:
+def read_stored_value(operations: Operations, entry: Entry) -> Flow[str | None]:
+    """Return what a tool gets for an entry, which may refer to another one."""
     from ....operations.follow import follow
     from ..passwords import Passwords
 

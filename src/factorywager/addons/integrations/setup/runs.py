@@ -71,6 +71,10 @@ class IntegrationRun(NamedTuple):
     originals: dict[str, str]
 
     @property
+    def tool(self) -> str:
+        return self.journal.items[0].tool
+
+    @property
     def paths(self) -> tuple[str, ...]:
         return tuple(item.path for item in self.journal.items)
 

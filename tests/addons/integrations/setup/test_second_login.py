@@ -1,0 +1,238 @@
+"""`integrate` gives no configuration another one's login, and hides none of its settings."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from base64 import b64encode
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.integrations.setup import aws
+from factorywager.addons.integrations.setup.verification import LoginVerifier
+from harness.parts import require
+from harness.servers.guarded_server import GuardedServer
+
+from .conftest import Helpers
+from .integrating import done_by, integrate, prepared, texts_of
+from .programs import PROGRAMS, Place, kubectl_path
+
+pytestmark = pytest.mark.external
+
+LAB, PROD, NEW = "made-up-lab-7Kq", "made-up-prod-9Xc", "made-up-new-4bY"
+_KEYS = "[default]\naws_access_key_id = AKIAMADEUP\naws_secret_access_key = TOKEN\n"
+_INDEX = "https://alice:TOKEN@example.com/simple"
+# The variable that selects a configuration, its value below a folder, and the file there with the login.
+_FILES = {
+    "kubectl": ("KUBECONFIG", "config", "config", "users:\n- name: default\n  user:\n    token: TOKEN\n"),
+    "aws": ("AWS_SHARED_CREDENTIALS_FILE", "credentials", "credentials", _KEYS),
+    "docker": ("DOCKER_CONFIG", "", "config.json", '{"auths": {"example.com": {"auth": "BASIC"}}}'),
+    "cargo": ("CARGO_HOME", "", "credentials.toml", '[registry]\ntoken = "TOKEN"\n'),
+    "terraform": ("TF_CLI_CONFIG_FILE", "rc", "rc", 'credentials "example.com" {\n  token = "TOKEN"\n}\n'),
+    "npm": ("NPM_CONFIG_USERCONFIG", "rc", "rc", "//example.com/:_authToken=TOKEN\n"),
+    "pnpm": ("NPM_CONFIG_USERCONFIG", "rc", "rc", "//example.com/:_authToken=TOKEN\n"),
+    "pip": ("PIP_CONFIG_FILE", "pip.conf", "pip.conf", f"[global]\nindex-url = {_INDEX}\n"),
+    "uv": ("UV_CONFIG_FILE", "uv.toml", "uv.toml", f'index-url = "{_INDEX}"\n'),
+    "git": ("XDG_CONFIG_HOME", "", "git/credentials", "https://alice:TOKEN@example.com\n"),
+}
+_BOTOCORE = """
+import sys, botocore.session
+session = botocore.session.Session(profile=sys.argv[1])
+print(session.get_config_variable("region"), session.get_credentials().secret_key)
+"""
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
+    """`integrate` does not start each tool to verify it, which is slow. The tests ask the tool where that matters."""
+
+    def skip_verification(verifier, login, calls):
+        yield from ()
+        return verifier.plan(login, calls)
+
+    monkeypatch.setattr(LoginVerifier, "verify", skip_verification)
+    place = prepared(helpers, tmp_path)
+    monkeypatch.chdir(place.home)
+    return place
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[GuardedServer]:
+    server = PROGRAMS["kubectl"].serve(tmp_path)
+    yield server
+    server.stop()
+
+
+def configure(place: Place, tool: str, folder: str, token: str, user: str = "alice") -> Path:
+    """Write a configuration with a plaintext login, and select it."""
+    variable, selected, name, text = _FILES[tool]
+    place.helpers.env[variable] = str(place.home / folder / selected)
+    text = text.replace("TOKEN", token).replace("BASIC", b64encode(f"{user}:{token}".encode()).decode())
+    return place.write(f"{folder}/{name}", text)
+
+
+def assert_refused(place: Place, *words: str) -> str:
+    before = texts_of(place)
+    done = integrate(place, *words)
+    assert (done.status, texts_of(place)) == (12, before), done.err
+    assert "already uses" in done.err
+    assert "made-up" not in done.err
+    return done.err
+
+
+def ask_botocore(place: Place, profile: str = "default") -> list[str]:
+    return place.run([sys.executable, "-c", _BOTOCORE, profile], AWS_EC2_METADATA_DISABLED="true").split()
+
+
+@pytest.mark.parametrize("tool", _FILES)
+def test_a_second_configuration_is_refused_until_the_first_is_undone(place: Place, tool: str) -> None:
+    lab = configure(place, tool, "lab", LAB)
+    plaintext = lab.read_text()
+    done_by(place, tool)
+    configure(place, tool, "prod", PROD)
+    assert_refused(place, tool, "--dry-run")
+    assert_refused(place, tool)
+
+    done_by(place, tool, "--undo")
+    assert "Moved" in done_by(place, tool)
+    assert lab.read_text() == plaintext
+
+
+@pytest.mark.parametrize("tool", ["kubectl", "aws", "docker", "npm"])
+def test_a_renewal_a_copy_and_a_successor_are_accepted(place: Place, tool: str) -> None:
+    files = set()
+    for folder, token in (("lab", LAB), ("lab", NEW), ("copy", NEW)):
+        files.add(configure(place, tool, folder, token))
+        done_by(place, tool)
+    for file in files:
+        file.unlink()
+    configure(place, tool, "prod", PROD)
+    done_by(place, tool)
+
+
+def test_each_kubeconfig_sends_its_own_token(place: Place, cluster: GuardedServer) -> None:
+    context = (
+        f"current-context: c\nclusters:\n- name: k\n  cluster: {{server: '{cluster.url}', "
+        "insecure-skip-tls-verify: true}\ncontexts:\n- name: c\n  context: {cluster: k, user: default}\n"
+    )
+    lab = configure(place, "kubectl", "lab", LAB)
+    lab.write_text(context + lab.read_text())
+    done_by(place, "kubectl")
+    prod = configure(place, "kubectl", "prod", PROD)
+    assert "rename the user" in assert_refused(place, "kubectl")
+    place.helpers.env["KUBECONFIG"] = f"{prod}:{lab}"
+    assert_refused(place, "kubectl")
+
+    prod.write_text((context + prod.read_text()).replace("default", "prod"))
+    done_by(place, "kubectl")
+    place.run([kubectl_path(), "--kubeconfig", str(prod), "config", "set-credentials", "prod", f"--token={NEW}"])
+    done_by(place, "kubectl")
+    for file, token in ((lab, LAB), (prod, NEW)):
+        cluster.requests.clear()
+        place.run([kubectl_path(), "--kubeconfig", str(file), "get", "--raw", "/version"])
+        assert set(cluster.said) == {f"Bearer {token}"}
+        assert token not in file.read_text()
+
+
+def test_each_aws_folder_keeps_its_account(place: Place) -> None:
+    configure(place, "aws", "lab", LAB)
+    done_by(place, "aws")
+    lab_environment = dict(place.helpers.env)
+    prod = configure(place, "aws", "prod", PROD)
+    place.helpers.env["AWS_CONFIG_FILE"] = str(prod.with_name("config"))
+    assert "rename the profile" in assert_refused(place, "aws")
+
+    prod.write_text(prod.read_text().replace("default", "prod"))
+    done_by(place, "aws")
+    assert ask_botocore(place, "prod")[1] == PROD
+    place.helpers.env = lab_environment
+    assert ask_botocore(place)[1] == LAB
+
+
+def test_a_later_docker_login_of_another_user_is_kept(place: Place) -> None:
+    done_by(place, "docker", "example.com")
+    login = {"ServerURL": "example.com", "Username": "alice", "Secret": LAB}
+    assert place.helpers.command("helper", "docker", "store", stdin=json.dumps(login).encode()).status == 0
+    configure(place, "docker", "prod", PROD, user="bob")
+    assert_refused(place, "docker")
+
+
+def test_a_token_that_was_never_in_a_file_is_kept(place: Place) -> None:
+    done_by(place, "cargo")
+    place.helpers.set("cargo:crates.io", LAB)
+    configure(place, "cargo", "prod", PROD)
+    assert_refused(place, "cargo")
+
+
+def test_pip_and_uv_share_only_the_same_password_and_either_renews_it(place: Place) -> None:
+    configure(place, "pip", "lab", LAB)
+    done_by(place, "pip")
+    configure(place, "uv", "lab", PROD)
+    assert "fw integrate pip --undo" in assert_refused(place, "uv")
+    for token in (LAB, NEW):
+        configure(place, "uv", "lab", token)
+        done_by(place, "uv")
+
+
+def test_botocore_keeps_the_region_of_profile_default(place: Place) -> None:
+    place.write("aws/config", "[profile default]\nregion = eu-west-1\n")
+    configure(place, "aws", "aws", LAB)
+    plaintext = texts_of(place)
+    done_by(place, "aws")
+    assert ask_botocore(place) == ["eu-west-1", LAB]
+    done_by(place, "aws", "--undo")
+    assert texts_of(place) == plaintext
+
+
+@pytest.mark.parametrize("sections", [("default", "profile default"), ("profile default", "default")])
+def test_of_two_default_sections_the_one_that_botocore_reads_is_set_up(tmp_path: Path, sections: tuple[str]) -> None:
+    from botocore.configloader import load_config
+
+    config = "".join(f"[{section}]\noutput = json\n" for section in sections)
+    change = aws.change(["config", "credentials"], [config, _KEYS], (), "factorywager")
+    (tmp_path / "config").write_text(change.texts[0] or "")
+    assert "credential_process" in load_config(str(tmp_path / "config"))["profiles"]["default"]
+
+
+def configure_work_account(place: Place, helper: str) -> Path:
+    """Give git a personal login, and another helper below ``job/``. Returns the file of that login."""
+    require("git")
+    place.run(["git", "init", "-q", "job"])
+    place.write("gitconfig", f'[credential]\nhelper = store\n[includeIf "gitdir:{place.home}/job/"]\npath = included\n')
+    place.write("included", f"[credential]\nhelper =\nhelper = {helper}\n")
+    personal = Path(place.helpers.env["HOME"], ".git-credentials")
+    personal.write_text(f"https://alice:{LAB}@example.com\n")
+    return personal
+
+
+def ask_git(place: Place, folder: str) -> str:
+    argv = ["git", "-C", folder, "credential", "fill"]
+    environment = place.helpers.env | {"GIT_TERMINAL_PROMPT": "0"}
+    output = subprocess.check_output(argv, input="url=https://example.com\n", env=environment, text=True)
+    return output.partition("password=")[2].strip()
+
+
+def test_the_warning_about_a_work_account_is_true_and_its_steps_work(place: Place) -> None:
+    work = place.write("work-logins", f"https://worker:{PROD}@example.com\n")
+    personal = configure_work_account(place, f"store --file {work}")
+    assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
+    output = done_by(place, "git")
+    assert "git logs in with that one" in output
+    assert "git -c" not in output
+    assert ask_git(place, "job") == LAB
+
+    done_by(place, "git", "--undo")
+    personal.write_text(personal.read_text() + work.read_text())
+    place.write("included", "[credential]\nusername = worker\n")
+    assert "no longer uses" not in done_by(place, "git")
+    assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
+
+
+def test_no_advice_saves_the_personal_token_in_another_helper_for_work(place: Place) -> None:
+    configure_work_account(place, "manager")
+    output = done_by(place, "git")
+    assert "git logs in with that one" in output
+    assert "git -c" not in output
