@@ -49,6 +49,13 @@ def test_a_built_line_does_not_bring_back_what_is_excluded(shop: Checkout, exclu
     assert shop.deliver("KEY= URL=db: app", excluded=[excluded]).environment["URL"] == "db:"
 
 
+@pytest.mark.parametrize(("part", "value"), [("${KEY}", "live"), ("${EMPTY}", "db:")])
+def test_a_profile_replaces_only_a_setting_that_lacks_its_secret(shop: Checkout, part: str, value: str) -> None:
+    files = {".env": f"KEY=dev # comment\nEMPTY=\nURL=db:{part}", ".env.production": "KEY=prod # comment\nURL=live"}
+    shop.add(files, "shell")
+    assert shop.deliver("URL=db: app", profiles="production").environment["URL"] == value
+
+
 @pytest.mark.parametrize("command", ["node app.js", "docker compose --env-file .env up"])
 def test_only_node_s_env_file_option_brings_the_preload(shop: Checkout, command: str) -> None:
     shop.add(REFERENCE | TEST_FILE, NEXT)
