@@ -67,6 +67,17 @@ def test_env_file_gets_a_profiles_setting_through_a_separate_file(command):
     assert command(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
 
 
+@pytest.mark.parametrize(("options", "is_passed"), [("-f compose.prod.yaml", True), ("", False)])
+def test_each_file_that_a_compose_command_names_counts(tmp_path: Path, options: str, is_passed: bool) -> None:
+    (tmp_path / ".env").write_text("DEBUG=1\n")
+    (tmp_path / "compose.yaml").write_text(COMPOSE["compose.yaml"])
+    for name in ("compose.override.yaml", "compose.prod.yaml"):
+        (tmp_path / name).write_text("services:\n  app:\n    environment: [DEBUG]\n")
+    layout = DotenvLayout(DotenvTable(str(tmp_path), files=[".env"]), str(tmp_path))
+    layout.profiles = ["production"]
+    assert is_passed_by_compose(layout, "DEBUG", f"docker compose -f compose.yaml {options} up".split()) == is_passed
+
+
 def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err
