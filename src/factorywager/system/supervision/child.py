@@ -185,17 +185,17 @@ def _watch(read_end: int, cleanup: Callable[[], None]) -> NoReturn:
         os._exit(0)
 
 
-def close_other_descriptors(descriptor: int) -> None:
+def close_other_descriptors(*kept: int) -> None:
     """In a forked child, close all other inherited descriptors: a reader may be waiting for them to close."""
     if sys.platform == "win32":
         raise NotImplementedError
-    redirect_to_null(0, 1, 2)
+    redirect_to_null(*{0, 1, 2}.difference(kept))
     try:
         numbers: Iterable[int] = map(int, os.listdir("/dev/fd"))
     except OSError:  # there is no /proc
         numbers = range(3, os.sysconf("SC_OPEN_MAX"))
     for number in numbers:
-        if number > 2 and number != descriptor:
+        if number > 2 and number not in kept:
             with suppress(OSError):  # it is none, or that of the directory
                 os.close(number)
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final, Protocol
 
-from ..files.descriptor import make_poller
+from ..files.descriptor import make_poller, redirect_to_null
 
 _CHUNK: Final = 1 << 20  # bytes; a pipe holds no more (fcntl(2), F_SETPIPE_SZ)
 _BATCH_SIZE: Final = 1 << 16  # bytes; a terminal gives at most 4,095 at a time, and the filter costs as much for those
@@ -64,8 +64,12 @@ class OutputRelay:
         self.at_end = False
         self._make_filter = make_filter
         self._stop, self._stopped = os.pipe()
-        self._stopping = False
         self._thread: threading.Thread | None = None
+
+    @property
+    def descriptors(self) -> tuple[int, ...]:
+        """The descriptors that `resume` needs."""
+        return self.source, self.target, self._stop, self._stopped
 
     def start(self) -> None:
         self._thread = threading.Thread(target=self._pump, name="factorywager-relay", daemon=True)
@@ -77,55 +81,67 @@ class OutputRelay:
         os.write(self._stopped, b".")
         self._thread.join()
         if self.at_end:
-            os.close(self._stop)
-            os.close(self._stopped)
+            self.close()
         return self.at_end
 
     def resume(self) -> None:
         """Carry on until the stream ends, on this thread; in a process that was forked after `finish`."""
         os.read(self._stop, 1)
-        self._stopping = False
         self._pump()
+
+    def hang_up(self) -> None:
+        """End the stream now, because the terminal that showed it is gone. Any thread may call this before `finish`."""
+        self._end_stream()
+        os.write(self._stopped, b".")
+
+    def close(self) -> None:
+        """Release the descriptors of a relay that has not started, or that `finish` has left open."""
+        for descriptor in (self.source, self._stop, self._stopped):
+            os.close(descriptor)
 
     def _pump(self) -> None:
         try:
-            self._pump_until_end()
+            self._relay_until_stopped()
+            self._relay_pending()
         except Exception as error:  # noqa: BLE001 - on a thread; the program must not write unmasked
             self.filter_error = error
-            self._close()
+            self._end_stream()
 
-    def _pump_until_end(self) -> None:
+    def _relay_until_stopped(self) -> None:
         poll = make_poller([self.source, self._stop])
-        waited = False
-        while True:
-            ready = poll(0 if self._stopping else IDLE_SECONDS if self._has_buffered and not waited else None)
-            if self._stop in ready and not self._stopping:
-                self._stopping = True
-                poll = make_poller([self.source])
-                continue
-            if self.source not in ready:
-                if self._stopping:
-                    return
-                if self.filter is not None:
-                    self._write(self.filter.pause())
-                waited = True
-                continue
-            waited = False
-            chunk = self._read_batch()
-            if not chunk:
-                if self.filter is not None:
-                    self._write(self.filter.end())
-                self._close()
+        while not self.at_end:
+            if self.filter is not None and self.filter.has_buffered and not poll(IDLE_SECONDS):
+                self._write(self.filter.pause())
+            if self._stop in poll(None):
                 return
-            if self.filter is None:
-                self.filter = self._make_filter()
-            if not self._write(self.filter.feed(chunk)):
-                self._close()
-                return
+            self._relay_batch()
 
-    @property
-    def _has_buffered(self) -> bool:
-        return self.filter is not None and self.filter.has_buffered
+    def _relay_pending(self) -> None:
+        """Relay what the program wrote before its exit.
+
+        That is at most one full pipe. Any further bytes are those of a background process, which may never pause.
+        """
+        poll = make_poller([self.source])
+        relayed = 0
+        while not self.at_end and relayed <= _CHUNK and poll(0):
+            relayed += self._relay_batch()
+
+    def _relay_batch(self) -> int:
+        """Relay the bytes that are there, or the end of the stream. Return how many were read."""
+        try:
+            chunk = self._read_batch()
+        except BlockingIOError:  # a terminal discards its pending output at Ctrl-C
+            return 0
+        if not chunk:
+            if self.filter is not None:
+                self._write(self.filter.end())
+            self._end_stream()
+            return 0
+        if self.filter is None:
+            self.filter = self._make_filter()
+        if not self._write(self.filter.feed(chunk)):
+            self._end_stream()
+        return len(chunk)
 
     def _read_batch(self) -> bytes:
         """The bytes that are there; none at the end."""
@@ -136,9 +152,10 @@ class OutputRelay:
             return chunk
         chunks, size = [chunk], len(chunk)
         poll = make_poller([self.source])
-        while size < _BATCH_SIZE and poll(0) and (chunk := self._read(_CHUNK)):
-            chunks.append(chunk)
-            size += len(chunk)
+        with suppress(BlockingIOError):  # see `_relay_batch`
+            while size < _BATCH_SIZE and poll(0) and (chunk := self._read(_CHUNK)):
+                chunks.append(chunk)
+                size += len(chunk)
         return b"".join(chunks)
 
     def _read(self, size: int) -> bytes:
@@ -165,8 +182,8 @@ class OutputRelay:
                     return False
         return True
 
-    def _close(self) -> None:
+    def _end_stream(self) -> None:
         """End the stream: a program that writes to it from now on gets SIGPIPE."""
         self.at_end = True
-        with suppress(OSError):
-            os.close(self.source)
+        # The number stays taken until `close`. Otherwise, another thread could type keys into a file that reuses it.
+        redirect_to_null(self.source)

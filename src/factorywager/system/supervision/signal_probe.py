@@ -4,6 +4,9 @@ Ctrl-C signals the whole group, but `kill PID` only us. Linux lets the receiver 
 (``psignal_internal`` in XNU's ``kern_sig.c``), and neither can identify `kill -PGID`. So a helper in our group blocks
 every signal, and we ask it whether this one is pending there too.
 
+A program with a terminal of its own is in another group, to which the helper passes such a signal. We cannot do that
+ourselves, because the sandbox takes our signals as meant for the program alone.
+
 It also kills the program if we are killed, which only Linux can do natively (prctl(2), PR_SET_PDEATHSIG).
 """
 
@@ -25,7 +28,7 @@ from .child import close_other_descriptors, fork_child
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
-_MESSAGE: Final = struct.Struct("=i")  # the number of a signal; or that of the program, negative
+_MESSAGE: Final = struct.Struct("=ii")  # a signal and the group to pass it to, if any; or 0 and the program
 _REPLY_TIMEOUT: Final = 1.0  # seconds; it does not answer if somebody has stopped it
 _RECHECK_DELAY: Final = 0.01  # seconds: a kernel signals one member after the other, and may have begun with us
 
@@ -40,12 +43,16 @@ class GroupSignalProbe:
 
     def kill_on_parent_exit(self, program: int) -> None:
         """Have it end the program if we are killed."""
-        self._socket.send(_MESSAGE.pack(-program))
+        self._socket.send(_MESSAGE.pack(0, program))
 
-    def group_received(self, number: int) -> bool:
-        """Whether the group has got this signal.  Each one counts once."""
+    def group_received(self, number: int, *, pass_to: int = 0) -> bool:
+        """Whether the group has got this signal.  Each one counts once.
+
+        Args:
+            pass_to: another process group, which then gets the signal too.
+        """
         with suppress(OSError):
-            self._socket.send(_MESSAGE.pack(number))
+            self._socket.send(_MESSAGE.pack(number, pass_to))
             if select.select([self._socket], [], [], _REPLY_TIMEOUT)[0]:
                 return self._socket.recv(1) == b"y"
         return False
@@ -68,14 +75,17 @@ def _run_probe(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
         signal.signal(number, keep_pending)
     program = 0
     while message := requests.recv(_MESSAGE.size):
-        (number,) = _MESSAGE.unpack(message)
-        if number < 0:
-            program = -number
+        number, target = _MESSAGE.unpack(message)
+        if not number:
+            program = target
             continue
         is_pending = _consume_pending(number)
         if not is_pending:
             time.sleep(_RECHECK_DELAY)
             is_pending = _consume_pending(number)
+        if is_pending and target:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(target, number)
         requests.send(b"y" if is_pending else b"n")
     if program:
         with suppress(ProcessLookupError):

@@ -18,7 +18,7 @@ from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Final, NoReturn
 
-from ..launch import Program
+from ..launch import NotStartedError, Program
 from ..start import is_tracked_child
 from .child import FORWARDED_SIGNALS, ExecStatusPipe, fork_child, signal_own_group
 from .process_tree import ProcessTree
@@ -26,6 +26,7 @@ from .relay import STREAM_NAMES, OutputFilter, OutputRelay
 from .reload_policy import ReloadPolicy
 from .signal_probe import GroupSignalProbe, keep_pending
 from .streams import ProgramStream, copy_window_size, is_foreground, open_program_streams
+from .survivors import TERMINATING_SIGNALS, start_background_relay, start_signal_forwarder
 from .terminal import TerminalSession
 
 if sys.platform == "win32":
@@ -33,7 +34,6 @@ if sys.platform == "win32":
 
 _BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
 
-_TERMINATING_SIGNALS: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
 _KILL_TIMEOUT: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
 
 
@@ -83,13 +83,12 @@ class Supervisor:
             with GroupSignalProbe(signals) as probe:
                 with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
                     self._start(program, mask, inherited is signal.SIG_IGN, probe)
-                for relay in self.relays:
-                    relay.start()
+                self._start_relays()
                 for number in unhandled:  # see `GroupSignalProbe`
                     signal.signal(number, keep_pending)
                 status = self._wait(signals, probe)
                 self._end_descendants(signals)
-            self._unfinished_relays = [relay for relay in self.relays if not relay.finish()]
+            self._finish_relays()
         finally:
             if self._session is not None:
                 self._session.close()
@@ -123,53 +122,74 @@ class Supervisor:
             signal_own_group(number)
 
     def relay_in_background(self) -> None:
-        """Fork a process that relays output from the program's surviving descendants, however long they run."""
+        """Keep relaying the output and signals of the program's surviving descendants, however long they run."""
         if self._unfinished_relays:
-            fork_child(self._relay_remaining, dies_with_parent=False)
+            start_background_relay(self._unfinished_relays)
+            self._unfinished_relays = []
+        if self._session is not None and not self.should_restart:  # a restart has ended the whole group
+            start_signal_forwarder(self._child)
 
-    def _relay_remaining(self) -> NoReturn:
-        threads = [threading.Thread(target=relay.resume) for relay in self._unfinished_relays]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-        os._exit(0)
+    def _open_relays(self, make_filter: Callable[[str], OutputFilter]) -> dict[int, int]:
+        """Create a relay for each output, the terminal's first. Return the program's other redirections."""
+        terminal = None
+        if is_foreground(0) and os.isatty(1):
+            terminal = os.fstat(1).st_rdev
+            self._session = TerminalSession()
+            make_terminal_filter = partial(make_filter, "the terminal's output")
+            self.relays.append(OutputRelay(self._session.supervisor_end, 1, make_terminal_filter))
+        redirections: dict[int, int] = {}
+        self._streams = open_program_streams(excluded_device=terminal)
+        for stream in self._streams:
+            make_stream_filter = partial(make_filter, STREAM_NAMES[stream.descriptors])
+            self.relays.append(OutputRelay(stream.supervisor_end, stream.target, make_stream_filter))
+            redirections.update(dict.fromkeys(stream.descriptors, stream.program_end))
+        return redirections
+
+    def _start_relays(self) -> None:
+        for relay in self.relays:
+            relay.start()
+        if self._session is not None:
+            self._session.start_input(self.relays[0].hang_up)
+
+    def _finish_relays(self) -> None:
+        if self._session is not None:
+            self._session.stop_input()  # first, because it uses descriptors that the relay closes
+        self._unfinished_relays = [relay for relay in self.relays if not relay.finish()]
 
     def _start(self, program: Program, mask: set[int], ignores_children: bool, probe: GroupSignalProbe) -> None:
-        redirections: dict[int, int] = {}
-        if self._make_filter is not None:
-            uses_terminal = is_foreground(0) and os.isatty(1)
-            if uses_terminal:
-                self._session = TerminalSession()
-                self.relays.append(
-                    OutputRelay(self._session.supervisor_end, 1, partial(self._make_filter, "the terminal's output"))
-                )
-            terminal = os.fstat(1).st_rdev if uses_terminal else None
-            for stream in open_program_streams(excluded_device=terminal):
-                self._streams.append(stream)
-                make_filter = partial(self._make_filter, STREAM_NAMES[stream.descriptors])
-                self.relays.append(OutputRelay(stream.supervisor_end, stream.target, make_filter))
-                redirections.update(dict.fromkeys(stream.descriptors, stream.program_end))
+        redirections = {} if self._make_filter is None else self._open_relays(self._make_filter)
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)
-        if self._session is not None:
-            self._watched, self._child = self._session.start(program, redirections, mask)
-            probe.kill_on_parent_exit(self._child)
-        else:
-            exec_status = ExecStatusPipe()
-
-            def exec_program() -> NoReturn:
-                probe.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
-                exec_status.exec_program(program, redirections, mask)
-
-            self._watched = self._child = fork_child(exec_program)
-            exec_status.wait(program)
+        try:
+            self._fork_program(program, redirections, mask, probe)
+        except NotStartedError:
+            for relay in self.relays:  # `--watch` carries on with the previous command
+                relay.close()
+            raise
+        finally:
+            for stream in self._streams:
+                os.close(stream.program_end)
         if self._tree is not None:
             self._tree.set_root(self._child, self._watched)
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        for stream in self._streams:
-            os.close(stream.program_end)
+
+    def _fork_program(
+        self, program: Program, redirections: dict[int, int], mask: set[int], probe: GroupSignalProbe
+    ) -> None:
+        if self._session is not None:
+            self._watched, self._child = self._session.start(program, redirections, mask)
+            probe.kill_on_parent_exit(self._child)
+            return
+        exec_status = ExecStatusPipe()
+
+        def exec_program() -> NoReturn:
+            probe.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
+            exec_status.exec_program(program, redirections, mask)
+
+        self._child = fork_child(exec_program)
+        self._watched = self._child
+        exec_status.wait(program)
 
     def _wait(self, signals: Collection[int], probe: GroupSignalProbe) -> int:
         while True:
@@ -185,14 +205,14 @@ class Supervisor:
                 self._send(signal.SIGKILL)
             number, sender = _wait_for_signal(signals)
             if number != signal.SIGCHLD and not self._is_echo(sender):
-                if number in _TERMINATING_SIGNALS:
+                if number in TERMINATING_SIGNALS:
                     # The user is ending the program.
                     self.should_restart, self._kill_at, self._is_ending = False, None, True
                 self._forward_signal(number, sender, probe)
 
     def _take_shared_signal(self, status: int) -> None:
         """Ctrl-C reaches us and the program at once, so the program may die of it before we have read ours."""
-        if os.WIFSIGNALED(status) and os.WTERMSIG(status) in signal.sigpending() & _TERMINATING_SIGNALS:
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) in signal.sigpending() & TERMINATING_SIGNALS:
             _, sender = _wait_for_signal({os.WTERMSIG(status)})
             if not self._is_echo(sender):
                 self.should_restart, self._kill_at, self._is_ending = False, None, True
@@ -223,7 +243,7 @@ class Supervisor:
             self.should_restart, self._is_ending = False, True
 
         def should_kill_now() -> bool:
-            if pending := signal.sigpending() & _TERMINATING_SIGNALS & {*signals}:
+            if pending := signal.sigpending() & TERMINATING_SIGNALS & {*signals}:
                 number, sender = _wait_for_signal(pending)
                 if not self._is_echo(sender):
                     self.should_restart = False
@@ -264,19 +284,25 @@ class Supervisor:
             self._resize()
         if sender in (self._child, self._watched):
             return  # the program has signalled its parent, which is not itself
-        if self._session is not None:
-            # The kernel tells the program when its own terminal is resized.
-            is_delivered = number == signal.SIGWINCH and not sender
-        else:
-            is_delivered = probe.group_received(number)
-            if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
-                is_delivered = False  # it may have looked before the new size was there
-        if self._tree is not None and (
-            number in (signal.SIGINT, signal.SIGTERM) or (is_delivered and number in _TERMINATING_SIGNALS)
-        ):
-            self._tree.signal_group(number, is_sent=is_delivered)
+        is_delivered = self._deliver_job_signal(number, sender, probe)
+        if self._tree is not None:
+            if is_delivered and number in TERMINATING_SIGNALS:
+                self._tree.signal_group(number, is_sent=True)
+            elif number in (signal.SIGINT, signal.SIGTERM):  # these end a watched command with its descendants
+                self._tree.signal_group(number)
         if not is_delivered:
             self._send(number)
+
+    def _deliver_job_signal(self, number: int, sender: int, probe: GroupSignalProbe) -> bool:
+        """See that a signal for our whole job reaches the program's group. Return whether the program has it now."""
+        if self._session is not None:
+            if number == signal.SIGWINCH:
+                return not sender  # the kernel tells the program when its own terminal is resized
+            return probe.group_received(number, pass_to=self._child)
+        is_delivered = probe.group_received(number)
+        if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
+            return False  # it may have looked before the new size was there
+        return is_delivered
 
     def _resize(self) -> None:
         if self._session is not None:

@@ -14,13 +14,14 @@ from __future__ import annotations
 
 import fcntl
 import os
+import selectors
 import signal
 import struct
 import sys
 import termios
 import threading
 import tty
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any, Final, NoReturn
 
@@ -35,6 +36,8 @@ if sys.platform == "win32":
 _INPUT: Final = 0
 _RETRY: Final = 0.2  # seconds until a terminal that is another job's is looked at again
 _PID: Final = struct.Struct("=i")
+# poll(2) of macOS does not know terminals.
+_Selector: Final = selectors.PollSelector if sys.platform == "linux" else selectors.SelectSelector
 
 
 class TerminalSession:
@@ -46,6 +49,8 @@ class TerminalSession:
 
     def __init__(self) -> None:
         self.supervisor_end, self._program_end = os.openpty()
+        os.set_blocking(self.supervisor_end, False)  # a write to a full terminal that nobody reads would never return
+        self._is_session_leader = os.getsid(0) == os.getpid()
         self._modes: list[Any] = termios.tcgetattr(_INPUT)
         self._is_raw = False
         termios.tcsetattr(self._program_end, termios.TCSANOW, self._modes)
@@ -87,12 +92,10 @@ class TerminalSession:
         os.close(write)
         message = os.read(read, _PID.size)
         os.close(read)
+        os.close(self._program_end)
         exec_status.wait(program)
         (self._child,) = _PID.unpack(message)
-        os.close(self._program_end)
         self.enter_raw_mode()
-        self._typing = threading.Thread(target=self._forward_input, name="factorywager-typing", daemon=True)
-        self._typing.start()
         return leader, self._child
 
     def _exec_in_foreground(
@@ -108,11 +111,19 @@ class TerminalSession:
         while True:
             _, status = os.waitpid(child, os.WUNTRACED)
             if not os.WIFSTOPPED(status):
+                self._spare_background_processes()
                 os._exit(exit_like_child(status))
             os.kill(os.getpid(), signal.SIGSTOP)  # our parent sees it, and stops too
             with suppress(OSError):
                 os.tcsetpgrp(self._program_end, child)
                 os.killpg(child, signal.SIGCONT)
+
+    def _spare_background_processes(self) -> None:
+        """Take the foreground, as a shell does after a job: the leader's exit sends SIGHUP to the group that has it."""
+        if self._is_session_leader:  # without us, the program would be the leader, and its exit would send SIGHUP too
+            return
+        with suppress(OSError):
+            os.tcsetpgrp(self._program_end, os.getpid())
 
     # --- our caller's terminal ----------------------------------------------------------------
 
@@ -150,17 +161,40 @@ class TerminalSession:
                     if flags & termios.ISIG and os.tcgetpgrp(self.supervisor_end) == self._child:
                         self.interrupt = number
 
-    def close(self) -> None:
-        os.write(self._ending, b".")
+    def start_input(self, hang_up: Callable[[], None]) -> None:
+        """Forward what the user types, on a thread.
+
+        Args:
+            hang_up: closes the program's terminal when ours is closed, so that its reads fail as they would there.
+        """
+
+        def forward() -> None:
+            self._forward_input()
+            while not _is_hung_up():  # a read fails a moment before the hangup is complete
+                if make_poller([self._ended])(_RETRY):
+                    return
+            hang_up()
+
+        self._typing = threading.Thread(target=forward, name="factorywager-typing", daemon=True)
+        self._typing.start()
+
+    def stop_input(self) -> None:
+        """Stop forwarding, and drop the keys for which the program's terminal had no room."""
         if self._typing is not None:
+            os.write(self._ending, b".")
             self._typing.join()
+            self._typing = None
+
+    def close(self) -> None:
+        """Give our caller's terminal back. `supervisor_end` is closed by its relay."""
+        self.stop_input()
+        os.close(self._ended)
+        os.close(self._ending)
         self.leave_raw_mode()
 
     def _forward_input(self) -> None:
         poll = make_poller([self._ended, _INPUT])
-        while True:
-            if self._ended in poll(None):
-                return
+        while self._ended not in poll(None) and not _is_hung_up():
             if not is_foreground(_INPUT):
                 self._is_raw = False  # the shell has taken it, and has set its own modes
                 make_poller([self._ended])(_RETRY)
@@ -172,8 +206,23 @@ class TerminalSession:
                 if not typed:
                     return
                 self._note_keys(typed)
-                at = 0
-                while at < len(typed):
-                    at += os.write(self.supervisor_end, typed[at:])
+                self._write_keys(typed)
             except OSError:  # the terminal, or the program's, is gone
                 return
+
+    def _write_keys(self, typed: bytes) -> None:
+        """Write as the program's terminal gets room, until `stop_input` or until our own terminal is closed."""
+        with _Selector() as selector:
+            selector.register(self._ended, selectors.EVENT_READ)
+            selector.register(self.supervisor_end, selectors.EVENT_WRITE)
+            while typed and not _is_hung_up():
+                if any(key.fd == self._ended for key, _ in selector.select(_RETRY)):
+                    return
+                with suppress(BlockingIOError):
+                    written = os.write(self.supervisor_end, typed)
+                    typed = typed[written:]
+
+
+def _is_hung_up() -> bool:
+    """Whether our caller's terminal was closed; from then on, it answers no request."""
+    return not os.isatty(_INPUT)
