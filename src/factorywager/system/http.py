@@ -10,6 +10,7 @@ import os
 import ssl
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -103,8 +104,12 @@ class HttpClient:
         Certificate files are read again for the next one.
         """
         self._context = None
-        while self._idle:
-            self._idle.pop().close()
+        self._close_idle()
+
+    def _close_idle(self) -> None:
+        with suppress(IndexError):  # another thread has taken the last one
+            while self._idle:
+                self._idle.pop().close()
 
     def acquire_connection(self, origin: Endpoint) -> HttpConnection:
         """Return an idle connection, or a new one that is not connected yet."""
@@ -210,6 +215,8 @@ class HttpRequest(Request[HttpResponse]):
             connection.close()
             raise
         connection.close()
+        # After a sleep or a change of network, the idle connections are dead too, and each would fail one more request.
+        self._client._close_idle()
         raise failure  # outside of the handlers: the error that it replaces may quote a header
 
     def _translate_error(  # noqa: PLR0911 - a table
