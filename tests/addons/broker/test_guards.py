@@ -94,6 +94,7 @@ def test_a_deleted_value_and_a_removed_rule_stay_away(tmp_path: Path, monkeypatc
     handover = {"root": project.root, "directory": project.root, "manifest": project.manifest.document}
     handover |= {"digest": project.digest, "profiles": [], "flags": {"store": "memory"}, "store": "memory"}
     handover |= {"timeout": 60, "program": "fw", "purpose": "test", "contained": True}
+    handover |= {"history": Trust().read_history(project)}
     credentials = ProjectCredentials()
     credentials.receive(handover | {"credentials": {"TOKEN": (MARK, VALUE)}})
     assert credentials.record_blocked(f"{VALUE}.{MARK}.akia7qb2xd3kqz4madeu.test", 443) == "*.*.*.test"

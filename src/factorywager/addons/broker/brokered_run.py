@@ -300,6 +300,8 @@ class BrokeredRun:
             self._sandbox.network.close()
 
     def _build_broker_config(self, program: str) -> dict[str, object]:
+        from ...project.trust import Trust
+
         session, project = self._session, self._project
         assert project is not None
         options = self._options
@@ -313,6 +315,7 @@ class BrokeredRun:
             "root": project.root,
             "manifest": project.manifest.document,
             "digest": project.digest,
+            "history": Trust().read_history(project),
             "directory": get_current_directory(),
             "profiles": list(session.settings.profiles) or [project.manifest.profiles[-1]],
             "flags": {"store": options.store, "service": options.service, "reason": options.reason},

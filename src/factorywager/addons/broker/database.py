@@ -39,6 +39,10 @@ class DatabaseTarget(NamedTuple):
         """The rule that allows it."""
         return str(AllowedRequest((), self.host, self.port, "", ""))
 
+    def is_allowed(self, credential: BrokerCredential) -> bool:
+        """Whether one of the credential's rules names this server."""
+        return self.request in map(str, credential.requests)
+
     def __repr__(self) -> str:
         return f"DatabaseTarget({self.request})"
 
@@ -77,6 +81,6 @@ def authorize_database(
     database = parse_database_url(credential.value)
     if database is None or database.engine != engine:
         raise Rejection(403, f"{credential.name} is not a {engine} URL with a single server")
-    if database.request not in map(str, credential.requests):
+    if not database.is_allowed(credential):
         raise no_rule_error(credential, "", database.host, database.port, "", "")
     return credential, database

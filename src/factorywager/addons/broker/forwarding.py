@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from hashlib import sha256
 from typing import Final, TypeAlias
 
@@ -157,14 +157,20 @@ class Forwarder:
             finally:
                 client.stream.set_eof_callback(None)
             if client.http.our_state is h11.SWITCHED_PROTOCOL:
-                await client.stream.write(server.http.trailing_data[0])
-                await server.stream.write(client.http.trailing_data[0])
-                await tunnel(client.stream, server.stream)
+                await self._relay_upgraded(server, request, head)
                 return False
             return await self._finish_request(send_task)
         finally:
             if send_task is not None:
                 send_task.cancel()
+
+    async def _relay_upgraded(self, server: HttpPeer, request: ClientRequest, head: AdmittedRequest) -> None:
+        """Relay a connection that has switched protocols, such as a WebSocket."""
+        client = self._client
+        await client.stream.write(server.http.trailing_data[0])
+        await server.stream.write(client.http.trailing_data[0])
+        with nullcontext() if self._values is None else self._values.watch_upgrade(request, head):
+            await tunnel(client.stream, server.stream)
 
     def _admit_unchanged(self, request: ClientRequest) -> AdmittedRequest:
         return admit_request(request, ())

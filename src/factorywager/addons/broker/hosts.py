@@ -22,6 +22,11 @@ class HostPolicy:
 
     suggests_rules = True  # whether a rejection has the command that allows the server
 
+    @property
+    def reload_failure(self) -> str:
+        """Why the last reload failed, so that the rules may be outdated; empty if it did not."""
+        return ""
+
     def allows(self, host: str, port: int) -> bool:
         """Whether a server that no rule names may be reached."""
         return True
@@ -35,7 +40,7 @@ class HostPolicy:
         return ()
 
     def has_changed(self) -> bool:
-        """Whether `refresh` may find something new since this was last asked.  Cheap enough for every connection."""
+        """Whether `refresh` may find something new since this was last asked.  Cheap enough for every request."""
         return False
 
     def refresh(self) -> None:

@@ -7,14 +7,17 @@ import re
 import ssl
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager
 from typing import Final, TypeVar
 
 from .credential import BrokerCredential, CredentialSource
 from .database import DatabaseTarget, authorize_database
 from .exchange import AdmittedRequest, ClientRequest, Headers, admit_request
+from .hosts import BlockedHostRejection, HostPolicy, format_server
 from .logins import HelperLogins
-from .rejection import Rejection
+from .rejection import Rejection, describe_failed_reload
 from .response_masker import build_replacements
+from .rule_watcher import RuleWatcher
 
 T = TypeVar("T")
 
@@ -25,11 +28,15 @@ _MIN_RELOAD_INTERVAL: Final = 10  # seconds from one 401 after which they are re
 class CredentialInjector:
     """Inserts a session's credentials into requests, and tracks the values that responses may repeat.
 
+    Args:
+        rules: ``None`` if they never change.
+
     Attributes:
         logins: the credentials from helpers, which need no rule.
     """
 
-    def __init__(self, credentials: CredentialSource) -> None:
+    def __init__(self, credentials: CredentialSource, rules: RuleWatcher | None = None) -> None:
+        self._rules = rules or RuleWatcher(HostPolicy())
         self.logins = HelperLogins()
         self._credentials = credentials
         self._reading: asyncio.Future[Sequence[BrokerCredential]] | None = None
@@ -42,12 +49,50 @@ class CredentialInjector:
         return any(rule.matches_server(host, port) for each in self._list_credentials() for rule in each.requests)
 
     async def admit(self, request: ClientRequest) -> AdmittedRequest:
-        """See `exchange.admit_request`."""
-        return await self._check_with_reload(lambda known: admit_request(request, known))
+        """Apply `exchange.admit_request` with the current rules, which may be newer than the connection."""
+        head = await self._check_with_reload(lambda known: admit_request(request, known))
+        if any(not credential.is_login for credential in head.used):
+            self._require_current_rules()
+        if not self._is_reachable(request):
+            raise BlockedHostRejection(format_server(request.host, request.port))
+        return head
 
     async def admit_database(self, placeholder: bytes, engine: str) -> tuple[BrokerCredential, DatabaseTarget]:
-        """See `database.authorize_database`."""
-        return await self._check_with_reload(lambda known: authorize_database(placeholder, engine, known))
+        """Apply `database.authorize_database` with the current rules."""
+        admitted = await self._check_with_reload(lambda known: authorize_database(placeholder, engine, known))
+        self._require_current_rules()
+        return admitted
+
+    def watch_upgrade(self, request: ClientRequest, head: AdmittedRequest) -> AbstractContextManager[None]:
+        """Close an upgraded connection, such as a WebSocket, once the rules would reject the request that opened it."""
+
+        def is_allowed() -> bool:
+            try:
+                admit_request(request, map(self._update_rules, head.used))
+            except Rejection:
+                return False
+            return self._is_reachable(request)
+
+        return self._rules.keep_open_while(is_allowed)
+
+    def watch_database(self, credential: BrokerCredential, database: DatabaseTarget) -> AbstractContextManager[None]:
+        """Close a database session once its rule is removed."""
+        return self._rules.keep_open_while(lambda: database.is_allowed(self._update_rules(credential)))
+
+    def _update_rules(self, credential: BrokerCredential) -> BrokerCredential:
+        """Return it with its current rules and its old value: a rotation ends no session, as without a broker."""
+        for current in self._credentials.get_cached():
+            if current.placeholder == credential.placeholder:
+                return credential._replace(requests=current.requests)
+        return credential if credential.is_login else credential._replace(requests=())
+
+    def _is_reachable(self, request: ClientRequest) -> bool:
+        return self.has_rule_for(request.host, request.port) or self._rules.policy.allows(request.host, request.port)
+
+    def _require_current_rules(self) -> None:
+        """Reject a request for a secret while its rule may have been removed. The broker has no other way to say so."""
+        if reason := self._rules.policy.reload_failure:
+            raise Rejection(403, describe_failed_reload(reason))
 
     async def _check_with_reload(self, check: Callable[[Sequence[BrokerCredential]], T]) -> T:
         """Return the result of a check. After a rejection, retry with reloaded credentials.
@@ -57,6 +102,9 @@ class CredentialInjector:
         Raises:
             Rejection: the check still rejects the request.
         """
+        await self._rules.refresh()
+        if self._rules.policy.reload_failure:  # its cause may have passed
+            await self._reload()
         try:
             return check(self._list_credentials())
         except Rejection as rejection:
@@ -65,6 +113,7 @@ class CredentialInjector:
         try:
             return check(await self._reload())
         except Rejection as rejection:
+            self._require_current_rules()  # the advice to add a rule would have no effect
             self._record("refused", rejection.name, rejection.request)
             raise
 

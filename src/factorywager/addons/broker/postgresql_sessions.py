@@ -105,7 +105,8 @@ class PostgreSqlProxy:
         values.record_use(credential, database.request)
         self._cancelable[key] = database
         try:
-            await tunnel(stream, server)
+            with values.watch_database(credential, database):
+                await tunnel(stream, server)
         finally:
             self._cancelable.pop(key, None)
 

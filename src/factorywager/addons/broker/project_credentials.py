@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 import threading
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -46,14 +46,17 @@ class ProjectCredentials(HostPolicy):
         self._watched: Sequence[str] = ()
         self._stamp: Sequence[int] = ()
         self._lock = threading.Lock()
+        self._store_lock = threading.Lock()  # separate, so that a store that hangs cannot keep a removed rule in effect
         self._read_at = float("-inf")
+        self._are_values_outdated = False
+        self._failures: dict[str, str] = {}  # by the step of `reload`
         self._cached: Sequence[BrokerCredential] = ()
         self._handover: Mapping[str, Any] = {}
         self._manifest = Manifest({})
 
     def receive(self, handover: Mapping[str, Any]) -> None:
         """Accept the handover from `run`: everything at first, and later updates such as a new lease's values."""
-        with self._lock:
+        with self._store_lock, self._lock:
             if not self._handover:
                 self._handover = handover
                 self._manifest = Manifest(handover["manifest"])
@@ -69,20 +72,57 @@ class ProjectCredentials(HostPolicy):
         return self._cached
 
     def reload(self, *, only_if_changed: bool = False) -> Sequence[BrokerCredential]:
-        with self._lock, suppress(FactoryWagerError, OSError):
-            if is_changed := self._reader.reload():
-                self._manifest = self._reader.manifest
-                self._cached = [each._replace(requests=self._get_rules(each.name)) for each in self._cached]
-                if self._blocked is not None:
-                    self._blocked.forget_allowed()
-            elif only_if_changed:
-                return self._cached
-            is_missing = any(each.value is None for each in self._cached)
-            if is_missing or is_changed or time.monotonic() - self._read_at >= _MIN_READ_INTERVAL:
-                self._read_at = time.monotonic()
-                values = self._reader.read_values([each.name for each in self._cached])
-                self._cached = [each._replace(value=values.get(each.name, each.value)) for each in self._cached]
+        with self._lock, self._note_failure("rules"):
+            self._reload_rules()
+        with self._store_lock:
+            if self._should_read_values(only_if_changed=only_if_changed):
+                with self._note_failure("values"):
+                    self._reload_values()
         return self._cached
+
+    @property
+    def reload_failure(self) -> str:
+        return self._failures.get("rules") or self._failures.get("values", "")
+
+    @contextmanager
+    def _note_failure(self, step: str) -> Iterator[None]:
+        """Keep why a step failed until it succeeds. The error's own text could quote a file or a value."""
+        try:
+            yield
+        except (FactoryWagerError, OSError):
+            self._failures[step] = "the manifest or its `fw allow` record cannot be read"
+        except Exception as error:  # noqa: BLE001 - after an upgrade, late imports mix two versions and fail in any way
+            self._failures[step] = f"{type(error).__name__}, perhaps after an upgrade"
+        else:
+            self._failures.pop(step, None)
+
+    def _reload_rules(self) -> None:
+        if not self._reader.reload():
+            return
+        self._manifest = self._reader.manifest
+        self._cached = [credential._replace(requests=self._get_rules(credential.name)) for credential in self._cached]
+        self._are_values_outdated = True  # a variable may have another entry now
+        if self._blocked is not None:
+            self._blocked.forget_allowed()
+
+    def _should_read_values(self, *, only_if_changed: bool) -> bool:
+        if self._are_values_outdated or "values" in self._failures:
+            return True
+        if only_if_changed:
+            return False
+        if any(credential.value is None for credential in self._cached):  # the user may have just stored it
+            return True
+        return time.monotonic() - self._read_at >= _MIN_READ_INTERVAL
+
+    def _reload_values(self) -> None:
+        self._are_values_outdated = False
+        self._read_at = time.monotonic()
+        try:
+            values = self._reader.read_values([credential.name for credential in self._cached])
+        except (FactoryWagerError, OSError):  # a locked or unreachable store leaves the values as they were
+            return
+        with self._lock:
+            self._cached = [old._replace(value=values.get(old.name, old.value)) for old in self._cached]
 
     def record_use(self, outcome: str, name: str, request: str) -> None:
         self._reader.record_use(outcome, name, request)

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from ...errors import FactoryWagerError
 from ...flow.blocking import run
 from ...model import Ref, __version__
 from ...model.operation import Caller
@@ -40,7 +41,10 @@ class ProjectReader:
         self._profiles: Sequence[str] = handover["profiles"]
         self._directory: str = handover["directory"]
         self._project = Project(handover["root"], Manifest(handover["manifest"]), handover["digest"], ())
-        self._history = Trust().read_history(self._project) if handover.get("contained") else None
+        self._is_sandboxed = bool(handover.get("contained"))
+        # As of the start of the run. This object is made later, perhaps because the user has just allowed a change.
+        self._allowed_at, self._known_digests = handover["history"]
+        self._checked_at: int = self._allowed_at  # the latest `fw allow` after which the manifest could be read
         self._settings = Settings.current(**handover["flags"])
         seconds = self._settings.offline
         self.operations = Operations(
@@ -61,18 +65,33 @@ class ProjectReader:
         return self._project.manifest
 
     def reload(self) -> bool:
-        """Reload the project if the user has allowed its current state. Returns whether it changed."""
-        project = load_project(self._directory, self._profiles, os.environ, __version__)
+        """Reload the project if the user has allowed its current state. Returns whether it changed.
+
+        Raises:
+            FactoryWagerError, OSError: the user may have allowed other rules, and they cannot be read.
+        """
+        allowed_at, digests = Trust().read_history(self._project)
+        try:
+            project = load_project(self._directory, self._profiles, os.environ, __version__)
+        except (FactoryWagerError, OSError):
+            if allowed_at == self._checked_at:  # an unfinished edit or another branch, which nobody has allowed
+                return False
+            raise
+        self._checked_at = allowed_at
         if project.digest == self._project.digest or not Trust().is_allowed(project):
             return False
-        if self._history is not None:
-            # A sandboxed command can edit the manifest, and so bring back rules that the user allowed and then removed.
-            (was_written, known), (written, digests) = self._history, Trust().read_history(project)
-            if written == was_written or (project.digest in known and project.digest not in digests[-1:]):
-                return False
-            self._history = written, digests
+        # A sandboxed command can edit the manifest, and so bring back rules that the user allowed and then removed.
+        if self._is_sandboxed and not self._is_newly_allowed(project, allowed_at, digests):
+            return False
+        self._allowed_at, self._known_digests = allowed_at, digests
         self._project = project
         return True
+
+    def _is_newly_allowed(self, project: Project, allowed_at: int, digests: Sequence[str]) -> bool:
+        """Whether the user has allowed this state since the current rules took effect."""
+        if allowed_at == self._allowed_at or project.digest not in digests:
+            return False
+        return project.digest == digests[-1] or project.digest not in self._known_digests
 
     def read_values(self, names: Sequence[str]) -> Mapping[str, bytes | None]:
         """The values as they are now, ``None`` for one that is not stored; without those that cannot be read now."""

@@ -34,8 +34,9 @@ from .forwarding import Forwarder, HttpPeer
 from .hosts import HTTP, HTTPS, BlockedHostRejection, HostPolicy
 from .injector import CredentialInjector
 from .plain_http import PlainHttpForwarder
-from .rejection import Rejection
+from .rejection import Rejection, describe_failed_reload
 from .routes import Connector
+from .rule_watcher import RuleWatcher
 from .streams import Stream, accept_clients, tunnel
 
 if TYPE_CHECKING:
@@ -47,7 +48,6 @@ _HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
 _SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
 _MAX_HOST_LENGTH: Final = 254
 _MAX_LOGIN_BYTES: Final = 1 << 20  # bytes, with its name; a part of one is no login
-_REFRESH_TIMEOUT: Final = 20  # seconds for reading the rules again, which may wait for a store
 _IDLE_CHECK_DELAY: Final = 0.05  # seconds in which nothing passes a tunnel whose client waits for something else
 _URL: Final = re.compile(rf"https?://{_HOST}(?::(?P<port>[0-9]{{1,5}}))?(?P<target>/[^#]*)?", re.ASCII | re.IGNORECASE)
 
@@ -103,7 +103,7 @@ class Broker:
         )
         self._credentials = credentials
         self._tasks: set[asyncio.Task[None]] = set()
-        self._refreshing: asyncio.Task[Any] | None = None
+        self._rules = RuleWatcher(self._policy)
         self._tunnels: dict[asyncio.Task[Any], _Tunnel] = {}
 
     async def serve(self, listener: socket.socket, network: NetworkSockets | None = None) -> None:
@@ -119,13 +119,14 @@ class Broker:
             self._tasks.add(task)
             task.add_done_callback(self._on_task_done)
 
+        start(self._rules.watch())
         if network is not None:
             from .direct import DirectConnections
 
             def accepted(stream: Stream, host: str, port: int) -> None:
                 start(self._serve_direct(stream, host, port, values))
 
-            start(DirectConnections(network, accepted).serve(self._policy, self._refresh_policy))
+            start(DirectConnections(network, accepted).serve(self._policy, self._rules.refresh))
         try:
             await accept_clients(listener, lambda stream: start(self.serve_client(stream, values)))
         finally:
@@ -137,7 +138,7 @@ class Broker:
     def create_injector(self) -> CredentialInjector:
         """Return what puts the credentials into requests, and load what the first such request needs."""
         self._routes.prepare()
-        return CredentialInjector(self._credentials)
+        return CredentialInjector(self._credentials, self._rules)
 
     def _find_database_proxy(self, first_bytes: bytes) -> PostgreSqlProxy | RedisProxy | None:
         """Return the proxy for a client that does not speak HTTP, which starts with a letter. Rarely needed."""
@@ -202,7 +203,7 @@ class Broker:
         from .rejection_reply import TLS_HANDSHAKE, peek_greeting
 
         try:
-            await self._refresh_policy()
+            await self._rules.refresh()
             if host == "localhost" and values.has_rule_for("127.0.0.1", port):
                 host = "127.0.0.1"
             has_tls = values.has_rule_for(host, port) and (await peek_greeting(stream, port)).startswith(TLS_HANDSHAKE)
@@ -212,7 +213,8 @@ class Broker:
                     await self._intercept(stream, host, port, values)
                 elif port == HTTP and self._routes.find_proxy(host, port, plain=True):  # few allow CONNECT to port 80
                     plain = PlainHttpForwarder(HttpPeer(stream, h11.SERVER), self._routes)
-                    await plain.serve(plain.forward, host, port)
+                    with self._rules.keep_open_while(lambda: self._policy.allows(host, port)):
+                        await plain.serve(plain.forward, host, port)
                 else:
                     await self._tunnel(stream, host, port, await self._routes.connect(host, port, direct=port == HTTP))
             except Rejection as rejection:
@@ -229,14 +231,6 @@ class Broker:
 
         await send_rejection(stream, host, port, rejection, self._authority, self._routes, values)
 
-    async def _refresh_policy(self) -> None:
-        """Wait for the rules that the user has just allowed."""
-        if self._policy.has_changed():
-            refresh = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
-            self._refreshing = asyncio.create_task(asyncio.wait({refresh}, timeout=_REFRESH_TIMEOUT))
-        if self._refreshing is not None and not self._refreshing.done():
-            await asyncio.shield(self._refreshing)
-
     def check_password(self, request: ClientRequest) -> None:
         for name, value in request.headers:
             if name.lower() == b"proxy-authorization":
@@ -250,13 +244,16 @@ class Broker:
         raise Rejection(407, "proxy authentication required: use the password in HTTPS_PROXY")
 
     async def _check_server(self, host: str, port: int, values: CredentialInjector, *, has_tls: bool = True) -> None:
-        await self._refresh_policy()
+        await self._rules.refresh()
         for look_again in (True, False):
             if (has_tls and values.has_rule_for(host, port)) or self._policy.allows(host, port):
                 return
             if look_again:
                 await values.reload_if_due()
-        raise BlockedHostRejection(await asyncio.to_thread(self._policy.record_blocked, host, port))
+        server = await asyncio.to_thread(self._policy.record_blocked, host, port)
+        if reason := self._policy.reload_failure:  # the usual advice, to add a rule, would have no effect
+            raise BlockedHostRejection(server, f"is blocked: {describe_failed_reload(reason)}", suggests_rule=False)
+        raise BlockedHostRejection(server)
 
     async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
         """Connect a client to a server, or respond instead of the server."""
@@ -288,7 +285,8 @@ class Broker:
         assert task is not None
         self._tunnels[task] = _Tunnel(host, port, stream, server)
         try:
-            await tunnel(stream, server)
+            with self._rules.keep_open_while(lambda: self._policy.allows(host, port)):
+                await tunnel(stream, server)
         finally:
             del self._tunnels[task]
 

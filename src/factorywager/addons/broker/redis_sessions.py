@@ -62,7 +62,8 @@ class RedisProxy:
             else:
                 values.record_use(credential, database.request)
             await stream.write(answer)
-            await tunnel(stream, server)
+            with values.watch_database(credential, database):
+                await tunnel(stream, server)
         finally:
             server.close()
 

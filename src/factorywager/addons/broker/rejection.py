@@ -119,6 +119,10 @@ def changed_format_error(credential: BrokerCredential, request: str) -> Rejectio
     return Rejection(403, words, name=credential.variable, request=request)
 
 
+def describe_failed_reload(reason: str) -> str:
+    return f"the broker cannot reload its rules ({reason}); restart `{get_command_name()} agent run`"
+
+
 def misplaced_error(credential: BrokerCredential, place: str, request: str) -> Rejection:
     words = f"{credential.name} cannot be sent in {place}"
     return Rejection(403, words, name=credential.variable, request=request)

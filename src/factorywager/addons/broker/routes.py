@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import socket
 import ssl
 from asyncio.staggered import staggered_race
 from collections.abc import Iterator, Mapping, Sequence
@@ -22,6 +23,13 @@ from .streams import Stream
 
 _CONNECT_TIMEOUT: Final = 30  # seconds for each connection, with the proxy's answer and TLS
 _HAPPY_EYEBALLS_DELAY: Final = 0.25  # seconds until the next address is tried as well (RFC 8305)
+# A connection that the server has forgotten fails at the first probe; without a network, after five minutes.
+_KEEPALIVE_OPTIONS: Final = {
+    "TCP_KEEPIDLE": 30,  # seconds of silence before the first probe, on Linux and Windows
+    "TCP_KEEPALIVE": 30,  # the same on macOS
+    "TCP_KEEPINTVL": 30,  # seconds between probes
+    "TCP_KEEPCNT": 9,  # unanswered probes; the default of Linux (tcp(7))
+}
 
 
 class Connector:
@@ -161,7 +169,17 @@ class Connector:
             host, port = "127.0.0.1", self._places[host, port]
         loop = asyncio.get_running_loop()
         _, stream = await loop.create_connection(Stream, host, port, happy_eyeballs_delay=_HAPPY_EYEBALLS_DELAY)
+        _enable_keepalive(stream.socket)
         return stream
+
+
+def _enable_keepalive(connection: socket.socket) -> None:
+    """Notice a connection that has died silently, as during sleep. The client's own probes reach only the broker."""
+    with suppress(OSError):  # the server has closed it already, which the first read reports
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    for name, value in _KEEPALIVE_OPTIONS.items():
+        with suppress(AttributeError, OSError):  # this system lacks the option
+            connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
 
 async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> None:

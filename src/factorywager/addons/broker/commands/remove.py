@@ -53,6 +53,9 @@ def run(session: Session, options: Options) -> Result[RuleRemoved]:
     if options.dry_run:
         change.change.write(dry_run=True)
     allowed = Trust().is_allowed(project) if options.dry_run else change.write(session.settings.profiles)
+    # Without a record, no broker can be running with this project's rules.
+    if not allowed and not options.dry_run and Trust().has_record(project):
+        session.output.warning(f"a running agent keeps {what} until you review the manifest and run `fw allow`")
     path = change.file.display_path
     return Result(
         lambda: {
