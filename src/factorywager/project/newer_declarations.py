@@ -9,13 +9,15 @@ import os
 import tomllib
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from ..flow import Deadline, blocking
 from ..model.paths import format_path, make_relative_path
 from ..model.ref import variable_to_entry_name
 from ..stores.team.advice import advise_merge
 from ..system.branch_files import list_other_worktrees, read_past_versions, read_unmerged_versions
 from ..system.files.reading import may_be_planted, read_regular_file
+from ..system.git import UNCHECKED_BRANCHES, warn_if_git_fails
 from ..system.repositories import find_worktree_root
 from .location import LOCAL_MANIFEST_NAME, is_within
 from .manifest.tree import MAX_MANIFEST_BYTES
@@ -23,20 +25,24 @@ from .manifest.tree import MAX_MANIFEST_BYTES
 if TYPE_CHECKING:
     from .project import Project
 
+_TIMEOUT: Final = 30  # seconds for git
 
-def find_newer_declarations(project: Project, names: Collection[str]) -> dict[str, str]:
+
+def find_newer_declarations(project: Project, names: Collection[str], *, may_delete: bool = True) -> dict[str, str]:
     """Return the advice for each name that another branch or worktree declares, and this checkout never has.
 
     Args:
         names: of variables, or of their entries.
+        may_delete: whether the other names may be deleted, which needs a warning if git fails.
     """
-    declared = project.manifest.declarations
-    wanted = {name: variable_to_entry_name(name) for name in names}
-    known = {variable_to_entry_name(name) for each in declared.values() for name in (each.variable, each.entry)}
-    wanted = {name: entry for name, entry in wanted.items() if entry not in known}
-    top = find_worktree_root(project.root) if wanted else None
+    wanted = _select_undeclared(project, names)
+    if not wanted:
+        return {}
+    top = find_worktree_root(project.root)
     if top is None or may_be_planted(os.path.join(top, ".git"), project.root):
         return {}
+    if may_delete:
+        blocking.run(warn_if_git_fails(top, UNCHECKED_BRANCHES, Deadline(_TIMEOUT)))
     paths = _list_manifest_paths(project, top)
     elsewhere: dict[str, str] = {}
     for contents, advice in _read_other_manifests(top, paths):
@@ -46,6 +52,15 @@ def find_newer_declarations(project: Project, names: Collection[str]) -> dict[st
     revisions = ["HEAD", project.branch] if project.branch else ["HEAD"]
     removed = {entry for contents in read_past_versions(top, revisions, paths) for entry in _list_entries(contents)}
     return {name: elsewhere[entry] for name, entry in wanted.items() if entry in elsewhere and entry not in removed}
+
+
+def _select_undeclared(project: Project, names: Collection[str]) -> dict[str, str]:
+    """Return the names that this checkout does not declare, each with the name of its entry."""
+    declared: set[str] = set()
+    for declaration in project.manifest.declarations.values():
+        declared.update(map(variable_to_entry_name, (declaration.variable, declaration.entry)))
+    entries = {name: variable_to_entry_name(name) for name in names}
+    return {name: entry for name, entry in entries.items() if entry not in declared}
 
 
 def _list_manifest_paths(project: Project, top: str) -> list[str]:

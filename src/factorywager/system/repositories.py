@@ -25,6 +25,23 @@ def find_worktree_root(directory: str) -> str | None:
     return directory
 
 
+def find_checkout_root(directory: str) -> str | None:
+    """Like `find_worktree_root`, but ``None`` if the ``.git`` is a mere marker, such as an empty folder.
+
+    The repository may be out of reach, as when a container has a linked worktree without the main one.
+    """
+    root = find_worktree_root(directory)
+    if root is None:
+        return None
+    path = os.path.join(root, ".git")
+    try:
+        if os.path.isdir(path):
+            return root if "HEAD" in os.listdir(path) else None
+        return root if _first_line(path).startswith(_TARGET) else None
+    except OSError:  # another user's, or a broken link
+        return root
+
+
 def list_search_path(directory: str) -> list[str]:
     """The directories that every search for a project covers, from this one upwards.
 

@@ -18,7 +18,7 @@ from ...stores.store import Options, Store, Terms
 from ...stores.team.file import STORE
 from ...stores.team.other_branches import check_second_team
 from ...stores.team.profiles import MAIN, OutsiderError, list_team_files
-from ...system.git import read_committed_file, read_deleted_file
+from ...system.git import read_committed_file, read_deleted_file, warn_if_git_fails
 
 if TYPE_CHECKING:
     from ...stores.team.admin import Removal, TeamAdmin, TeamStatus
@@ -81,6 +81,8 @@ class TeamOperations:
                     store=STORE,
                 )
             if not (force or os.path.lexists(admin.path)):
+                consequence = "its branches were not checked for an existing team"
+                yield from warn_if_git_fails(os.path.dirname(admin.path), consequence, terms.deadline)
                 yield Work(lambda: check_second_team(admin.path, may_go_on=is_script), terms.deadline)
             yield from admin.init(name, terms)
 
@@ -134,7 +136,10 @@ class TeamOperations:
             return (yield from admin.repair(committed, terms, profile))
 
         def repair(admin: TeamAdmin, terms: Terms) -> Flow[Repair]:
-            lost = [*(yield from repair_file(admin, terms, MAIN, admin.path))]
+            consequence = "nothing can be restored from its commits"
+            yield from warn_if_git_fails(os.path.dirname(admin.path), consequence, terms.deadline)
+            lost_in_main = yield from repair_file(admin, terms, MAIN, admin.path)
+            lost = list(lost_in_main)
             paths = list_team_files(admin.path)  # now that the main file lists them
             skipped = {}
             failure = None

@@ -11,6 +11,7 @@ from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
 from ...errors import AccessDeniedError, CorruptError, NotFoundError, UnavailableError
+from ...flow import Deadline
 from ...model.home import records_directory
 from ...stores.team import storage
 from ...stores.team.file import STORE
@@ -41,6 +42,8 @@ def find_older_variables(
         if team is not None:
             from .replaced_values import ReplacedValues
 
+            if purpose == "push":  # the other purposes change nothing on a host
+                yield from _warn_if_git_fails(resolver)
             try:
                 found = yield from ReplacedValues(resolver, team, purpose).find_variables(values, expected)
             except (AccessDeniedError, NotFoundError, UnavailableError):
@@ -48,7 +51,7 @@ def find_older_variables(
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
         from ..newer_declarations import find_newer_declarations
 
-        found |= find_newer_declarations(resolver.project, undeclared)
+        found |= find_newer_declarations(resolver.project, undeclared, may_delete=purpose == "push")
     return found
 
 
@@ -88,6 +91,13 @@ def is_profile_closed(resolver: Resolver) -> Flow[bool]:
         team = _open_team(resolver, resources)
         return team is not None and (yield from is_outsider(team, resolver.manifest.services[0]))
     return False
+
+
+def _warn_if_git_fails(resolver: Resolver) -> Flow[None]:
+    """Without git, a value that a fetched branch has replaced seems to be the newest."""
+    from ...system.git import UNCHECKED_BRANCHES, warn_if_git_fails
+
+    yield from warn_if_git_fails(resolver.project.root, UNCHECKED_BRANCHES, Deadline(resolver.operations.timeout))
 
 
 def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:

@@ -8,7 +8,8 @@ tool's files, can always undo it.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import closing
 from functools import partial
 from typing import NamedTuple
 
@@ -32,7 +33,7 @@ from ....records.writer import JournalWriter
 from ....stores.abilities import KeepsVersions, Lasting
 from ....stores.provider import is_system_keyring
 from ....stores.saving import wait_until_saved
-from ....system.git import is_tracked
+from ....system.git import is_tracked, warn_of_unchecked_file
 from ....system.processes import require_in_path
 from .. import registry
 from ..passwords import Passwords
@@ -49,6 +50,7 @@ from .files import (
     write_change,
 )
 from .logins import Entry, StoredLogins
+from .other_configurations import OtherConfigurations
 from .runs import INTEGRATIONS, IntegrationRecord, encode_run, read_run
 from .undo import Texts, list_credential_files, plan_undo, rebuild_files, record_layouts
 from .verification import LoginVerifier, Verification, describe_login
@@ -122,63 +124,59 @@ class Integrations:
 
         Raises:
             ConflictError: its files have another arrangement in the place of ours, or the store has another value
-                and keeps no history.
+                and keeps no history, or another configuration uses that value.
             PlatformError: the tool would not find our program, or does not get a login.
             LockedError: the tool could not be asked.
             ArgumentValueError: it has no such place, or the store ends with this process.
         """
         module = registry.integration(tool)
         program = require_in_path(module.PROGRAM, self._environment)
-        if not isinstance((yield from self._operations.serving(self._operations.terms())), Lasting):
-            raise ArgumentValueError(
-                f"other tools cannot use the {self._operations.name} store: "
-                "its contents are lost when this process exits",
-                hint="choose another store with FACTORYWAGER_STORE",
-            )
+        yield from self._require_lasting_store()
         is_dry_run = self._operations.caller.rehearsing
         if not is_dry_run:
             yield from self._recover(tool)
+
         paths = tool_paths(tool, self._environment, self._root)
         before = {path: read_text(path) for path in paths}
         texts = [before[path] for path in paths]
         change = yield from plan_change(module, paths, texts, places, program, self._environment)
-        values = {(HELPERS_SERVICE, name): value for name, value in change.values.items()} | {**change.passwords}
-        values = yield from resolve_references(self._operations, values)
         after = before | {path: new for path, new in zip(paths, change.texts, strict=True) if new != before[path]}
         files = list_changes(before, after)
-        logins = [_as_login(*each) for each in values.items()]
-        stored = [describe_login(login) for login in logins]
-        existing = (yield from self._operations.get(Ref(HELPERS_SERVICE, change.entry))) if change.entry else None
+
+        values = {(HELPERS_SERVICE, name): value for name, value in change.values.items()} | {**change.passwords}
+        values = yield from resolve_references(self._operations, values)
+        existing = None
+        if change.entry:
+            existing = yield from self._operations.get(Ref(HELPERS_SERVICE, change.entry))
         missing = change.entry if existing is None else None
-        verifications: Sequence[Verification] = ()
+        outcome = IntegrationOutcome(files, stored=[*map(_describe, values)], entry=missing, warnings=change.warnings)
+        if not files:
+            return outcome
+
+        if values:
+            with closing(self._records):
+                others = OtherConfigurations(self._operations, self._records, tool, paths, files)
+                yield from others.reject_takeover(values)
+
+        # The tool must get the logins that leave its files, and the stored one that it needs from now on.
+        logins = [_as_login(entry, value) for entry, value in values.items()]
+        if change.entry and existing is not None:
+            logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS_SERVICE, change.entry), existing)))
+        calls = {login: module.calls(login, paths, change.texts) for login in logins}
+        verifier = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
+
         earlier: dict[Entry, str | None] = {}
-        if files:
-            if change.entry and existing is not None:
-                logins.append(
-                    ToolLogin(change.entry, self._operations.text(Ref(HELPERS_SERVICE, change.entry), existing))
-                )
-            calls = {login: module.calls(login, paths, change.texts) for login in logins}
-            verifier = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
-            if is_dry_run:
-                yield from self._store(values, earlier)
-                yield from self._records.check_writable()
-                check_writable(files)
-                verifications = [verifier.plan(*each) for each in calls.items()]
-            else:
-                verifications = yield from self._move(
-                    tool, paths, before, after, values, earlier, verifier, calls, change.warnings
-                )
+        if is_dry_run:
+            yield from self._store(values, earlier)
+            yield from self._records.check_writable()
+            check_writable(files)
+            verifications = [verifier.plan(login, login_calls) for login, login_calls in calls.items()]
+        else:
+            verifications = yield from self._move(
+                tool, paths, before, after, values, earlier, verifier, calls, change.warnings
+            )
         replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
-        advice = change.advice if files else None
-        return IntegrationOutcome(
-            files=files,
-            stored=stored,
-            entry=missing,
-            advice=advice,
-            asked=verifications,
-            warnings=change.warnings,
-            replaced=replaced,
-        )
+        return outcome._replace(advice=change.advice, asked=verifications, replaced=replaced)
 
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
         """Remove our setting from a tool's files, and write back its credentials; entries stay.
@@ -216,11 +214,20 @@ class Integrations:
                 hint="run `fw integrate --list` to see what is set up, and where",
             )
         omitted = [(_describe(entry), reason) for entry, reason in logins.omitted.items()]
-        warnings = []
-        for path in private:
-            if (yield from is_tracked(path, Deadline(self._operations.timeout))):
-                warnings.append(f"git tracks {format_path(path)}, which gets a credential back; do not commit it")
+        warnings = yield from self._describe_tracked(private)
         return IntegrationOutcome(files, warnings=warnings, restored=[*map(_describe, logins.values)], omitted=omitted)
+
+    def _describe_tracked(self, paths: Iterable[str]) -> Flow[list[str]]:
+        """Return a warning for each of these files with credentials that git tracks."""
+        warnings = []
+        for path in paths:
+            deadline = Deadline(self._operations.timeout)
+            is_in_git = yield from is_tracked(path, deadline)
+            if is_in_git:
+                warnings.append(f"git tracks {format_path(path)}, which gets a credential back; do not commit it")
+            else:
+                yield from warn_of_unchecked_file(path, deadline)
+        return warnings
 
     def list_recorded(self) -> Flow[list[tuple[str, str]]]:
         """Return the tools and files that journals name and that are still set up, such as those of other projects."""
@@ -236,6 +243,15 @@ class Integrations:
         return [*found]
 
     # --- internals ------------------------------------------------------------------------------
+
+    def _require_lasting_store(self) -> Flow[None]:
+        store = yield from self._operations.serving(self._operations.terms())
+        if not isinstance(store, Lasting):
+            raise ArgumentValueError(
+                f"other tools cannot use the {self._operations.name} store: "
+                "its contents are lost when this process exits",
+                hint="choose another store with FACTORYWAGER_STORE",
+            )
 
     def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
         """Store the credentials that are removed from the files.
