@@ -85,14 +85,15 @@ def test_an_authority_that_gives_none(capfd: pytest.CaptureFixture[str]) -> None
     assert main(["audit", "checkpoint", "--stamp", server.url]) == 2
 
 
-def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+@pytest.mark.parametrize("algorithm", ["sha1", "sha256"])
+def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.CaptureFixture[str], algorithm: str) -> None:
     (git,) = require("git")
 
     def run(*words: str) -> str:
         return subprocess.run([git, *words], check=True, capture_output=True, text=True, timeout=60).stdout
 
     assert main(["audit", "checkpoint", "--git", "."]) == 17  # there is no repository
-    run("init", "--quiet")
+    run("init", "--quiet", f"--object-format={algorithm}")
     for _ in range(2):
         write(5)
         assert main(["audit", "checkpoint", "--git", "."]) == 0

@@ -14,6 +14,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ArgumentValueError, PlatformError
 from ...flow.time_slices import Steps
+from ...model.paths import get_current_directory
+from ...system.git import UNREADABLE_HINT
+from ...system.repositories import find_checkout_root
 from .archives import ArchiveSearch
 from .exclusions import INDEX, CommittedRules
 from .finding import Finding, Findings, ScanTarget
@@ -27,17 +30,18 @@ from .unpacking import UnpackLimits
 if TYPE_CHECKING:
     from .scanner import Scanner
 
-# `diff.relative` and `diff.orderFile` are a user's settings; the first would leave out what is in other folders.
+# `-O` overrides the user's `diff.orderFile`.
 _DIFF_STAGED: Final = (
     *("diff", "--cached", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-ext-diff", "--no-textconv"),
-    *("--no-relative", "-O/dev/null", "--ignore-submodules=none", "--diff-filter=d"),
+    *("-O/dev/null", "--ignore-submodules=none", "--diff-filter=d"),
 )
-_LOG_CHANGES: Final = ("log", "-c", "-M", "--root", "--raw", "-z", "--no-abbrev", "--no-relative", "--format=")
+_LOG_CHANGES: Final = ("log", "-c", "-M", "--root", "--raw", "-z", "--no-abbrev", "--format=")
 # In `--raw -z` output: a file's blob in each parent and its new blob, then its new path.
 _CHANGE: Final = re.compile(r":+(?:\d{6} )+([0-9a-f ]+) (?:R\d+\0[^\0]+|\w+)\0([^\0]+)\0")
 
 # After this line `git commit --verbose` shows the change, and drops it (git-commit(1), --cleanup).
-_SCISSORS: Final = re.compile(rb"^. -{24} >8 -{24}\r?$", re.MULTILINE)
+# It starts with `core.commentChar`, which may have several bytes since git 2.45.
+_SCISSORS: Final = re.compile(rb"^\S+ +-{24} >8 -{24}\r?$", re.MULTILINE)
 
 # Git passes this in place of an object if the ref does not exist or is being deleted (githooks(5)).
 _NULL_OBJECT: Final = re.compile("0{40,64}")
@@ -88,15 +92,20 @@ def read_staged() -> Steps[StagedFiles]:
     """The staged files of the repository around the current directory.
 
     Raises:
-        ArgumentValueError: there is no repository here.
+        ArgumentValueError: there is no repository here, or git cannot read it.
     """
     yield
     try:
-        return StagedFiles(parse_staged((yield from read_git_output(*_DIFF_STAGED))))
+        changes = yield from read_git_output(*_DIFF_STAGED)
     except PlatformError as error:
-        is_outside = "unknown option `cached'" in error.message  # outside a repository, `git diff` compares two files
-        hint = "run this command inside a git repository" if is_outside else error.message
+        if "unknown option `cached'" not in error.message:  # without a repository, `git diff` compares two files
+            hint = error.message
+        elif find_checkout_root(get_current_directory()):
+            hint = UNREADABLE_HINT
+        else:
+            hint = "run this command inside a git repository"
         raise ArgumentValueError("cannot read the staged changes", hint=hint) from None
+    return StagedFiles(parse_staged(changes))
 
 
 def parse_pre_push(remote: str, lines: str) -> PushedObjects:

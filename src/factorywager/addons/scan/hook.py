@@ -18,15 +18,15 @@ from typing import Final, NamedTuple
 
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ...flow import Deadline, Flow, Work
-from ...model.paths import identify_path
+from ...model.paths import get_current_directory, identify_path
 from ...model.settings import Settings
 from ...system.files.exchange import read_if_exists
 from ...system.files.private import make_public_directory
 from ...system.files.reading import FileKind
 from ...system.files.writing import check_can_write, write_atomically
-from ...system.git import git_command
+from ...system.git import UNREADABLE_HINT, git_command
 from ...system.processes import IMPORT_PATH, Command, RunProcess
-from ...system.repositories import find_worktree_root
+from ...system.repositories import find_checkout_root, find_worktree_root
 
 # A cherry-pick, a rebase and `commit --amend` do not show everything that they keep to the first two; the last sees it.
 STAGES: Final = ("pre-commit", "pre-merge-commit", "commit-msg", "pre-push")
@@ -140,7 +140,7 @@ def install(options: Sequence[str] = (), *, dry_run: bool = False) -> Flow[Insta
         dry_run: refuse what would be refused, and write nothing.
 
     Raises:
-        ArgumentValueError: the current directory is not in a repository.
+        ArgumentValueError: the current directory is not in a repository that git can read.
         ConflictError: there is a pre-commit hook that this program did not write, or git tracks the directory.
         AccessDeniedError, StorageFullError, PlatformError: a hook cannot be written.
 
@@ -214,11 +214,10 @@ def _read(path: Path) -> bytes:
 
 def _locate_hooks() -> Flow[_HookLocation]:
     """The directory of git's hooks; `core.hooksPath` is relative to the work tree's top, or to a bare repository."""
-    _, common = yield from _ask_git("rev-parse", "--path-format=absolute", "--git-common-dir")
-    if not common:
-        raise ArgumentValueError("not a git repository", hint="run this command inside a git repository")
-    top = (yield from _ask_git("rev-parse", "--path-format=absolute", "--show-toplevel"))[1] or common
-    _, chosen = yield from _ask_git("config", "--type=path", "--get-all", "core.hooksPath")
+    common = yield from _locate_repository()
+    _, worktree = yield from _ask_git("rev-parse", "--show-toplevel")
+    top = worktree or common
+    _, chosen = yield from _ask_git("config", "--path", "--get-all", "core.hooksPath")
     *others, active = (Path(os.path.normpath(Path(top, each))) for each in (f"{common}/hooks", *chosen.splitlines()))
     is_husky = active.name == "_" and active.parent.name == ".husky"  # husky 9; every install recreates its `_`
     directory = active.parent if is_husky else active
@@ -234,6 +233,16 @@ def _locate_hooks() -> Flow[_HookLocation]:
         shared=not inside,
         tracked=status == 1 and not real.is_relative_to(identify_path(common)),
     )
+
+
+def _locate_repository() -> Flow[str]:
+    """The absolute path of the directory that all worktrees of the current repository share."""
+    _, common = yield from _ask_git("rev-parse", "--git-common-dir")
+    if common:
+        return identify_path(common)  # git before 2.31 has no --path-format=absolute
+    if find_checkout_root(get_current_directory()):
+        raise ArgumentValueError("cannot find the directory of git's hooks", hint=UNREADABLE_HINT)
+    raise ArgumentValueError("not a git repository", hint="run this command inside a git repository")
 
 
 def _ask_git(*arguments: str) -> Flow[tuple[int, str]]:

@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from .scanner import Scanner
 
 _MAX_BASES: Final = 20  # commits of the remote whose examples are read; a push has one, and one more for each merge
-_LIST_ADDED: Final = ("log", "--root", "--raw", "--no-abbrev", "--no-renames", "--no-relative", "--format=%H")
+_LIST_ADDED: Final = ("log", "--root", "--raw", "--no-abbrev", "--no-renames", "--format=%H")
 
 
 class ExampleValues(NamedTuple):

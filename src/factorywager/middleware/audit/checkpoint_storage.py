@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 CHECKPOINT_GIT_REF: Final = "refs/factorywager/audit"
 
 _FILE: Final = "checkpoint"
-_NULL_COMMIT: Final = "0" * 40  # update-ref(1): the reference must not exist
 _AUTHOR: Final = ("-c", "user.name=factorywager", "-c", "user.email=audit@localhost")
 _TIMEOUT: Final = 30.0  # seconds for git, or for the authority
 
@@ -39,13 +38,13 @@ def commit_to_git(directory: str, note: str) -> Flow[str]:
     """
     blob = yield from _git(directory, "hash-object", "-w", "--stdin", stdin_data=note.encode())
     tree = yield from _git(directory, "mktree", stdin_data=f"100644 blob {blob}\t{_FILE}\n".encode())
-    parent = (
-        (yield from _run(directory, "rev-parse", "--verify", "--quiet", CHECKPOINT_GIT_REF)).output.decode().strip()
-    )
+    previous = yield from _run(directory, "rev-parse", "--verify", "--quiet", CHECKPOINT_GIT_REF)
+    parent = previous.output.decode().strip()
     parents = ["-p", parent] if parent else []
     size = note.split("\n")[1]
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
-    update = yield from _run(directory, "update-ref", CHECKPOINT_GIT_REF, commit, parent or _NULL_COMMIT)
+    # An empty parent means that the reference must not exist, with SHA-1 and SHA-256 alike (git-update-ref(1)).
+    update = yield from _run(directory, "update-ref", CHECKPOINT_GIT_REF, commit, parent)
     if update.status:
         raise ConflictError(f"{directory}: cannot update {CHECKPOINT_GIT_REF}: {update.error_line}", hint="try again")
     return commit

@@ -1,0 +1,137 @@
+"""If git cannot read a repository, a command that may cost a secret warns and goes on. The others stay silent."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+import warnings
+
+import pytest
+
+from factorywager.system.git import reject_tracked
+from harness.colleagues import DEVELOPMENT
+from harness.parts import require
+from harness.team import SOMEBODY
+from rules.local_team import NEW, PRODUCTION, load_team
+
+pytestmark = pytest.mark.external
+
+WARNING = "warning: git cannot read this repository"
+INJECT = "project inject template -o tracked"
+EXPORT = "export --secrets -o tracked --force"
+PUSH = f"push command {PRODUCTION} --yes -- tee ../host/{{name}}"
+
+
+def commit_checkout(team):
+    (git,) = require("git")
+    (team.directory / "template").write_text("key={{ API_KEY }}\n")
+    (team.directory / "tracked").write_text("key=\n")
+    for line in ("init", "add -A", "-c user.name=Ada -c user.email=ada@example.com commit -m first"):
+        subprocess.run([git, *line.split()], cwd=team.directory, check=True, capture_output=True, timeout=60)
+
+
+@pytest.fixture
+def team(tmp_path_factory):
+    return load_team(tmp_path_factory, commit_checkout)
+
+
+def change_owner(team):
+    """Git's own switch for this needs no root. `fw` drops such variables, so a script sets it."""
+    script = team.root / "bin/git"
+    script.parent.mkdir()
+    variables = "GIT_TEST_ASSUME_DIFFERENT_OWNER=1 GIT_CONFIG_NOSYSTEM=1"
+    script.write_text(f'#!/bin/sh\n{variables} exec {shutil.which("git")} "$@"\n')
+    script.chmod(0o755)
+    for member in (team.alice, team.carol):
+        member.env["PATH"] = f"{script.parent}:{os.environ['PATH']}"
+
+
+def uninstall_git(team):
+    team.alice.env["PATH"] = str(team.root / "nowhere")
+
+
+def damage_index(team):
+    (team.directory / ".git/index").write_text("damaged")
+
+
+def lose_main_worktree(team):
+    shutil.rmtree(team.directory / ".git")
+    (team.directory / ".git").write_text("gitdir: ../not-mounted/.git/worktrees/shop\n")
+
+
+def count_warnings(member, line):
+    done = member.fw(line, NEW, COLUMNS="1000")
+    assert done.status == 0, done
+    return done.err.count(WARNING)
+
+
+@pytest.mark.parametrize("break_git", [change_owner, uninstall_git, damage_index, lose_main_worktree])
+@pytest.mark.parametrize("line", [INJECT, EXPORT])
+def test_writing_plaintext_warns(team, break_git, line):
+    break_git(team)
+    assert count_warnings(team.alice, f"{line} --store team") == 1
+    assert DEVELOPMENT in (team.directory / "tracked").read_text()
+
+
+@pytest.mark.parametrize("line", ["set API_KEY --store team", f"team add bob {SOMEBODY}", "team repair", PUSH])
+def test_sharing_and_pushing_warn_until_git_works(team, line):
+    team.alice.do("team remove bob")
+    change_owner(team)
+    assert count_warnings(team.alice, line) == 1
+    (team.alice.home / ".gitconfig").write_text(f"[safe]\ndirectory = {team.directory}\n")
+    assert count_warnings(team.alice, "team remove bob" if "add" in line else line) == 0
+
+
+def test_creating_what_may_be_a_second_team_warns(team):
+    change_owner(team)
+    team.file.unlink()
+    assert count_warnings(team.alice, "team init alice") == 1
+
+
+def test_a_push_that_finds_a_removed_variable_warns_without_a_team(team):
+    team.manifest.write_text(team.manifest.read_text().partition("[sources.team]")[0] + "[secrets.OTHER]\n")
+    team.alice.do(f"set OTHER {PRODUCTION}", NEW)
+    change_owner(team)
+    done = team.alice.push()
+    assert b"removed here" in done.out
+    assert done.err.count(WARNING) == 1
+
+
+def test_giving_a_credential_back_warns(team):
+    credentials = team.directory / "credentials"
+    credentials.write_text(f"[default]\naws_access_key_id = AKIAEXAMPLE\naws_secret_access_key = {NEW}\n")
+    change_owner(team)
+    team.alice.env["PATH"] = f"{team.root / 'bin'}:{os.path.dirname(sys.executable)}"
+    team.alice.env["AWS_SHARED_CREDENTIALS_FILE"] = str(credentials)
+    team.alice.do("integrate aws")
+    assert count_warnings(team.alice, "integrate aws --undo") == 1
+
+
+def test_reading_stays_silent(team):
+    change_owner(team)
+    argv = [sys.executable, "-m", "factorywager", "run", "--", "printenv", "API_KEY"]
+    done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, timeout=60, check=True)
+    assert (done.stdout.decode().strip(), done.stderr) == (DEVELOPMENT, b"")
+    for line in ("get API_KEY", "export --secrets", "check", "team list", "push --check"):
+        assert count_warnings(team.alice, line) == 0, line
+
+
+def test_a_file_outside_of_a_repository_needs_no_git(team):
+    uninstall_git(team)
+    assert team.alice.fw("export --secrets -o ../outside").err.count("git") == 0
+
+
+def test_the_warning_names_another_repository_and_is_never_raised(team):
+    damage_index(team)
+    with warnings.catch_warnings(record=True, action="error") as shown:
+        reject_tracked(str(team.directory / "tracked"))
+    assert "shop (see `git status` there)" in str(shown[0].message)
+
+
+@pytest.mark.parametrize("option", ["--staged", "--install-hook"])
+def test_scan_does_not_deny_the_repository(team, option):
+    change_owner(team)
+    done = team.alice.fw(f"scan {option}")
+    assert (done.status, "git cannot read this repository" in done.err) == (2, True)
