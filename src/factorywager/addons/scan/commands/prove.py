@@ -27,6 +27,7 @@ from ....model.ref import escape_text
 from ....records import signing
 from .. import page, proof, sealing
 from ..page import PageLine
+from ..skipped_history import describe_skipped_history
 from .scan import COMPLETERS as SCAN_COMPLETERS
 from .scan import ScopeOptions, build_scope
 from .sources import open_main_store
@@ -82,6 +83,7 @@ def run(session: Session, options: Options) -> Result[Proof]:
     with line.make_scan_progress(session.output) as on_progress:
         wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
         report_data = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
+    notes += session.run(describe_skipped_history(wanted, report_data["paths"]))
     text: str | None = None
     if options.html and not options.dry_run:
         text = session.run(sealing.seal_page(session.get_cached(open_main_store), report_data, escape_text))

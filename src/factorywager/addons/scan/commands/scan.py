@@ -42,6 +42,7 @@ from ..files import FileLimits
 from ..finding import find_leaked_entries
 from ..hook import STAGES
 from ..scan import PLACES, ScanReport, Scope, scan, scan_for_baseline
+from ..skipped_history import describe_skipped_history
 from . import hooks as scan_hooks
 from .report import build_findings_table, describe_result, list_notes, summarize_scan
 from .sources import add_sources, open_main_store
@@ -151,46 +152,18 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         return Result(note=[] if options.hook == "commit-msg" else [note])  # once for each commit
     if options.write_baseline is not None:
         session.run(baseline.check_write(options.write_baseline))  # before anything is searched
-    known = session.run(baseline.read(options.baseline)) if options.baseline is not None else None
-    wanted = build_scope(session, options)._replace(
-        baseline=known, fwignore=not options.no_fwignore, allow_samples=not options.only, is_hook=bool(options.hook)
-    )
-    if options.hook is not None or options.staged:
-        stage = scan_hooks.read_stage(session, options)
-        wanted = wanted._replace(paths=(), stage=stage, staged=stage is None, allow_samples=True)
+    wanted = _choose_scope(session, options)
     search = scan if options.write_baseline is None else scan_for_baseline
     with line.make_scan_progress(session.output) as on_progress:
         report = session.run(search(session.get_cached(open_main_store), wanted, on_progress))
-    is_partial = _is_partial(report, options)
-    status = EXIT_FOUND if report.findings else EXIT_SCAN_INCOMPLETE if is_partial else 0
-    answer: str | None = None
-    notes: list[str] = []
-    if not (options.sarif or options.json):
-        if options.hook is None or options.verbose:
-            answer = summarize_scan(report, is_partial=is_partial, verbose=options.verbose)
-            notes += list_notes(
-                session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None
-            )
-            notes += _advise_mcp_import(wanted.paths, report)
-        else:
-            answer = scan_hooks.summarize(session, report)
-            notes += [scan_hooks.advise_next_step(options.hook)] if report.findings else []
+
+    answer, notes = _describe_report(session, options, wanted, report)
+    notes += session.run(describe_skipped_history(wanted, report.said))
     if options.write_baseline is not None:
-        if report.unsearched:
-            first = report.unsearched[0]
-            raise NotFoundError(
-                f"no baseline was written because {first.path} could not be searched ({first.why})",
-                hint="check that the paths exist and are readable",
-            )
-        if not options.dry_run:
-            session.run(baseline.write(options.write_baseline, report))
-        wrote = options.past_or_would("wrote", "write").capitalize()
-        notes.append(
-            f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}."
-        )
-        status = 0
+        notes.append(_write_baseline(session, options, options.write_baseline, report))
     elif not options.dry_run:
         notes += _mark_leaks_due(session, report)
+    status = _choose_status(report, options)
     if options.sarif:
         return Result(lambda: _sarif(report, status), json=True, note=notes, status=status)
     return Result(
@@ -200,6 +173,54 @@ def run(session: Session, options: Options) -> Result[Scanned]:
         note=notes,
         status=status,
     )
+
+
+def _choose_scope(session: Session, options: Options) -> Scope:
+    """Add the options that `prove` lacks to `build_scope`."""
+    known = session.run(baseline.read(options.baseline)) if options.baseline is not None else None
+    scope = build_scope(session, options)._replace(
+        baseline=known, fwignore=not options.no_fwignore, allow_samples=not options.only, is_hook=bool(options.hook)
+    )
+    if options.hook is None and not options.staged:
+        return scope
+    stage = scan_hooks.read_stage(session, options)
+    return scope._replace(paths=(), stage=stage, staged=stage is None, allow_samples=True)
+
+
+def _describe_report(
+    session: Session, options: Options, scope: Scope, report: ScanReport
+) -> tuple[str | None, list[str]]:
+    """Return the summary and the notes for a person, and print the warnings."""
+    if options.sarif or options.json:
+        return None, []
+    if options.hook is not None and not options.verbose:  # it runs at every commit, so it is brief
+        notes = [scan_hooks.advise_next_step(options.hook)] if report.findings else []
+        return scan_hooks.summarize(session, report), notes
+    summary = summarize_scan(report, is_partial=_is_partial(report, options), verbose=options.verbose)
+    notes = list(list_notes(session, report, verbose=options.verbose, is_accepted=options.write_baseline is not None))
+    return summary, notes + _advise_mcp_import(scope.paths, report)
+
+
+def _write_baseline(session: Session, options: Options, path: str, report: ScanReport) -> str:
+    """Accept the report's findings, and return the note that says so."""
+    if report.unsearched:
+        first = report.unsearched[0]
+        raise NotFoundError(
+            f"no baseline was written because {first.path} could not be searched ({first.why})",
+            hint="check that the paths exist and are readable",
+        )
+    if not options.dry_run:
+        session.run(baseline.write(path, report))
+    wrote = options.past_or_would("wrote", "write").capitalize()
+    return f"{wrote} baseline {path} with {format_count(len(report.findings), 'accepted finding')}."
+
+
+def _choose_status(report: ScanReport, options: Options) -> int:
+    if options.write_baseline is not None:  # it accepts every finding
+        return 0
+    if report.findings:
+        return EXIT_FOUND
+    return EXIT_SCAN_INCOMPLETE if _is_partial(report, options) else 0
 
 
 def _advise_mcp_import(paths: Sequence[str], report: ScanReport) -> list[str]:

@@ -1,0 +1,83 @@
+"""A scan below a repository's top folder, and with other versions and settings of git."""
+
+from __future__ import annotations
+
+import os
+import shutil
+
+import pytest
+
+from harness.parts import require
+from rules.guards.local_user import LocalUser
+
+from .hooked_repository import VALUE
+
+pytestmark = pytest.mark.external
+
+NOTE = "The git history was not searched. For that, run `fw scan ..`."
+
+
+@pytest.fixture
+def ada(monkeypatch):
+    """She works in ``backend``, where only the history has her secret."""
+    require("git")
+    user = LocalUser(monkeypatch)
+    user.do("set entry", VALUE)
+    user.directory = user.home / "shop/backend"
+    user.shell(f"git init ..; echo {VALUE} > config; git add .; git commit -m add; echo > config; git commit -am drop")
+    return user
+
+
+def wrap_git(user, script):
+    """Return a ``PATH`` whose git runs this script first."""
+    program = user.home / "bin/git"
+    program.parent.mkdir()
+    program.write_text(f'#!/bin/sh\n{script}\nexec {shutil.which("git")} "$@"\n')
+    program.chmod(0o755)
+    return f"{program.parent}:{os.environ['PATH']}"
+
+
+def test_a_scan_of_a_subfolder_names_the_one_that_searches_the_history(ada):
+    for line in ("scan .", "scan config", "scan . --json", "scan . --sarif", "audit prove ."):
+        done = ada.fw(line)
+        assert (done.status, NOTE in done.err) == (0, True), done
+    assert ada.fw("scan ..").status == 20
+    ada.shell("git rm --cached config; git commit -m untrack")
+    assert NOTE in ada.fw("scan .").err
+    assert NOTE in ada.fw("scan .", PATH=wrap_git(ada, "exit 128")).err
+
+
+def test_there_is_no_note_if_no_history_was_missed(ada):
+    ada.shell("mkdir dist; echo built > dist/app")
+    for arguments in ("..", ". ..", ". ../.git", "dist", ". --places archive", "--staged", "-"):
+        assert "history was not" not in ada.fw(f"scan {arguments}").err, arguments
+
+
+def test_the_note_has_no_secret_from_a_folder_s_name(ada):
+    ada.directory = ada.home
+    (ada.home / "shop").rename(ada.home / VALUE)
+    done = ada.fw(f"scan {VALUE}/backend")
+    assert "history was not searched" in done.err
+    assert VALUE not in done.err
+
+
+def test_hooks_need_no_option_that_git_2_25_lacks(ada):
+    path = wrap_git(ada, 'case "$*" in *--path-format* | *--no-relative*) exit 129 ;; esac')
+    ada.do("scan --install-hook", PATH=path)
+    assert (ada.home / "shop/.git/hooks/pre-commit").exists()
+    ada.shell(f"echo {VALUE} > ../notes; git add ..; git config diff.relative true")
+    assert ada.fw("scan --staged", PATH=path).status == 20
+
+
+@pytest.mark.parametrize("comment", ["//", "§"])
+def test_the_diff_of_a_verbose_commit_is_not_its_message(ada, comment):
+    scissors = f"{comment} {'-' * 24} >8 {'-' * 24}"
+    for text, status in ((f"Remove it\n{scissors}\n-{VALUE}\n", 0), (f"{VALUE}\n{scissors}\n", 20)):
+        (ada.directory / "message").write_text(text, encoding="utf-8")
+        assert ada.fw("scan --hook commit-msg message").status == status
+
+
+def test_git_answers_in_english(ada):
+    ada.directory = ada.home
+    path = wrap_git(ada, 'test -z "$LANGUAGE" || { echo Unbekannte Option >&2; exit 129; }')  # it may lack translations
+    assert "inside a git repository" in ada.fw("scan --staged", LANGUAGE="de", PATH=path).err
