@@ -11,6 +11,7 @@ from ...model.home import state_directory, user_home
 from ...project.location import is_within
 from . import manifests
 from .git.config import GitRunner, GitSettings, find_git, format_path, format_paths
+from .git.dotenv_files import list_untracked_dotenv_files
 from .git.layout import find_repository, list_git_directories
 from .git.policy import GitConfigPolicy
 from .git.private_copy import PrivateGitCopy
@@ -244,10 +245,7 @@ class Workspace:
 
     def _hide_dotenv_files(self, git: GitRunner) -> None:
         """Hide the untracked .env files of the repository's other projects."""
-        words = ("ls-files", "-z", "--others", "--", ":(glob)**/.env*")
-        listed = git.run(*words, directory=self._top, environment=select_environment()).output
-        for name in os.fsdecode(listed).split("\0")[:-1]:
-            path = f"{self._top}/{name}"
+        for path in list_untracked_dotenv_files(git, self._top):
             if not is_within(path, self._root) and os.path.isfile(path) and not os.path.islink(path):
                 self._mounts.cover(path, ("--ro-bind", os.devnull, path))
                 self.hidden.append(path)

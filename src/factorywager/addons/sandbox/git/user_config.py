@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
+from itertools import repeat
 from typing import Any, Final
 
 from ....formats.classification import find_suspicion
@@ -43,10 +44,17 @@ def select_environment() -> dict[str, str]:
 
 def read_settings(git: GitRunner, directory: str) -> list[tuple[str, str, str]]:
     """Return the scope, the file and the entry of each setting that git uses in a directory."""
-    words = ("config", "--null", "--list", "--includes", "--show-scope", "--show-origin")
-    fields = os.fsdecode(git.run(*words, directory=directory, environment=select_environment()).output).split("\0")
-    files = [os.path.join(directory, each.removeprefix("file:")) for each in fields[1::3]]
-    return [*zip(fields[::3], files, fields[2::3], strict=False)]
+    words = ("config", "--null", "--list", "--includes", "--show-origin")
+    listing = git.run(*words, "--show-scope", directory=directory, environment=select_environment())
+    has_scopes = listing.status == 0
+    if not has_scopes:  # git before 2.26; the hooks and included files must be watched all the same
+        listing = git.run(*words, directory=directory, environment=select_environment())
+    fields = os.fsdecode(listing.output).split("\0")
+    if has_scopes:
+        rows = zip(fields[::3], fields[1::3], fields[2::3], strict=False)
+    else:
+        rows = zip(repeat("unknown"), fields[::2], fields[1::2], strict=False)
+    return [(scope, os.path.join(directory, origin.removeprefix("file:")), entry) for scope, origin, entry in rows]
 
 
 def select_user_settings(settings: list[tuple[str, str, str]]) -> GitSettings:
