@@ -17,6 +17,7 @@ from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
 from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
 from ..importing.finding import find_app_folder, is_app, locate_file
+from ..importing.public_names import describe_published_tokens
 from ..importing.targets import find_project, find_target
 from ..transaction import MigrationProgress
 from .import_jobs import run_jobs
@@ -122,6 +123,8 @@ def _print_findings(session: Session, plan: EncryptedPlan, sources: Sequence[Val
             reasons.setdefault(each.skip_reason, []).append(each.found.key)
     for reason, stuck in reasons.items():
         output.warning(f"skipped {join_names(stuck)}: {reason}")
+    for warning in describe_published_tokens(value.found for value in plan.chosen):
+        output.warning(warning)
     if risky := [name for name in names if is_dangerous(name)]:
         output.warning(
             f"{join_names(risky)} can change which commands run or where they connect; review the manifest and run "
