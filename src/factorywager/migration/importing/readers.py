@@ -143,6 +143,10 @@ class RepositorySurvey:
         paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
         return [each for each in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(each))]
 
+    def find_line_users(self, path: str) -> list[LoaderUse]:
+        """The uses of this file that get some variables only from its lines."""
+        return [use for use in self._find_uses(path) if use.needed_lines]
+
     def find_env_file_users(self, path: str) -> list[str]:
         """The Compose files that have this file under ``env_file``."""
         return [use.evidence for use in self._find_uses(path) if use.loader == "compose-env-file"]
@@ -159,7 +163,7 @@ class RepositorySurvey:
         return [each for each in mentions if is_text_reader(self._tree, each, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:
-        """The lines that pass this file, or a part of it, to the shell's ``export``."""
+        """The lines that pass this file, or a part of it, to the shell's ``export`` or to ``env``."""
         return [each for each in self._list_all_mentions(path) if each.pipeline]
 
     def find_mentions(self, path: str) -> list[DotenvMention]:

@@ -13,6 +13,8 @@ from .code import MODE_FILES, STANDARD_FILES
 from .commands import PROCFILE_RUNNER
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
+SERVERLESS_PLUGIN: Final = "serverless-dotenv-plugin"
+
 _ONLY_DOTENV: Final = (".env",)
 _WITH_LOCAL: Final = (".env", ".env.local")
 
@@ -69,6 +71,9 @@ _LIBRARIES: Final[Mapping[str, _LoaderTable]] = {
 
 # More loaders that count as a call of one of a language's libraries.
 _VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {"python": ("dotenv-values", "starlette")}
+
+# A tool's plugin loads the file by itself, whichever library the project's code calls.
+_PLUGIN_NAME: Final = re.compile(r"(?:^|[/-])(?:plugin|serverless|cypress|grunt|gulp)(?:-|$)")
 
 _PYTHON_FILE: Final = re.compile(r"pyproject\.toml|Pipfile|setup\.(?:py|cfg)|[\w.-]*requirements[\w.-]*\.(?:txt|in)")
 _DEPENDENCY_PATTERNS: Final[Mapping[str, tuple[str, str]]] = {
@@ -194,22 +199,39 @@ def _make_use(package: PackageManifest, loader: str, names: Collection[str], cav
 
 
 def find_library_uses(package: PackageManifest, called: Collection[str], has_code: bool) -> Iterator[LoaderUse]:
-    """The default files of dotenv libraries, in a project where no call of any was found.
+    """The default files of dotenv plugins, and of libraries in a project where no call of any was found.
 
     Args:
         called: the loaders that the project's code and scripts use.
         has_code: whether it has source files in the package's language.
     """
     table = _LIBRARIES.get(package.language, {})
-    families = tuple(loader for loader, _ in table.values())
-    if any(loader.startswith((*families, *_VARIANTS.get(package.language, ()))) for loader in called):
-        return
+    families = (*(loader for loader, _ in table.values()), *_VARIANTS.get(package.language, ()))
+    has_call = any(loader.startswith(families) for loader in called)
     # Beside a framework that loads the file, a library that the code never calls is a leftover.
     frameworks = _FRAMEWORKS.get(package.language, {})
-    is_guess = has_code and any(name in package.dependencies for name in frameworks)
+    is_guess = has_code and not frameworks.keys().isdisjoint(package.dependencies)
+    has_wrapper = not {"dotenv-expand", "dotenv-cli"}.isdisjoint(package.dependencies)
     for name in package.dependencies:
+        if name in frameworks:
+            continue
+        if name == "dotenv" and has_wrapper:
+            continue
         if name not in table:
-            if "dotenv" in name.lower() and name not in frameworks and not name.startswith(("@types/", "eslint")):
-                yield LoaderUse(UNKNOWN, package.path, join_paths(package.folder, _ONLY_DOTENV), is_guess=True)
-        elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.dependencies.keys()):
-            yield LoaderUse(table[name][0], package.path, join_paths(package.folder, table[name][1]), is_guess=is_guess)
+            yield from _find_unknown_uses(package, name, has_call=has_call)
+        elif not has_call:
+            loader, files = table[name]
+            yield _make_use(package, loader, files)._replace(is_guess=is_guess)
+
+
+def _find_unknown_uses(package: PackageManifest, name: str, *, has_call: bool) -> Iterator[LoaderUse]:
+    """Yield a use for a dependency that only its name shows to be a dotenv loader."""
+    if "dotenv" not in name.lower() or name.startswith(("@types/", "eslint", "prettier")):
+        return
+    if name == SERVERLESS_PLUGIN:  # see `find_serverless_uses`
+        return
+    use = _make_use(package, UNKNOWN, _ONLY_DOTENV)
+    if package.language == "node" and _PLUGIN_NAME.search(name):
+        yield use
+    elif not has_call:
+        yield use._replace(is_guess=True)

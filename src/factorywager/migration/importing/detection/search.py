@@ -17,6 +17,7 @@ from .containers import find_compose_uses
 from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
 from .node_options import list_overwriting_files, overwrites_options
 from .paths import SourceFile
+from .serverless import find_serverless_uses
 from .tree import Caveat, LoaderUse, RepositoryTree, decode_text, join_paths
 
 _BUN_FILES: Final = frozenset({"bun.lock", "bun.lockb", "bunfig.toml"})
@@ -52,6 +53,7 @@ def find_uses(tree: RepositoryTree) -> list[LoaderUse]:
     for package in packages:
         uses += find_framework_uses(tree, package)
         uses += find_library_uses(package, called[package.folder], (package.folder, package.language) in coded)
+    uses += find_serverless_uses(tree, packages)
     uses += _find_bun_uses(tree, packages)
     return _add_node_options_caveats(tree, [use for use in uses if use.paths], packages)
 

@@ -49,6 +49,7 @@ class LoaderUse(NamedTuple):
         evidence: the file that shows it, absolute.
         paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
         is_guess: whether it is a guess that better evidence replaces.
+        needed_lines: the variables that it gets only from a line in the file, unlike the others.
     """
 
     loader: str
@@ -56,6 +57,7 @@ class LoaderUse(NamedTuple):
     paths: tuple[str, ...]
     caveat: Caveat | None = None
     is_guess: bool = False
+    needed_lines: frozenset[str] = frozenset()
 
 
 def is_project_file(name: str) -> bool:
