@@ -18,8 +18,9 @@ from ...model.paths import identify_path
 from ...model.plurals import format_count
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...system.git import read_committed_file
-from ..importing.cautions import describe_tracked, join_names
+from ...system.git import read_committed_file, read_staged_file
+from ..importing.cautions import join_names
+from ..importing.git_copies import describe_staged, describe_tracked
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
 from ..mcp.names import choose_mcp_service
@@ -135,10 +136,20 @@ def _print_findings(session: Session, plan: McpPlan) -> None:
     for problem in dict.fromkeys(token.problem for token in _list_unmovable(plan)):
         labels = [*dict.fromkeys(token.label for token in plan.skipped if token.problem == problem)]
         output.warning(f"{', '.join(labels)} {'stays' if len(labels) == 1 else 'stay'} in {file}: {problem}")
-    committed = session.run(read_committed_file(file, Deadline(session.options.timeout))) if plan.moved else None
-    if committed is not None:
-        is_leaked = any(token.reason and token.value.encode() in committed for token in plan.moved)
-        output.warning(describe_tracked(file, is_leaked=is_leaked))
+    for warning in _describe_git_copies(session, plan):
+        output.warning(warning)
+
+
+def _describe_git_copies(session: Session, plan: McpPlan) -> Iterator[str]:
+    if not plan.moved:
+        return
+    file = plan.config.given_path
+    deadline = Deadline(session.options.timeout)
+    committed = session.run(read_committed_file(file, deadline))
+    staged = session.run(read_staged_file(file, deadline))
+    secrets = [token.value for token in plan.moved if token.reason]
+    yield from describe_tracked(file, secrets, committed)
+    yield from describe_staged(file, secrets, staged=staged, committed=committed)
 
 
 def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPlan]) -> Iterator[str]:

@@ -18,8 +18,10 @@ from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
 from ...project.migrated.file_records import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
-from ...system.git import read_committed_file
+from ...system.git import read_committed_file, read_staged_file
 from ..importing.cautions import join_names
+from ..importing.git_copies import describe_staged, has_value
+from ..importing.public_names import describe_published_tokens
 from ..runs import belongs_to_folder
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
@@ -95,6 +97,25 @@ class MigrateReport:
             output.note(note)
         if not self._choice.is_confirmed:
             warn_of_readers(output, plan.files_with_references, self._treatment)
+        for warning in self._describe_exposure(plan):
+            output.warning(warning)
+
+    def _describe_exposure(self, plan: MigrationPlan) -> Iterator[str]:
+        """Warnings about the values that a bundler or the next commit publishes in spite of the migration."""
+        steps = plan.moves.values()
+        yield from describe_published_tokens(step.found for step in steps)
+        if self._treatment not in _FILE_OUTCOMES:  # a note says that the file keeps its values
+            return
+        for source in self._sources:
+            if source.path is None:
+                continue
+            deadline = Deadline(self._session.options.timeout)
+            staged = self._session.run(read_staged_file(source.path, deadline))
+            if staged is None:
+                continue
+            committed = self._session.run(read_committed_file(source.path, deadline))
+            secrets = [text for step in steps if step.source is source for text in _list_spellings(step)]
+            yield from describe_staged(source.path, secrets, staged=staged, committed=committed)
 
     def result(self, failure: BaseException | None = None) -> Result[Any]:
         """The report, after a success or a failure."""
@@ -199,8 +220,8 @@ class MigrateReport:
             committed = self._session.run(
                 read_committed_file(str(source.path), Deadline(self._session.options.timeout))
             )
-            values = (step.found.value for step in plan.moves.values() if step.source is source)
-            if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
+            values = (text for step in plan.moves.values() if step.source is source for text in _list_spellings(step))
+            if any(has_value(committed, value) for value in values):
                 yield (
                     f"The values are still in the git history of {source.given_path}. "
                     "Run `fw scan` to see which ones to rotate."
@@ -316,3 +337,9 @@ def _describe_step_kind(step: MigrationStep) -> str:
     if step.state in ("empty", "reference"):
         return "-"
     return describe_kind(find_secret_reason(step.source, step.found))
+
+
+def _list_spellings(step: MigrationStep) -> list[str]:
+    """A value, and its text in the file, which may be indented, escaped or in base64."""
+    written = [step.source.raw[slot.begin : slot.end] for slot in step.found.slots[-1:]]
+    return [step.found.value, *(text.decode(errors="surrogateescape") for text in written)]

@@ -11,7 +11,7 @@ from ...model.paths import format_path, identify_path
 from ...project import value_files
 from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
 from ...project.location import COMMON_DOTENV_NAMES, is_within
-from ...system.git import read_committed_file
+from ...system.git import read_committed_file, read_staged_file
 from ...system.repositories import find_worktree_root
 from .finding import (
     can_manifest_cover,
@@ -157,5 +157,8 @@ def _read_files(
     files = []
     for path, source in sorted(sources.items()):
         committed = yield from read_committed_file(path, deadline)
-        files.append(ImportFile(path, source, survey.find_readers(path), committed, examples, path in folder_sources))
+        staged = yield from read_staged_file(path, deadline)
+        readers = survey.find_readers(path)
+        is_selected = path in folder_sources
+        files.append(ImportFile(path, source, readers, committed, examples, is_selected, staged))
     return files

@@ -1,6 +1,7 @@
-"""Find the lines such as ``export $(grep -v '^#' .env | xargs)``, and work out whether they select anything.
+"""Find the lines such as ``export $(grep -v '^#' .env | xargs)``, and work out what they select.
 
-If they do not, the shell runs ``export`` without arguments, which prints the whole environment.
+If that is nothing, the shell runs ``export`` without arguments, which prints the whole environment.  If it is a
+reference, the variable gets that text, because a shell does not expand the output of a command.
 """
 
 from __future__ import annotations
@@ -9,11 +10,16 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 from .commands import is_makefile
 
-_EXPORT: Final = re.compile(r"(?<![\w./-])(?:export|(?:declare|typeset) +-g?xg?)[ \t]+(?:\$\(|`)")
+_EXPORT: Final = re.compile(
+    r"(?<![\w./-])(?P<command>export|env|(?:declare|typeset) +-g?xg?)[ \t]+(?P<arguments>(?:[\w=-]+ +){0,8})"
+    r"(?:\$\((?P<make>shell )?|`)"
+)
+_ONLY_FILTERS: Final = frozenset({"awk", "cat", "dirname", "echo", "egrep", "grep", "sed", "sort", "tr", "xargs"})
+_RUNS_FW: Final = re.compile(r"\b(?:fw|factorywager) run\b")
 _TOKEN: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|[()`]""")
 _END_OF_COMMAND: Final = re.compile(r"""\s*(?:2> *\S+\s*)?(?:$|;|&(?!>)|\|\||[)}#\\])|["']""")
 _PUNCTUATION: Final = "|()<>;&"
@@ -32,8 +38,21 @@ _MAX_REPEATS: Final = 3  # in one alternative of a pattern
 _MAX_ROW_LENGTH: Final = 100  # characters
 
 
-def find_export_pipelines(name: str, line: str) -> Iterator[str]:
-    """The commands of a line whose output is the only argument of the shell's ``export``.
+class ExportPipeline(NamedTuple):
+    """The commands whose output becomes arguments of ``export`` or ``env``.
+
+    Attributes:
+        may_be_bare: whether the shell prints the environment if they have no output.
+        is_literal: whether a reference in their output reaches the program as it is.
+    """
+
+    commands: str
+    may_be_bare: bool
+    is_literal: bool
+
+
+def find_export_pipelines(name: str, line: str) -> Iterator[ExportPipeline]:
+    """The pipelines of a line.
 
     Args:
         name: that of the file with the line.
@@ -41,30 +60,66 @@ def find_export_pipelines(name: str, line: str) -> Iterator[str]:
     if is_makefile(name):
         if re.match(r" *export\b", line):  # make's own directive
             return
-        line = line.replace("$(shell ", "$(").replace("\\#", "#")
+        line = line.replace("\\#", "#")
     if name.endswith(".json"):
         line = re.sub(r'\\(["\\])', r"\1", line)
     line = line.replace("$$", "$")
-    for found in _EXPORT.finditer(line):
-        depth = 1
-        for token in _TOKEN.finditer(line, found.end()):
-            if found[0].endswith("`"):
-                depth -= token[0] == "`"
-            else:
-                depth += (token[0] == "(") - (token[0] == ")")
-            if not depth:
-                if _END_OF_COMMAND.match(line, token.end()):
-                    yield line[found.end() : token.start()]
-                break
+    for opening in _EXPORT.finditer(line):
+        end = _find_closing(opening)
+        if end is None:
+            continue
+        is_only_argument = not opening["arguments"] and _END_OF_COMMAND.match(line, end + 1) is not None
+        yield ExportPipeline(
+            commands=line[opening.end() : end],
+            may_be_bare=is_only_argument and opening["command"] != "env",
+            is_literal=not _is_expanded_later(opening),
+        )
+
+
+def _find_closing(opening: re.Match[str]) -> int | None:
+    """Return the position of the character that ends a command substitution."""
+    depth = 1
+    for token in _TOKEN.finditer(opening.string, opening.end()):
+        if opening[0].endswith("`"):
+            depth -= token[0] == "`"
+        else:
+            depth += (token[0] == "(") - (token[0] == ")")
+        if not depth:
+            return token.start()
+    return None
+
+
+def _is_expanded_later(opening: re.Match[str]) -> bool:
+    if opening["make"]:  # make pastes the output into the recipe, which a shell then parses
+        return True
+    if re.search(r"\beval [\"']?$", opening.string[: opening.start()]):
+        return True
+    return _RUNS_FW.search(opening.string, opening.end()) is not None  # it replaces an inherited reference
+
+
+def list_selected_references(pipeline: str, text: str) -> list[str]:
+    """The variables whose ``NAME=${…`` a pipeline passes on; none if a command such as envsubst may change that."""
+    for program, *words in _split_commands(pipeline):
+        is_file = ".env" in program or program == "/dev/null"  # the target of a redirection
+        if not is_file and program.rpartition("/")[2] not in _ONLY_FILTERS:
+            return []
+        if program == "awk" and any(word.startswith("-F") for word in words):  # it may print only the names
+            return []
+    return re.findall(r'(?m)^[ \t]*(?:export +)?(\w+)="?\$\{', "\n".join(_select_rows(pipeline, text)))
 
 
 def selects_nothing(pipeline: str, text: str) -> bool:
-    """Whether a pipeline has no output for the text of its files.  Only grep, sed and awk are taken to drop lines."""
+    """Whether a pipeline has no output for the text of its files."""
+    return not "".join(_select_rows(pipeline, text)).strip()
+
+
+def _select_rows(pipeline: str, text: str) -> list[str]:
+    """Only grep, sed and awk are taken to drop lines."""
     rows = [row[:_MAX_ROW_LENGTH] for row in text.splitlines()]
     for program, *words in _split_commands(pipeline):
         with suppress(ValueError, re.error):  # the lines pass a filter that is not understood
             rows = _apply_filter(program.rpartition("/")[2], words, rows)
-    return not "".join(rows).strip()
+    return rows
 
 
 def _split_commands(pipeline: str) -> list[list[str]]:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ....flow.progress import track_search
 from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
-from .bare_exports import find_export_pipelines
+from .bare_exports import ExportPipeline, find_export_pipelines
 from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
 from .paths import mask_variables, strip_comments
@@ -71,7 +71,7 @@ class DotenvMention(NamedTuple):
 
     path: str
     line: int = 0
-    pipeline: str = ""
+    pipeline: ExportPipeline | None = None
     other_files: tuple[str, ...] = ()
 
 
@@ -108,7 +108,7 @@ def find_mentions(
 def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Iterator[tuple[str, DotenvMention]]:
     """The files that a line's ``export $(…)`` reads.  It counts in tests and beside `fw` too, since it can leak."""
     for pipeline in find_export_pipelines(os.path.basename(place.path), _COMMENT.sub("", line)):
-        words = _WORD.findall(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", pipeline))
+        words = _WORD.findall(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", pipeline.commands))
         files = {word: targets.locate(place.path, mask_variables(word)) for word in words if "env" in word}
         for word, found in files.items():
             others = tuple(file for other in files if other != word for file in files[other])

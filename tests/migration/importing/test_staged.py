@@ -1,0 +1,58 @@
+"""An import names a file that git's index still has in plaintext, and its advice keeps that out of the next commit."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+
+import pytest
+
+from harness.parts import require
+
+from .in_process import Shop
+from .workshop import OTHER, SECRET, commit, write
+
+pytestmark = pytest.mark.external
+
+LOGIN = base64.b64encode(f"ann:{SECRET}".encode()).decode()
+FILES = {
+    ".env": f"API_TOKEN={SECRET}\n",
+    ".mcp.json": json.dumps({"mcpServers": {"shop": {"command": "npx", "env": {"API_TOKEN": f'{SECRET}"'}}}}),
+    "settings.yaml": f"password: '{SECRET}''x'\n",
+    "config.json": json.dumps({"auths": {"registry.example": {"auth": LOGIN}}}),
+}
+
+
+def git(line: str) -> str:
+    return subprocess.check_output([*require("git"), *shlex.split(line)], text=True, timeout=60)
+
+
+@pytest.mark.parametrize("name", FILES)
+def test_a_staged_file_is_named(shop: Shop, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    monkeypatch.setenv("PATH", os.path.dirname(sys.executable), prepend=os.pathsep)  # an MCP server needs `fw`
+    write(shop, {name: FILES[name]})
+    git("init -q")
+    git("add .")
+    [advice] = re.findall(r"is staged in git .*?`git (.*?)`", shop.fw(f"import {name} --yes"))
+    git(advice)
+    assert not git("diff --cached")
+
+
+@pytest.mark.parametrize(
+    ("committed", "staged", "warns"),
+    [("", SECRET, True), ("", OTHER, True), (SECRET, SECRET, False), ("", "changeme", False)],
+)
+def test_a_tracked_file_is_named_if_the_index_adds_a_secret(
+    shop: Shop, committed: str, staged: str, warns: bool
+) -> None:
+    write(shop, {".env": f"API_TOKEN={committed}\n"})
+    commit(shop, ".env")
+    write(shop, {".env": f"API_TOKEN={staged}\nPORT=1\n"})
+    git("add .env")
+    write(shop, {".env": FILES[".env"]})
+    assert ("is staged" in shop.fw("import .env --dry-run")) == warns
