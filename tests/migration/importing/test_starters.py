@@ -1,0 +1,98 @@
+"""What common starter projects have: a warning is certain, its advice works, and what works gets none."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.parts import require
+
+from .in_process import Shop
+from .workshop import NEXT, SECRET, commit, find_reference, import_files, run_env, write
+
+pytestmark = pytest.mark.external
+
+PASSWORD = {".env": f"DB_PASS={SECRET}\nPORT=1\n"}
+APP = "services:\n  app: {build: ., image: shop, env_file: .env}\n"
+LINES = "grep -v '^#' .env"
+SOURCE = "set -a; . ./.env; set +a"
+
+
+@pytest.mark.parametrize(
+    "recipe",
+    [
+        f"export $$({LINES} | xargs) &&",
+        f"export PATH $$({LINES} | xargs);",
+        f"env $$({LINES} | xargs)",
+        "export `sed '/^#/d' < .env`;",
+        f"export $(shell {LINES} | xargs);",
+        f"eval export $$({LINES});",
+        f"export $$({LINES} | cut -d= -f1);",
+        f"export $$({LINES} | sed 's/=.*//');",
+        "export $$(grep ^PORT .env);",
+        f"{SOURCE};",
+    ],
+)
+def test_an_export_is_named_if_the_shell_keeps_the_reference(shop: Shop, recipe: str) -> None:
+    write(shop, {**PASSWORD, "compose.yaml": APP, "Makefile": f"run:\n\t@{recipe} printenv DB_PASS\n"})
+    outputs = [shop.fw("import"), shop.fw("check")]
+    environment = {"PATH": os.environ["PATH"], "DB_PASS": SECRET, find_reference(shop, ".env", "DB_PASS"): SECRET}
+    value = subprocess.check_output(require("make"), env=environment, text=True, timeout=60).strip()
+    for output in outputs:
+        assert ("sets DB_PASS to the text" in output) == (value != SECRET)
+        if value != SECRET:
+            assert (SOURCE in output, "as text" in output) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("service", "warns"),
+    [
+        ("{image: redis}", False),
+        ("{image: shop, env_file: .env}", False),
+        ("{image: postgres, env_file: .env}", True),
+        ("{image: postgres, environment: [DB_PASS]}", True),
+        ("{build: db, env_file: .env}", True),
+        ("{build: ., environment: ['A=${DB_PASS:-dev}']}", True),
+    ],
+)
+def test_compose_without_fw_run_matters_only_beyond_the_app(shop: Shop, service: str, warns: bool) -> None:
+    write(shop, {**PASSWORD, **NEXT, "compose.yaml": f"{APP}  other: {service}\n", "db/Dockerfile": "FROM postgres\n"})
+    assert ("Compose will recreate" in shop.fw("import --dry-run")) == warns
+
+
+def test_spring_is_no_text_reader(shop: Shop) -> None:
+    write(shop, {**PASSWORD, "application.properties": "spring.config.import=optional:file:.env[.properties]\n"})
+    assert "as text" not in shop.fw("import --dry-run")
+
+
+@pytest.mark.parametrize("secret", ["", PASSWORD[".env"]])
+def test_switches_and_public_keys_are_not_to_be_filled_in(shop: Shop, secret: str) -> None:
+    write(shop, {".env": f"{secret}IS_ALLOWED_CREDENTIALS=True\nVITE_API_KEY=\nMAIL_TOKEN=\n"})
+    assert "Fill in a secret: fw set MAIL_TOKEN Start" in shop.fw("import")
+
+
+def test_the_advice_for_an_empty_line_in_a_tracked_file_works(command: CommandLine) -> None:
+    write(command, {**NEXT, ".env": "SECRET_KEY=old\nPORT=1\n"})
+    commit(command, ".")
+    import_files(command, {".env": "SECRET_KEY=\nPORT=1\n"})
+    assert "fw setup SECRET_KEY" in command("set", "SECRET_KEY", stdin=SECRET.encode()).err
+    assert "remove the lines for SECRET_KEY" in command("setup", "SECRET_KEY").err
+    write(command, {".env": "PORT=1\n"})
+    assert run_env(command)["SECRET_KEY"] == SECRET
+
+
+def test_the_advice_for_a_tracked_file_that_needs_a_reference_works(shop: Shop) -> None:
+    write(shop, {"compose.yaml": APP, ".env": "DB_PASS=old\nPORT=1\n"})
+    commit(shop, ".")
+    shop.import_files({".env": "DB_PASS=\nPORT=1\n"})
+    shop.fw("project add DB_PASS")
+    shop.store("db-pass", SECRET)
+    write(shop, {".env": "PORT=1\n"})
+    assert "`git rm --cached .env`, commit, and run `fw setup DB_PASS`" in shop.fw("setup DB_PASS")
+    subprocess.run(["git", "rm", "--cached", ".env"], check=True, timeout=60)
+    commit(shop, "factorywager.toml")
+    shop.fw("setup DB_PASS")
+    assert find_reference(shop, ".env", "DB_PASS")
