@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from contextlib import closing
 from functools import cached_property
-from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
 
 from .inventory import ValueLocation, take_inventory
 from .manifest.compiled import DEFAULT_PROFILE
@@ -21,18 +21,33 @@ if TYPE_CHECKING:
 ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
 
 
+class OutsideSource(NamedTuple):
+    """Where a value comes from that is not the selected profile's own.
+
+    Attributes:
+        kind: a weaker profile's secret or stored setting, the manifest's default, the shell, or a dotenv line.
+        path: the file of that line.
+    """
+
+    kind: Literal["inherited", "default", "environment", "dotenv"]
+    path: str = ""
+
+
 class ValueOrigins:
     """Call `locate_inputs` first.
+
+    Args:
+        names: further variables, for `find_outside_source`, which needs no outcome.
 
     Attributes:
         inputs: each variable and all that it is built from.
     """
 
-    def __init__(self, resolver: Resolver, outcomes: Collection[ValueOutcome]) -> None:
-        self.inputs = {each.name: collect_inputs(resolver, each.name) for each in outcomes}
+    def __init__(self, resolver: Resolver, outcomes: Collection[ValueOutcome], names: Collection[str] = ()) -> None:
+        self._outcomes = {outcome.name: outcome for outcome in outcomes}
+        self.inputs = {name: collect_inputs(resolver, name) for name in (*self._outcomes, *names)}
         self._resolver = resolver
         self._manifest = resolver.manifest
-        self._outcomes = {each.name: each for each in outcomes}
         self._places: dict[str, list[ValueLocation]] = {}
         self._used: dict[str, ValueLocation] = {}
         self._shared: set[tuple[str, str]] = set()
@@ -78,6 +93,21 @@ class ValueOrigins:
         if not self._manifest.has_selected_profile:
             return []
         return [each for each in self.inputs[name] if self._is_inherited(each)]
+
+    def find_outside_source(self, name: str) -> OutsideSource | None:
+        """Return where one of the `inputs` comes from; ``None`` if it is the profile's own, or has no value."""
+        if self._classify_input(name) == "environment":
+            return OutsideSource("environment")
+        if not self._is_inherited(name):
+            return None
+        if self._resolver.dotenv.find_disabling_file(name):
+            return None
+        # Wherever a secret is written now, the profile's own belongs in the store, and not in its committed file.
+        if is_secret(self._resolver, name) and not self._is_template(name):
+            return OutsideSource("inherited")
+        if file := find_deciding_file(self._resolver, name):
+            return OutsideSource("dotenv", file.path)
+        return OutsideSource("inherited" if name in self._used else "default")
 
     def list_unset(self, name: str) -> list[str]:
         """Return the inputs that no source, line or default gives a value."""

@@ -100,6 +100,12 @@ class Push:
     def warn_of_exposed_values(self) -> None:
         self._values.warn_of_exposed([step.name for step in self.steps if step.action in ("add", "update")])
 
+    def warn_of_dotenv_lines(self) -> None:
+        """Check the values that the host is about to get, and those that it has already."""
+        names = [step.name for step in self.steps if step.action in ("add", "update", "unchanged")]
+        self._values.warn_of_deployed_lines(names)
+        self._values.warn_of_base_lines(names)
+
     def require_unchanged_host(self) -> None:
         """Fail if somebody changed one of the secrets while the user was reading the plan."""
         before = self._listing or {}

@@ -68,6 +68,7 @@ def push_targets(
                 session.output.progress(None)
             _show_plan(session, push, has_others=len(pushes) > 1)
             push.warn_of_exposed_values()
+            push.warn_of_dotenv_lines()
             if not push.request.is_read_only:
                 _apply_plan(session, push, yes=yes)
             elif changes := _count_changes(push):

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, NoReturn
 
+from ...cli.project.origin_warnings import report_origins
 from ...errors import ArgumentValueError, ConflictError
 from ...project.delivery import list_deliverable
+from ...project.dotenv.deployed_files import describe_expanding_lines
 from ...project.hints import HintBuilder, format_project_command
 from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
 from ...project.manifest.compiled import DEFAULT_PROFILE
@@ -152,6 +154,26 @@ class TargetValues:
                 f"a removed team member or an outsider knows this value of {', '.join(exposed)}; "
                 f"to replace it, also on your hosts, run `{command}`"
             )
+
+    def warn_of_deployed_lines(self, names: Collection[str]) -> None:
+        """Warn if a committed dotenv line makes the loader on the host change the values of these variables."""
+        session = self._session
+        with_dollar = [name for name in names if self._has_dollar(name)]
+        for layout in self.resolver.dotenv.layouts:
+            for warning in session.run(describe_expanding_lines(layout, with_dollar, session.start_deadline())):
+                session.output.warning(warning)
+
+    def warn_of_base_lines(self, names: Collection[str]) -> None:
+        """Name what a profile without `inherits` takes from ``.env``. For any other profile, the plan says so."""
+        if not self.resolver.manifest.has_selected_profile:
+            report_origins(self._session, self.resolver, names)
+
+    def _has_dollar(self, name: str) -> bool:
+        value = self.variables[name].outcome.value
+        if value is None:  # it is protected, and is unlocked only to be sent
+            return False
+        with value.bytes as view:
+            return ord("$") in view
 
     def _warn_of_ignored_shell(self) -> None:
         """Somebody who names a secret and sets it in the shell may expect that value to be sent."""

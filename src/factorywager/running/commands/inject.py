@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 from ...cli.options import DryRunOptions, ScopedOptions, argument, flag, option, parse_output_path
 from ...cli.output import write
 from ...cli.project import current
+from ...cli.project.origin_warnings import report_origins
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
@@ -174,6 +175,7 @@ def _resolve_variables(
             raise NotFoundError(
                 f"{_format_position(options, slot)}: {slot.target} has no value{f'; {why}' if why else ''}"
             )
+    report_origins(session, resolver, variables, found.values())
     return values
 
 

@@ -54,17 +54,22 @@ def _choose_quote(value: str) -> str | None:
     return None if re.search(r'["\\$`\n]', value) else '"'
 
 
-def _find_caveat(value: str) -> str | None:
+def find_quoting_caveat(value: str) -> str | None:
+    """Say which readers misread a value's quotes or backslashes."""
     quote = _choose_quote(value)
     if quote is None:
         return f"only python-dotenv will read this value correctly; {_USE_RUN}"
     if not quote and "\\" in value:
         return f"shells and systemd will misread this value; {_USE_RUN}"
-    return (
-        f"Next.js, Vite and Bun will expand the $ in this value; for them, {_USE_EXPAND_FORMAT}"
-        if _JS_DOTENV_EXPANSION.search(value)
-        else None
-    )
+    return None
+
+
+def _find_caveat(value: str) -> str | None:
+    if caveat := find_quoting_caveat(value):
+        return caveat
+    if _JS_DOTENV_EXPANSION.search(value):
+        return f"Next.js, Vite and Bun will expand the $ in this value; for them, {_USE_EXPAND_FORMAT}"
+    return None
 
 
 # --- for what expands -----------------------------------------------------------------------

@@ -8,6 +8,7 @@ from contextlib import closing
 
 from ....cli.options import ScopedOptions, repeated
 from ....cli.project import current
+from ....cli.project.origin_warnings import report_origins
 from ....cli.secrets import naming
 from ....cli.session import Session
 from ....errors import ArgumentValueError, NotFoundError, PlatformError
@@ -102,10 +103,11 @@ def _read_project(
     session: Session, options: ForwardingOptions, inventory: Inventory, snapshot: ForwardedSecrets
 ) -> tuple[list[str], list[str]]:
     """Add the selected profile's values. Returns the variables that are forwarded, and those that are held back."""
-    first, only, excluded, warn = inventory.resolvers[0], options.only, options.besides, session.output.warning
-    declared = [each for resolver in inventory.resolvers for each in resolver.manifest.declarations.values()]
-    known = {*(each.variable for each in declared), *(each.file.variable for each in declared if each.file)}
-    first.check_names([name for name in (*only, *excluded) if name not in known])
+    first = inventory.resolvers[0]
+    only = options.only
+    excluded = options.besides
+    warn = session.output.warning
+    _require_known_names(inventory, [*only, *excluded])
     for place in inventory.failures:
         if place.kind == "manifest":
             warn(f"cannot forward the secrets of {place.description}: {place.error}")
@@ -117,8 +119,21 @@ def _read_project(
     )
     forwarded = []
     for resolver, selected_names in selected.items():
-        forwarded += session.run(add_variables(snapshot, resolver, selected_names, None if resolver is first else warn))
+        added = session.run(add_variables(snapshot, resolver, selected_names, None if resolver is first else warn))
+        report_origins(session, resolver, added)
+        forwarded += added
     return forwarded, hold_back(snapshot, inventory, selected)
+
+
+def _require_known_names(inventory: Inventory, names: Sequence[str]) -> None:
+    """Reject a variable that no profile or app of the project declares."""
+    known = set()
+    for resolver in inventory.resolvers:
+        for declaration in resolver.manifest.declarations.values():
+            known.add(declaration.variable)
+            if declaration.file:
+                known.add(declaration.file.variable)
+    inventory.resolvers[0].check_names([name for name in names if name not in known])
 
 
 def _join_names(names: Sequence[str]) -> str:

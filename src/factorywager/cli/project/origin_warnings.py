@@ -1,0 +1,79 @@
+"""Name each value that a command sends somewhere for a profile, although it is not that profile's own."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING
+
+from ...model.paths import format_path
+from ...project.manifest.compiled import DEFAULT_PROFILE
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ...project.outcome import ValueOutcome
+    from ...project.resolver import Resolver
+    from ...project.value_origins import OutsideSource
+    from ..session import Session
+
+
+def report_origins(
+    session: Session, resolver: Resolver, names: Collection[str], outcomes: Collection[ValueOutcome] = ()
+) -> None:
+    """Print one message for each place outside the selected profile that these variables have a value or a part from.
+
+    Args:
+        outcomes: those that the caller has. Their values may be wiped.
+    """
+    if not names or is_default_profile(resolver):
+        return
+    from ...project.value_origins import ValueOrigins
+
+    origins = ValueOrigins(resolver, outcomes, names)
+    session.run(origins.locate_inputs())
+    parts_by_source: dict[OutsideSource, dict[str, list[str]]] = {}
+    for name in names:
+        for part in origins.inputs[name]:
+            if source := origins.find_outside_source(part):
+                parts_by_source.setdefault(source, {}).setdefault(part, []).append(name)
+    for source, parts in parts_by_source.items():
+        labels = [_label_part(part, variables) for part, variables in parts.items()]
+        _report_source(session, resolver, source, ", ".join(labels))
+
+
+def is_default_profile(resolver: Resolver) -> bool:
+    """Whether the values are development's. A profile without `inherits` is not, yet gets the lines of ``.env``."""
+    return resolver.manifest.profiles[-1] == DEFAULT_PROFILE
+
+
+def _label_part(part: str, variables: Collection[str]) -> str:
+    """Return ``DB_HOST``, or ``DB_HOST (in DATABASE_URL)`` if other variables are built from it."""
+    built = [name for name in variables if name != part]
+    return f"{part} (in {', '.join(built)})" if built else part
+
+
+def _report_source(session: Session, resolver: Resolver, source: OutsideSource, names: str) -> None:
+    """Warn of values that may be meant for this computer only. Those that the project has chosen get a note."""
+    from ...project.hints import format_project_command
+    from ...system.git import is_tracked
+
+    output = session.output
+    profile = resolver.manifest.profiles[-1]
+    if source.kind == "inherited":
+        output.warning(
+            f"{profile} has no value of its own for {names}, so it gets the inherited one; "
+            f"run `{format_project_command(resolver, 'set', 'NAME')}` to store one"
+        )
+    elif source.kind == "default":
+        output.note(f"The profile {profile} gets {names} from the manifest's defaults.")
+    elif source.kind == "environment" and resolver.environment.get("CI"):
+        output.note(f"The profile {profile} gets {names} from this job's variables.")
+    elif source.kind == "environment":
+        output.warning(f"{profile} gets {names} from your shell; unset each one that is not meant for {profile}")
+    elif session.run(is_tracked(source.path, session.start_deadline())):
+        output.note(f"The profile {profile} gets {names} from {format_path(source.path)}, which git tracks.")
+    else:
+        own_path = os.path.join(os.path.dirname(source.path), f".env.{profile}")
+        output.warning(
+            f"{profile} gets {names} from {format_path(source.path)}; set each one in {format_path(own_path)}"
+        )

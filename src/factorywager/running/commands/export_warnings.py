@@ -1,0 +1,78 @@
+"""What `export` says about values that are not the profile's, are out of date, or may not reach a server's app."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ...cli.project.origin_warnings import is_default_profile, report_origins
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ...cli.session import Session
+    from ...project.outcome import ValueOutcome
+    from ...project.resolver import Resolver
+
+
+def report_export_origins(
+    session: Session, resolver: Resolver, exported: Collection[str], outcomes: Collection[ValueOutcome] = ()
+) -> None:
+    """Name the exported values that are not the selected profile's own."""
+    if is_default_profile(resolver):
+        return
+    known = [*resolver.manifest.declarations, *resolver.list_settings()]
+    names = [name for name in known if name in exported or _is_exported_by_reference(resolver, name, exported)]
+    report_origins(session, resolver, names, outcomes)
+
+
+def report_member_origins(session: Session, resolver: Resolver, exported: Collection[str]) -> None:
+    """The same for the apps of a monorepo, whose secrets its root exports to a shell or a job."""
+    if is_default_profile(resolver):
+        return
+    # Where the root and an app have the same variable, the plain one has the root's value.
+    of_members = {*exported} - {*resolver.manifest.declarations, *resolver.list_settings()}
+    for member in resolver.open_members():
+        with closing(member):
+            report_export_origins(session, member, of_members)
+
+
+def warn_of_older_values(session: Session, resolver: Resolver, chosen: Mapping[str, ValueOutcome]) -> None:
+    """Name the secrets whose value the team has replaced."""
+    if not resolver.manifest.reads_team:
+        return
+    declared = resolver.manifest.declarations
+    secrets = {name: outcome for name, outcome in chosen.items() if outcome.declaration.secret and name in declared}
+    if not secrets:
+        return
+    from ...project.local_values import locate_values
+    from ...project.team.older_checkout import describe_older_values
+
+    values = session.run(locate_values(resolver, secrets))
+    for warning in session.run(describe_older_values(resolver, values)):
+        session.output.warning(warning)
+
+
+def warn_of_deployed_lines(
+    session: Session, resolver: Resolver, format_name: str, values: Mapping[str, str], secret: Collection[str]
+) -> None:
+    """Name the committed dotenv lines that would spoil an exported secret on a server."""
+    if is_default_profile(resolver) or not resolver.manifest.dotenvs:
+        return
+    from ...project.dotenv.deployed_files import describe_expanding_lines, describe_overriding_lines
+
+    with_dollar = [name for name in secret if "$" in values.get(name, "")]
+    for layout in resolver.dotenv.layouts:
+        if format_name in ("dotenv", "dotenv-expand"):
+            warnings = session.run(describe_overriding_lines(layout, values, session.start_deadline()))
+        else:  # the other formats end up in the app's environment
+            warnings = session.run(describe_expanding_lines(layout, with_dollar, session.start_deadline()))
+        for warning in warnings:
+            session.output.warning(warning)
+
+
+def _is_exported_by_reference(resolver: Resolver, name: str, exported: Collection[str]) -> bool:
+    """Whether a secret is exported under the ``FW_…`` name that its dotenv line refers to."""
+    layout = resolver.dotenv.layout_by_variable.get(name)
+    line = None if layout is None else layout.find_line(name)
+    return line is not None and line.form == "reference" and line.text in exported

@@ -1,0 +1,114 @@
+"""A command that sends a profile somewhere names every value that is not the profile's own."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.colleagues import DEVELOPMENT, LIVE, Colleague
+from harness.loader_apps import APPS
+
+pytestmark = pytest.mark.external
+
+PRODUCTION = "--profile production"
+EXPORT = f"export --secrets {PRODUCTION} --format json"
+URL = "DB_URL=postgres://app:${DB_PASSWORD}@${DB_HOST}/shop"
+
+
+def write_files(user, files):
+    for name, text in files.items():
+        path = user.directory / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"{text}\n")
+
+
+def read_messages(user, line, **env):
+    done = user.fw(line, **env)
+    assert done.status == 0, done
+    return done.err
+
+
+@pytest.fixture
+def ada(tmp_path):
+    """Production has only a password of its own, and no file."""
+    ada = Colleague(tmp_path, "ada")
+    ada.git("init -q")
+    write_files(ada, {".env": f"DB_PASSWORD={DEVELOPMENT}\nAPI_KEY=key{DEVELOPMENT}\nDB_HOST=localhost"})
+    ada.do("import --yes")
+    with (ada.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write('[profiles.production]\ninherits = ["default"]\n')
+    ada.do(f"set DB_PASSWORD {PRODUCTION}", LIVE)
+    return ada
+
+
+def test_each_way_out_names_what_is_inherited(ada):
+    write_files(ada, {"template": "{{ DB_HOST }} {{ API_KEY }} {{ DB_PASSWORD }}"})
+    exports = [f"export --secrets --format {name} -o {name}" for name in ("sh", "dotenv", "github", "gitlab")]
+    for line in (*exports, "project inject template"):
+        messages = read_messages(ada, f"{line} {PRODUCTION}")
+        assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
+        assert "warning: production has no value of its own for API_KEY, so" in messages
+    assert "of its own for API_KEY, so" in read_messages(ada, f"project forward {PRODUCTION} ../socket true")
+
+    assert read_messages(ada, f"{EXPORT} --except DB_HOST --except API_KEY") == ""
+    assert read_messages(ada, "export --secrets --format json") == ""
+
+
+def test_a_part_is_named_even_if_it_is_not_exported(ada):
+    write_files(ada, {".env.production": URL})
+    line = f"{EXPORT} --only DB_URL"
+    assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
+    ada.git("add -f .env")
+    assert read_messages(ada, line) == "The profile production gets DB_HOST (in DB_URL) from .env, which git tracks.\n"
+
+
+def test_a_profile_without_inherits_still_gets_the_laptop_s_lines(ada):
+    manifest = ada.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
+    write_files(ada, {".env.production": URL})
+    for line in (f"{EXPORT} --only DB_URL", f"push command {PRODUCTION} --only DB_URL --yes -- tee {{name}}"):
+        assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
+
+
+def test_a_plaintext_secret_is_not_sent_to_the_committed_file(ada):
+    with (ada.directory / ".env").open("a") as file:
+        file.write(f"MAIL_PASSWORD=mail{DEVELOPMENT}\n")
+    line = f"{EXPORT} --only MAIL_PASSWORD"
+    assert f"run `fw set NAME {PRODUCTION}`" in read_messages(ada, line)
+    ada.do(f"set MAIL_PASSWORD {PRODUCTION}", LIVE)
+    done = ada.fw(line)
+    assert (LIVE in done.out.decode(), done.err) == (True, "")
+
+
+def test_declared_settings_and_the_shell_s_values_are_named(ada):
+    with (ada.directory / "factorywager.toml").open("a") as manifest:
+        manifest.write('[secrets.DEBUG]\nsecret = false\ndefault = "1"\n')
+    line = f"{EXPORT} --only DEBUG"
+    assert read_messages(ada, line) == "The profile production gets DEBUG from the manifest's defaults.\n"
+    assert "warning: production gets DEBUG from your shell" in read_messages(ada, line, DEBUG="2")
+    assert read_messages(ada, line, DEBUG="2", CI="1").startswith("The profile production gets DEBUG from this job")
+    ada.do("set DEBUG", "3")
+    assert "warning: production has no value of its own for DEBUG" in read_messages(ada, line)
+
+
+def test_a_server_without_a_profile_s_file_is_not_sent_to_the_example(ada):
+    (ada.directory / ".env").unlink()
+    write_files(ada, {".env.example": "DEBUG=true"})
+    line = f"run {PRODUCTION} -- true"
+    assert "lacks DEBUG, which .env.example lists; set each one in .env.production" in read_messages(ada, line)
+    assert read_messages(ada, line, DEBUG="false") == ""
+
+
+def test_a_monorepo_s_root_names_what_its_apps_inherit(tmp_path):
+    ada = Colleague(tmp_path, "ada")
+    ada.git("init -q")
+    files = {
+        "package.json": '{"workspaces": ["web"]}',
+        "web/package.json": APPS["next"].files["package.json"],
+        "web/.env": f"DB_PASSWORD={DEVELOPMENT}\nAPI_KEY=key\\${DEVELOPMENT}",  # only a reference can carry a $
+        "web/.env.test": "API_KEY=",
+        "web/.env.production": f"DB_PASSWORD={LIVE}",
+        ".env.production": f"DEPLOY_TOKEN=root{LIVE}",
+    }
+    write_files(ada, files)
+    ada.do("import --yes .env.production web/.env web/.env.production")
+    assert "no value of its own for API_KEY, so" in read_messages(ada, f"export --secrets {PRODUCTION}")
