@@ -145,7 +145,7 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     host.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
     fake = README.parent / "tests/addons/push/fake_cli.py"
     projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
-    (folder / ".env.production").write_text(f"STRIPE_KEY={production}\n")
+    (folder / ".env.production.local").write_text(f"STRIPE_KEY={production}\n")
     importing, restricting, sharing, deploying = _list_commands("Keep production apart, and deploy it")
     _type(alice, importing, IMPORT)
     _type(alice, restricting)
