@@ -31,7 +31,7 @@ _DOLLAR: Final = Caveat(
 )
 # In a configuration that is code: the provider's `environment`, whose values may have one level of braces.
 _PROVIDER_ENVIRONMENT: Final = re.compile(
-    r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?:[^{}]|\{[^{}]*\})*+)\}"
+    r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?>[^{}]|\{[^{}]*\})*+)\}"
 )
 
 
