@@ -56,3 +56,14 @@ def test_a_tracked_file_is_named_if_the_index_adds_a_secret(
     git("add .env")
     write(shop, {".env": FILES[".env"]})
     assert ("is staged" in shop.fw("import .env --dry-run")) == warns
+
+
+@pytest.mark.parametrize("name", FILES)
+def test_a_failing_git_is_not_taken_for_an_unstaged_file(command, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    monkeypatch.chdir(command.directory)
+    (command.directory / name).write_text(FILES[name])
+    git("init -q")
+    (command.directory / ".git/index").write_text("damaged")
+    path = os.pathsep.join([os.path.dirname(sys.executable), os.environ["PATH"]])
+    done = command("import", name, "--yes", env={"PATH": path})
+    assert (done.status, done.err.count("git cannot read this repository")) == (0, 1)

@@ -20,7 +20,7 @@ from ...model.shell import join_arguments
 from ...project import value_files
 from ...system.git import read_committed_file, read_staged_file
 from ..importing.cautions import join_names
-from ..importing.git_copies import describe_staged, describe_tracked
+from ..importing.git_copies import describe_staged, describe_tracked, warn_of_unchecked_copies
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
 from ..mcp.names import choose_mcp_service
@@ -145,6 +145,7 @@ def _describe_git_copies(session: Session, plan: McpPlan) -> Iterator[str]:
         return
     file = plan.config.given_path
     deadline = Deadline(session.options.timeout)
+    session.run(warn_of_unchecked_copies(file, deadline))
     committed = session.run(read_committed_file(file, deadline))
     staged = session.run(read_staged_file(file, deadline))
     secrets = [token.value for token in plan.moved if token.reason]

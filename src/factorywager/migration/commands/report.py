@@ -20,7 +20,7 @@ from ...project.migrated.file_records import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file, read_staged_file
 from ..importing.cautions import join_names
-from ..importing.git_copies import describe_staged, has_value
+from ..importing.git_copies import describe_staged, has_value, warn_of_unchecked_copies
 from ..importing.public_names import describe_published_tokens
 from ..runs import belongs_to_folder
 from ..selection import find_secret_reason, list_sources
@@ -112,6 +112,7 @@ class MigrateReport:
             deadline = Deadline(self._session.options.timeout)
             staged = self._session.run(read_staged_file(source.path, deadline))
             if staged is None:
+                self._session.run(warn_of_unchecked_copies(source.path, deadline))
                 continue
             committed = self._session.run(read_committed_file(source.path, deadline))
             secrets = [text for step in steps if step.source is source for text in _list_spellings(step)]

@@ -3,10 +3,19 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Collection, Iterator
 
+from ...flow import Deadline, Flow
 from ...model.paths import format_path, identify_path
 from ...model.shell import quote_argument
+from ...system.git import warn_if_git_fails
+
+
+def warn_of_unchecked_copies(path: str, deadline: Deadline) -> Flow[None]:
+    """Warn if git cannot say whether it has a copy of a file."""
+    consequence = "committed and staged files were not checked; if a secret was committed, rotate it"
+    yield from warn_if_git_fails(os.path.dirname(identify_path(path)), consequence, deadline)
 
 
 def has_value(content: bytes | None, value: str) -> bool:
