@@ -53,6 +53,12 @@ def test_each_way_out_names_what_is_inherited(ada):
     assert read_messages(ada, "export --secrets --format json") == ""
 
 
+def test_setup_on_a_server_names_the_example_s_settings(ada):
+    (ada.directory / ".env").unlink()
+    write_files(ada, {".env.example": "DB_PASSWORD=\nAPI_KEY=\nDEBUG=true"})
+    assert "warning: production gets DEBUG from .env;" in read_messages(ada, f"setup {PRODUCTION}")
+
+
 def test_a_part_is_named_even_if_it_is_not_exported(ada):
     write_files(ada, {".env.production": URL})
     line = f"{EXPORT} --only DB_URL"
