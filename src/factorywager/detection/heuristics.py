@@ -104,7 +104,7 @@ def _decode_base64_text(text: str) -> str | None:
     return decoded.decode() if decoded.isascii() and decoded.decode().isprintable() else None
 
 
-def _classify_shape(text: str) -> Appearance:  # noqa: PLR0911 - one form after the other
+def _classify_shape(text: str) -> Appearance:
     bits = entropy(text)
     digits = sum(map(str.isdigit, text))
     if digits == len(text):

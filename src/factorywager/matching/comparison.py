@@ -131,7 +131,7 @@ class TextMatcher:
         """Computed only on demand: it reads the whole value, and most comparisons fail within a few bytes."""
         return _ONE_WORD.fullmatch(self._value) is not None
 
-    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
+    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
         """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation."""
         value, size = self._value, len(data)
         while index < len(value) and at < size and data[at] == value[index] and data[at] not in ESCAPE_READERS:

@@ -219,9 +219,7 @@ class HttpRequest(Request[HttpResponse]):
         self._client._close_idle()
         raise failure  # outside of the handlers: the error that it replaces may quote a header
 
-    def _translate_error(  # noqa: PLR0911 - a table
-        self, error: Exception, sent: bool, proxy: Proxy | None
-    ) -> FactoryWagerError:
+    def _translate_error(self, error: Exception, sent: bool, proxy: Proxy | None) -> FactoryWagerError:
         """The error to raise in place of the library's, whose text may quote what was sent or received."""
         host = self._client.unix_socket or str(self._origin)
         hint = None

@@ -205,7 +205,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
 
     # --- rejections -------------------------------------------------------------------------------
 
-    def _translate_error(self, answer: GitHubAnswer) -> StoreError:  # noqa: PLR0911 - a table
+    def _translate_error(self, answer: GitHubAnswer) -> StoreError:
         if answer.failure is not None:
             return answer.failure
         app, account = self._config.get("app"), self._config.get("account")

@@ -8,7 +8,7 @@ from ...project.sources.lease_record import AuthLookup, LeaseRecord
 from .lease import LeaseIssuer
 
 
-def create_lease_issuer(  # noqa: PLR0911
+def create_lease_issuer(
     lease: LeaseRecord, environment: Mapping[str, str], auth: AuthLookup | None = None
 ) -> LeaseIssuer:
     """The issuer of a lease.

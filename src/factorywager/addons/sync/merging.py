@@ -229,7 +229,7 @@ def hold_back(
         SyncAction.DELETE_THERE: not any(change.here.revision for change in changes),
     }
 
-    def reason(change: EntryChange) -> str | None:  # noqa: PLR0911 - a table
+    def reason(change: EntryChange) -> str | None:
         action = change.action
         if change.held is not None or action in (SyncAction.NONE, SyncAction.CONFLICT):
             return change.held

@@ -33,7 +33,7 @@ def translate(response: RestResponse, action: str) -> StoreError:
     return error
 
 
-def _make_error(response: RestResponse, action: str) -> StoreError:  # noqa: PLR0911 - a table
+def _make_error(response: RestResponse, action: str) -> StoreError:
     if response.kind in INVALID_CREDENTIAL_ERRORS:
         has_expired = "xpired" in response.message or response.kind == "ExpiredTokenException"
         return AuthenticationError(

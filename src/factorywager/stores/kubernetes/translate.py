@@ -84,7 +84,7 @@ def translate(reason: str) -> StoreError:
     return error
 
 
-def _make_error(reason: str) -> StoreError:  # noqa: PLR0911 - a table
+def _make_error(reason: str) -> StoreError:
     match reason:
         case "":
             return UnavailableError.for_now(

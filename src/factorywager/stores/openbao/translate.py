@@ -32,7 +32,7 @@ def make_too_long_error() -> TooLongError:
     )
 
 
-def _make_error(response: OpenBaoResponse) -> StoreError:  # noqa: PLR0911 - a table
+def _make_error(response: OpenBaoResponse) -> StoreError:
     if response.too_long:
         return make_too_long_error()
     match response.status:

@@ -86,7 +86,7 @@ def check_reply(reply: IncomingMessage) -> IncomingMessage:
     raise translate(name, dbus.error_text(reply))
 
 
-def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a table
+def translate(name: str, text: str) -> FactoryWagerError:
     """The error for a D-Bus error name.
 
     Args:

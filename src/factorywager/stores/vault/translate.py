@@ -42,7 +42,7 @@ _NO_LOCKS = (errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP)
 _FILE_SYSTEM_ERRORS = ("IOError", "CantOpenError", "FullError", "ReadOnlyError", "PermissionsError")
 
 
-def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # noqa: PLR0911 - a table
+def translate(error: Exception, path: str, number: int = 0) -> StoreError:
     """The error to raise instead of ``error``.
 
     Args:
