@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from ..project.dotenv.header import remove_header
@@ -40,6 +40,30 @@ class DotenvStatement(NamedTuple):
     @property
     def has_value(self) -> bool:
         return self.line is not None and self.line.form == "value"
+
+
+class _ImportEdit(NamedTuple):
+    """What an import did to a file. A *placeholder* is the comment or reference that it left for a stored value.
+
+    Attributes:
+        original, imported: the file before and after the import.
+        removed: the old lines to bring back, by variable. Those of no variable, such as comments, are under ``None``.
+        written: the new lines, by variable.
+        added_comments: the texts of the new lines that the undo drops.
+    """
+
+    original: Sequence[DotenvStatement]
+    imported: Sequence[DotenvStatement]
+    removed: Mapping[str | None, Sequence[DotenvStatement]]
+    written: Mapping[str | None, Sequence[DotenvStatement]]
+    added_comments: Counter[str]
+
+
+class _Slot(NamedTuple):
+    """The lines that take the place of one statement of the current file."""
+
+    variable: str | None
+    statements: Sequence[DotenvStatement]
 
 
 def split_statements(raw: bytes) -> list[DotenvStatement]:
@@ -105,58 +129,146 @@ def revert_edit(before: bytes, after: bytes, now: bytes, *, only: Container[str]
     Args:
         only: the variables to revert; no other line changes or comes back.
     """
-    old, new, current = map(split_statements, (remove_header(before), remove_header(after), now))
-    removed, added = _group_by_variable(_subtract(old, new)), _group_by_variable(_subtract(new, old))
-    skipped = [name for name in removed if only is not None and name is not None and name not in only]
-    still_commented = [_comment_out(statement) for name in skipped for statement in removed.pop(name)]
-    names = removed.keys() - {None}
+    edit = _compute_edit(before, after, only)
+    current = split_statements(now)
+    disabled = _find_disabled_placeholders(edit, current)
+
+    # Choose the lines that come back.
+    old_lines = dict(edit.removed)
     if only is None and is_overwritten(after, now):
-        removed |= {name: [statement] for name, statement in list_lost_settings(after, now).items()}
-    untouched = {statement.text for statement in new if statement.has_value}
-    assigned = {
-        _get_variable(statement) for statement in current if statement.has_value and statement.text not in untouched
-    }
-    texts = {statement.text for statement in current}
-    comments = (statement.text for statement in _subtract(current, new) if statement.line is None)
-    disabled = {text: name for text in comments for name in list_disabled(text) if name in names}
-    for name in (names & assigned) | (set(disabled.values()) - set(map(_get_variable, current))):
-        removed[name] = [_comment_out(statement) for statement in removed[name] if statement.text not in texts]
-    left = Counter(
-        _get_variable(statement) for statement in current if statement.line is not None and not statement.has_value
-    )
-    kept = Counter(statement.text for statement in old if statement.line is not None and not statement.has_value)
-    kept &= Counter(statement.text for statement in new)
-    extra = Counter(statement.text for statement in added.get(None, ()))
-    extra -= Counter(row for statement in still_commented for row in statement.text.splitlines())
-    groups: list[list[DotenvStatement]] = [[]]
-    places: dict[str | None, int] = {}
-    for statement in current:
-        name = _get_variable(statement)
-        if extra[statement.text] > 0:
-            extra[statement.text] -= 1
-        elif statement.text in disabled:
-            name = disabled[statement.text]
-            groups.append([])
-        elif name in names and not statement.has_value and (left[name] == 1 or not kept[statement.text]):
-            count = len(removed[name]) if left[name] == 1 else 1
-            restored, removed[name] = removed[name][:count], removed[name][count:]
-            groups.append(
-                [*restored[:-1], *(_replace_line(statement, last, added.get(name, ())) for last in restored[-1:])]
-            )
-        else:
-            groups.append([statement])
-        left[name] -= not statement.has_value
-        places[name] = len(groups) - 1
-    at = 0
-    for statement in old:  # a line that is gone follows the variable that it followed before
-        name = _get_variable(statement)
-        if name is not None:
-            at = places.get(name, at)
-        if removed.get(name) and (name is not None or statement == removed[name][0]):
-            groups[at].append(removed[name].pop(0))
-    statements = [statement for group in groups for statement in group]
+        old_lines |= {name: [statement] for name, statement in list_lost_settings(after, now).items()}
+
+    # The user's later choice still counts, so the old value is only kept as a comment.
+    current_texts = {statement.text for statement in current}
+    for name in _find_superseded(edit, current, disabled):
+        old_lines[name] = [_comment_out(line) for line in old_lines[name] if line.text not in current_texts]
+
+    slots, unplaced = _replace_placeholders(edit, current, old_lines, disabled)
+    statements = _insert_unplaced(slots, unplaced, edit.original)
+
     reverted = join_statements(statements, now)
     return reverted if has_placeholders(statements) else remove_header(reverted)
+
+
+def _compute_edit(before: bytes, after: bytes, only: Container[str] | None) -> _ImportEdit:
+    original = split_statements(remove_header(before))
+    imported = split_statements(remove_header(after))
+    removed = _group_by_variable(_subtract(original, imported))
+    written = _group_by_variable(_subtract(imported, original))
+    added_comments = Counter(statement.text for statement in written.get(None, ()))
+
+    # The other variables stay imported, so the lines of theirs that the import has commented out stay too.
+    if only is not None:
+        for name in filter(None, list(removed)):
+            if name not in only:
+                for statement in removed.pop(name):
+                    added_comments -= Counter(_comment_out(statement).text.splitlines())
+
+    return _ImportEdit(original, imported, removed, written, added_comments)
+
+
+def _find_disabled_placeholders(edit: _ImportEdit, current: Sequence[DotenvStatement]) -> dict[str, str]:
+    """Map the text of each placeholder that the user has commented out to its variable."""
+    disabled = {}
+    for statement in _subtract(current, edit.imported):
+        if statement.line is None:
+            for name in list_disabled(statement.text):
+                if name in edit.removed:
+                    disabled[statement.text] = name
+    return disabled
+
+
+def _find_superseded(
+    edit: _ImportEdit, current: Sequence[DotenvStatement], disabled: Mapping[str, str]
+) -> set[str | None]:
+    """Return the imported variables that the user has since assigned again, or switched off."""
+    imported_texts = {statement.text for statement in edit.imported}
+    reassigned = set()
+    for statement in current:
+        if statement.has_value and statement.text not in imported_texts:
+            reassigned.add(_get_variable(statement))
+
+    switched_off = set(disabled.values()).difference(map(_get_variable, current))
+    return reassigned.intersection(edit.removed) | switched_off
+
+
+def _replace_placeholders(
+    edit: _ImportEdit,
+    current: Sequence[DotenvStatement],
+    old_lines: Mapping[str | None, Sequence[DotenvStatement]],
+    disabled: Mapping[str, str],
+) -> tuple[list[_Slot], dict[str | None, Sequence[DotenvStatement]]]:
+    """Return the current file with old lines in place of its placeholders, and the old lines that are left over."""
+    slots = []
+    unplaced = dict(old_lines)
+    comments_to_drop = edit.added_comments.copy()
+    placeholders_left = Counter(map(_get_variable, filter(_is_placeholder, current)))
+    unchanged_texts = {line.text for line in edit.original} & {line.text for line in edit.imported}
+
+    for statement in current:
+        if comments_to_drop[statement.text] > 0:
+            comments_to_drop[statement.text] -= 1
+            continue
+
+        # A disabled placeholder goes, but its empty slot marks where the variable's old lines belong.
+        if statement.text in disabled:
+            placeholders_left[disabled[statement.text]] -= 1
+            slots.append(_Slot(disabled[statement.text], []))
+            continue
+
+        name = _get_variable(statement)
+        if not _is_placeholder(statement) or name not in edit.removed:
+            slots.append(_Slot(name, [statement]))
+            continue
+
+        # An earlier import's placeholder stays, if another one follows that can take the old lines.
+        placeholders_left[name] -= 1
+        is_last = placeholders_left[name] == 0
+        if statement.text in unchanged_texts and not is_last:
+            slots.append(_Slot(name, [statement]))
+            continue
+
+        # A variable may have had several lines. Each placeholder takes one, and the last takes all that remain.
+        count = len(unplaced[name]) if is_last else 1
+        restored = list(unplaced[name][:count])
+        unplaced[name] = unplaced[name][count:]
+        if restored:
+            restored[-1] = _replace_line(statement, restored[-1], edit.written.get(name, ()))
+        slots.append(_Slot(name, restored))
+
+    return slots, unplaced
+
+
+def _insert_unplaced(
+    slots: Sequence[_Slot],
+    unplaced: Mapping[str | None, Sequence[DotenvStatement]],
+    original: Sequence[DotenvStatement],
+) -> list[DotenvStatement]:
+    """Join the slots. An unplaced line follows its variable, or else the variable that it followed in the original."""
+    groups: list[list[DotenvStatement]] = [[]]  # the first is the top of the file
+    last_group_by_variable = {}
+    for slot in slots:
+        groups.append(list(slot.statements))
+        last_group_by_variable[slot.variable] = groups[-1]
+
+    remaining = dict(unplaced)
+    target = groups[0]
+    for statement in original:
+        name = _get_variable(statement)
+        if name is not None:
+            target = last_group_by_variable.get(name, target)
+
+        # Comments all share the name ``None``, so they are matched by their text.
+        lines = remaining.get(name)
+        if lines and (name is not None or statement == lines[0]):
+            target.append(lines[0])
+            remaining[name] = lines[1:]
+
+    return [statement for group in groups for statement in group]
+
+
+def _is_placeholder(statement: DotenvStatement) -> bool:
+    return statement.line is not None and not statement.has_value
 
 
 def _get_variable(statement: DotenvStatement) -> str | None:
