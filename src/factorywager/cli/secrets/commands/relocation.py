@@ -87,6 +87,30 @@ class _Transfer(NamedTuple):
     protection_plan: ProtectionPlan | None
 
 
+class _VariableRename(NamedTuple):
+    """A move that also renames a declared variable, and so may take the entries of other profiles along."""
+
+    old_variable: str
+    new_variable: str
+    plan: RenamePlan
+
+
+class _ProjectChange(NamedTuple):
+    """What a copy or move means for the project's variables.
+
+    Attributes:
+        moves_variable: whether a declared variable loses its entry.
+        declaration: the target's new declaration in that case.
+        successor: the target's variable, if the entry moves within its store and service.
+        rename: ``None`` if only the named entry is copied or moved.
+    """
+
+    moves_variable: bool
+    declaration: PendingDeclaration | None
+    successor: str | None = None
+    rename: _VariableRename | None = None
+
+
 def relocate_secret(
     session: Session, options: RelocationOptions, source: Ref, *, is_move: bool = False
 ) -> Result[RelocationResult]:
@@ -106,53 +130,113 @@ def relocate_secret(
             ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
         )
     new = _resolve_target(session, options, old, is_move=is_move)
+
     with ExitStack() as resources:
         if new.operations is not old.operations:
             resources.enter_context(closing(new.operations))
         _check_target(session, old, new, is_move=is_move)
-        variable = find_declared_variable(session, source) if is_move else None
-        pending = (
-            _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True) if variable else None
-        )
-        new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
-        moves, kept, outdated = RenamePlan()
-        is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, source.service)
-        if is_move and is_in_place and variable is None:
-            _reject_variable_of_other_folder(session, source)
-        if variable and new_variable and variable != new_variable and is_in_place:
-            moves, kept, outdated = plan_rename(session, (variable, source), (new_variable, new.ref))
-        pairs = moves or [(old, new)]
+
+        # Read every entry, and ask about losses, before the first write.
+        change = _plan_project_change(session, options, old, new, is_move=is_move)
+        rename, declaration = change.rename, change.declaration
+        pairs = rename.plan.moves if rename else [(old, new)]
         transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
-        if variable is None:
-            pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
-        moved = [each for each in transfers if not kept or each.old.ref.service == source.service]
-        named = next(transfer for transfer in reversed(moved) if transfer.old.ref == source)
+        if not change.moves_variable:
+            declaration = _plan_declaration(session, options.target, old, new, is_move=is_move)
+        named, also_moved = _select_moved(transfers, source, rename)
+
         _write_targets(session, transfers)
         move_choices(session, pairs if is_move else ())
-        # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
-        if moves and variable and new_variable:
-            notes = introduce_variable(session, variable, (new_variable, new.ref), kept, pending)
-            for ref in outdated:
-                session.run(old.operations.delete(ref))
-            _remove_sources(session, [transfer for transfer in moved if transfer is not named])
-            notes = [*retire_variable(session, variable, kept), *notes]
-        elif is_move and is_in_place and new_variable:
-            follow_team_rename(session, source, new_variable, new.ref.name)
-        _remove_sources(session, [named] if is_move else [])
-    reported = session.get_cached(make_reported_entries)
-    reported.update((each.operations.name, each.ref) for transfer in moved for each in (transfer.old, transfer.new))
+        if is_move:
+            if rename:
+                notes = _replace_variable(session, rename, declaration, old, new, also_moved)
+            elif change.successor:
+                follow_team_rename(session, source, change.successor, new.ref.name)
+            # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
+            _remove_sources(session, [named])
+
+    _mark_reported(session, [named, *also_moved])
     what = _describe_move(session, named.old, named.new)
     if is_move:
-        _warn_of_references(session, old, new, is_renamed=bool(moves))
-    if moves and variable and new_variable:
-        refs = [transfer.old.ref for transfer in transfers]
-        notes += describe_copies(session, new_variable, refs)
-        is_for_team = any(transfer.old.operations.name != old.operations.name for transfer in transfers)
-        what = _describe_rename(variable, new_variable, refs, is_for_team=is_for_team) or what
-        what += ", keeping the old name outside the selected profile" if len(moved) < len(transfers) else ""
+        _warn_of_references(session, old, new, is_renamed=rename is not None)
+
+    if rename:
+        notes += describe_copies(session, rename.new_variable, [transfer.old.ref for transfer in transfers])
+        what = _describe_rename(rename, transfers, old.operations.name) or what
+        if len([named, *also_moved]) < len(transfers):
+            what += ", keeping the old name outside the selected profile"
     else:
-        notes = [] if pending is None else pending.apply(session)
+        notes = [] if declaration is None else declaration.apply(session)
     return _build_result(options, named, transfers, what, notes, is_move=is_move)
+
+
+def _plan_project_change(
+    session: Session, options: RelocationOptions, old: EntryLocation, new: EntryLocation, *, is_move: bool
+) -> _ProjectChange:
+    variable = find_declared_variable(session, old.ref) if is_move else None
+    declaration = None
+    if variable:
+        declaration = _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True)
+    change = _ProjectChange(moves_variable=variable is not None, declaration=declaration)
+
+    new_variable: str | None
+    if declaration and declaration.project:
+        new_variable = declaration.variable
+    else:
+        new_variable = find_declared_variable(session, new.ref)
+
+    # Only a move within one store and service can rename a variable.
+    is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, old.ref.service)
+    if not (is_move and is_in_place):
+        return change
+
+    rename = None
+    if variable is None:
+        _reject_variable_of_other_folder(session, old.ref)
+    elif new_variable and new_variable != variable:
+        plan = plan_rename(session, (variable, old.ref), (new_variable, new.ref))
+        if plan.moves:
+            rename = _VariableRename(variable, new_variable, plan)
+    return change._replace(successor=new_variable, rename=rename)
+
+
+def _select_moved(
+    transfers: Sequence[_Transfer], source: Ref, rename: _VariableRename | None
+) -> tuple[_Transfer, list[_Transfer]]:
+    """Return the transfer of the entry that the user has named, and the others whose old entries are deleted."""
+    # A script may repeat the move for each profile, so the other profiles get the new name and keep the old one.
+    if rename and rename.plan.kept:
+        transfers = [transfer for transfer in transfers if transfer.old.ref.service == source.service]
+
+    named = next(transfer for transfer in reversed(transfers) if transfer.old.ref == source)
+    return named, [transfer for transfer in transfers if transfer is not named]
+
+
+def _replace_variable(
+    session: Session,
+    rename: _VariableRename,
+    declaration: PendingDeclaration | None,
+    old: EntryLocation,
+    new: EntryLocation,
+    also_moved: Sequence[_Transfer],
+) -> list[str]:
+    """Add the new variable, then remove the old one except for the named entry. Return the notes for the user."""
+    old_variable, new_variable, plan = rename
+    notes = introduce_variable(session, old_variable, (new_variable, new.ref), plan.kept, declaration)
+
+    # Outdated copies of the team's values do not move: under the new name, they would count as the user's own.
+    for ref in plan.outdated:
+        session.run(old.operations.delete(ref))
+    _remove_sources(session, also_moved)
+    return [*retire_variable(session, old_variable, plan.kept), *notes]
+
+
+def _mark_reported(session: Session, transfers: Sequence[_Transfer]) -> None:
+    """Keep the check that follows every change from warning of these entries again."""
+    reported = session.get_cached(make_reported_entries)
+    for transfer in transfers:
+        reported.add((transfer.old.operations.name, transfer.old.ref))
+        reported.add((transfer.new.operations.name, transfer.new.ref))
 
 
 def _build_result(
@@ -244,12 +328,15 @@ def _remove_sources(session: Session, transfers: Sequence[_Transfer]) -> None:
         session.run(old.operations.delete(old.ref) if session.dry_run else remove_source(old, source_entry, new))
 
 
-def _describe_rename(old: str, new: str, refs: Sequence[Ref], *, is_for_team: bool) -> str | None:
+def _describe_rename(rename: _VariableRename, transfers: Sequence[_Transfer], selected_store: str) -> str | None:
     """Return ``None`` if only one entry has moved, in the selected store."""
-    profiles = sorted({find_profile(ref.service) or DEFAULT_PROFILE for ref in refs})
+    names = f"{rename.old_variable} to {rename.new_variable}"
+    profiles = sorted({find_profile(transfer.old.ref.service) or DEFAULT_PROFILE for transfer in transfers})
     if len(profiles) > 1:
-        return f"{old} to {new} in {join_with_and(profiles)}"
-    return f"{old} to {new} for the team" if is_for_team else None
+        return f"{names} in {join_with_and(profiles)}"
+    if any(transfer.old.operations.name != selected_store for transfer in transfers):
+        return f"{names} for the team"
+    return None
 
 
 def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> str:
@@ -264,37 +351,61 @@ def _resolve_target(
     session: Session, options: RelocationOptions, old: EntryLocation, *, is_move: bool
 ) -> EntryLocation:
     """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
-    text, provider = options.target, None
+    ref, store = _parse_target(session, options, old.ref, is_move=is_move)
+    target_session, operations = session, old.operations
+    if store is not None:
+        target_session = session.switch_store(store, session.open_store(store))
+        operations = target_session.operations
+
+    # Only in a project's services do STRIPE_KEY and stripe-key mean the same entry.
+    if not is_project_service(session, ref.service):
+        return EntryLocation(operations, ref)
+
+    # Without a new name, an entry that the destination has in any spelling is the target.
+    target = format_reference(ref)
+    if options.target is None:
+        existing = find_entry(target_session, target, reading=False)
+        return EntryLocation(operations, existing or ref)
+
+    # A move within a store may respell a name, as from stripe-key to stripe_key, because that leaves no twin.
+    # A plain STRIPE_KEY is no such request: it names the variable, whose entry gets the usual spelling.
+    is_plain = session.in_project and options.to_service is None and not is_reference(options.target)
+    names_variable = is_plain and looks_like_variable(ref.name)
+    moves_within_store = is_move and target_session is session
+    if moves_within_store and not names_variable and _is_respelling(session, old.ref, ref):
+        return EntryLocation(operations, ref)
+
+    return EntryLocation(operations, resolve_for_storing(target_session, target, is_plain=is_plain))
+
+
+def _parse_target(
+    session: Session, options: RelocationOptions, source: Ref, *, is_move: bool
+) -> tuple[Ref, str | None]:
+    """Return the target as the user has spelled it, and its store if they have named one."""
+    text = options.target
     if text is None and options.to_service is None and options.to_store is None:
-        clipboard = (
-            f"to copy the value to the clipboard, run `{format_entry_command(session, 'get', old.ref, '--copy')}`"
-        )
-        raise ArgumentValueError(
-            "missing destination: specify TARGET, --to-service or --to-store", hint=None if is_move else clipboard
-        )
+        command = format_entry_command(session, "get", source, "--copy")
+        hint = None if is_move else f"to copy the value to the clipboard, run `{command}`"
+        raise ArgumentValueError("missing destination: specify TARGET, --to-service or --to-store", hint=hint)
+
     if text is not None and is_reference(text):
         reference = parse(text)
         ref, provider = reference.ref, reference.provider
-        if reference != Reference(ref, provider) or options.to_service or (provider and options.to_store):
+        has_query = reference != Reference(ref, provider)
+        names_store_twice = provider and options.to_store
+        if has_query or options.to_service or names_store_twice:
             raise ArgumentValueError(
                 "a TARGET reference cannot have ?version= or ?field=, or be combined with an option that also sets "
                 "its service or store"
             )
     else:
-        service = old.ref.service if is_move or text is None else session.service
-        ref = Ref.of(options.to_service or service, text or old.ref.name)
-    store = options.to_store or provider
-    target_session = session if store is None else session.switch_store(store, session.open_store(store))
-    if is_project_service(session, ref.service):
-        target = format_reference(ref)
-        is_plain = session.in_project and options.to_service is None and not is_reference(text or "")
-        is_usual = is_plain and looks_like_variable(ref.name)
-        may_respell = is_move and target_session is session and not is_usual  # which leaves no twin
-        if text is None:
-            ref = find_entry(target_session, target, reading=False) or ref
-        elif not (may_respell and _is_respelling(session, old.ref, ref)):
-            ref = resolve_for_storing(target_session, target, is_plain=is_plain)
-    return EntryLocation(old.operations if store is None else target_session.operations, ref)
+        # A copy under a new name goes where `set` would store it.
+        keeps_service = is_move or text is None
+        default_service = source.service if keeps_service else session.service
+        ref = Ref.of(options.to_service or default_service, text or source.name)
+        provider = None
+
+    return ref, options.to_store or provider
 
 
 def _is_respelling(session: Session, old: Ref, new: Ref) -> bool:
