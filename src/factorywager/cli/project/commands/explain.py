@@ -7,7 +7,7 @@ declaration, and which commands receive the variable. The value is never printed
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....formats.toml_writing import format_toml_value
 from ....model.paths import format_path
@@ -24,11 +24,13 @@ from .. import current
 from ..due_dates import describe_due_dates
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from ....middleware.audit.format.event import AuditEvent
     from ....project.dotenv.layout import DotenvLayout
     from ....project.manifest.compiled import Declaration, Manifest
     from ....project.resolver import Resolver
-    from .documents import Explanation, LocationExplanation, SourceExplanation
+    from .documents import Explanation, KeyExplanation, LocationExplanation, SourceExplanation
 
 _HIDDEN = "(hidden because the variable is a secret)"
 _NOT_CHECKED = "was not checked"
@@ -60,61 +62,104 @@ class Options(ReadingOptions):
     offline: bool = flag("--offline", help="show the declaration only, without reading the value")
 
 
+class _Lookup(NamedTuple):
+    """What the search for a variable's value has found. The value itself is wiped.
+
+    Attributes:
+        outcome: ``None`` if nothing was searched, because of ``--offline``.
+        others: the other places that have a value.
+        is_setting: whether only a dotenv file sets the variable, and the manifest does not declare it.
+    """
+
+    declaration: Declaration
+    outcome: ValueOutcome | None
+    others: list[LocationExplanation]
+    changed: datetime | None = None
+    last_read: AuditEvent | None = None
+    is_setting: bool = False
+
+
 def run(session: Session, options: Options) -> Result[Explanation]:
     manifest = current.project(session).manifest
-    resolver = current.resolver(session)
-    outcome = changed = last_read = None
-    others: list[LocationExplanation] = []
-    if settings := session.run(resolver.read_settings([options.name], callers_first=True)):
-        wipe_outcomes(settings)
-        outcome, others = settings[options.name], _list_files(resolver, settings[options.name])
-    else:
-        resolver.check_names([options.name])
-    declaration = manifest.declarations[options.name] if outcome is None else outcome.declaration
-    if outcome is None and not options.offline:
-        last_read = _find_last_read(session, declaration)  # before this reads it
-        found = session.run(resolver.predict_run([options.name]))
-        wipe_outcomes(found)
-        outcome = found[options.name]
-        others = _list_other_locations(session, outcome)
-        if manifest.dotenvs:
-            from ....project.dotenv.hiding import find_hidden_values
+    lookup = _look_up_variable(session, manifest, options.name, is_offline=options.offline)
+    document = _build_document(session, manifest, options.name, lookup)
+    return Result(lambda: document, text="\n".join(map(escape_text, _format_explanation(document))))
 
-            for line in session.run(find_hidden_values(resolver, [options.name])):
-                session.output.warning(line.warning)
-        info = session.run(resolver.find_info(outcome))
-        changed = info and (info.modified or info.created)
-    due = None if outcome is None else describe_due_dates(session, {options.name: outcome}).get(options.name)
-    sources = _explain_sources(session, declaration, outcome)
-    keys = [] if settings else _list_keys(manifest, declaration)
-    scopes = [name for name, names in manifest.scopes.items() if options.name in names]
+
+def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_offline: bool) -> _Lookup:
+    resolver = current.resolver(session)
+    if settings := session.run(resolver.read_settings([name], callers_first=True)):
+        wipe_outcomes(settings)
+        setting = settings[name]
+        return _Lookup(setting.declaration, setting, _list_files(resolver, setting), is_setting=True)
+
+    resolver.check_names([name])
+    declaration = manifest.declarations[name]
+    if is_offline:
+        return _Lookup(declaration, outcome=None, others=[])
+
+    # The audit log comes first, or the last read would be this command's own.
+    last_read = _find_last_read(session, declaration)
+    found = session.run(resolver.predict_run([name]))
+    wipe_outcomes(found)
+    outcome = found[name]
+    others = _list_other_locations(session, outcome)
+
+    if manifest.dotenvs:
+        from ....project.dotenv.hiding import find_hidden_values
+
+        for line in session.run(find_hidden_values(resolver, [name])):
+            session.output.warning(line.warning)
+
+    info = session.run(resolver.find_info(outcome))
+    changed = info and (info.modified or info.created)
+    return _Lookup(declaration, outcome, others, changed, last_read)
+
+
+def _build_document(session: Session, manifest: Manifest, name: str, lookup: _Lookup) -> Explanation:
+    declaration, outcome = lookup.declaration, lookup.outcome
+    due = None if outcome is None else describe_due_dates(session, {name: outcome}).get(name)
     commands = [
-        name for name, command in manifest.commands.items() if _is_passed_to_command(manifest, declaration, command)
+        title for title, table in manifest.commands.items() if _is_passed_to_command(manifest, declaration, table)
     ]
     document: Explanation = {
         "schema_version": 1,
-        "name": options.name,
+        "name": name,
         "profiles": list(manifest.profiles),
-        "declared": [] if settings else list(manifest.declared_at(options.name)),
-        "keys": [
-            {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
-            for key, value, places in keys
-        ],
-        "links": sources,
-        "others": others,
-        "status": None if outcome is None else outcome.state,
-        "source": None if outcome is None else outcome.source,
-        "line": None if outcome is None else _find_line(resolver, outcome),
-        "problem": None if outcome is None else outcome.problem,
+        "declared": [],
+        "keys": [],
+        "links": _explain_sources(session, declaration, outcome),
+        "others": lookup.others,
+        "status": None,
+        "source": None,
+        "line": None,
+        "problem": None,
         "due": due,
-        "changed": format_iso(changed),
-        "read": last_read and format_iso_seconds(last_read.record.time / 1e6),
-        "read_by": last_read and f"{last_read.program} {last_read.purpose}".rstrip(),
+        "changed": format_iso(lookup.changed),
+        "read": None,
+        "read_by": None,
         "delivery": declaration.delivery,
-        "scopes": scopes,
+        "scopes": [scope for scope, names in manifest.scopes.items() if name in names],
         "commands": commands,
     }
-    return Result(lambda: document, text="\n".join(map(escape_text, _format_explanation(document))))
+
+    if not lookup.is_setting:
+        document["keys"] = [
+            {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
+            for key, value, places in _list_keys(manifest, declaration)
+        ]
+        document["declared"] = list(manifest.declared_at(name))
+
+    if outcome is not None:
+        document["status"] = outcome.state
+        document["source"] = outcome.source
+        document["line"] = _find_line(current.resolver(session), outcome)
+        document["problem"] = outcome.problem
+
+    if event := lookup.last_read:
+        document["read"] = format_iso_seconds(event.record.time / 1e6)
+        document["read_by"] = f"{event.program} {event.purpose}".rstrip()
+    return document
 
 
 def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
@@ -241,50 +286,87 @@ def _is_passed_to_command(manifest: Manifest, declaration: Declaration, command:
 
 def _format_explanation(document: Explanation) -> list[str]:
     name = document["name"]
+    lines = _format_summary(document)
+
+    if document["others"]:
+        lines += ["", "Other values:"]
+        for other in document["others"]:
+            lines.append(f"  {describe_place(other['place'])}: {other['state']}")
+
+    if not document["declared"]:
+        return [*lines, "", f"{name} is a setting: it is not declared in the manifest. Edit the file to change it."]
+
+    if document["links"]:
+        # For an imported secret, the environment comes first, wherever the chain has it.
+        sources = sorted(document["links"], key=lambda source: source["state"] == _NOT_CHECKED)
+        lines += ["", "Sources, in order:"]
+        for number, source in enumerate(sources, 1):
+            lines.append(f"  {number}. {describe_place(source['place'])} {source['state']}")
+
+    lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
+    lines += map(_format_key, document["keys"])
+    lines += ["", *_format_availability(document)]
+
+    # With --offline there is no summary, so the text would start with a blank line.
+    return lines if lines[0] else lines[1:]
+
+
+def _format_summary(document: Explanation) -> list[str]:
     lines = []
-    if (status := document["status"]) is not None:
-        source = f" {document['line'] or describe_place(document['source'] or '')}" if status == "resolved" else ""
-        problem = (
-            f": {document['problem']}"
-            if document["problem"] and (status not in ("protected", "resolved") or not document["source"])
-            else ""
-        )
-        is_sentence = status == "invalid" and document["source"] is not None
-        state = "has no value" if status == "missing_optional" and problem else _STATUS_PHRASES[status]
-        lines.append(f"{document['problem']}." if is_sentence else f"{name} {state}{source}{problem}.")
+    if document["status"] is not None:
+        lines.append(_format_status(document, document["status"]))
     if document["due"] is not None:
         lines.append(f"It {document['due']}.")
     if document["changed"] is not None:
         lines.append(f"Last changed on {document['changed'][:10]}.")
     if document["read"] is not None:
         lines.append(f"Last read on {document['read'][:10]} by {document['read_by']}.")
-    if document["others"]:
-        lines += ["", "Other values:"]
-        lines += [f"  {describe_place(each['place'])}: {each['state']}" for each in document["others"]]
-    if not document["declared"]:
-        return [*lines, "", f"{name} is a setting: it is not declared in the manifest. Edit the file to change it."]
-    if document["links"]:
-        # For an imported secret, the environment comes first, wherever the chain has it.
-        sources = sorted(document["links"], key=lambda each: each["state"] == _NOT_CHECKED)
-        lines += ["", "Sources, in order:"]
-        lines += [
-            f"  {number}. {describe_place(each['place'])} {each['state']}" for number, each in enumerate(sources, 1)
-        ]
-    lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
-    for each in document["keys"]:
-        overrides = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
-        meaning = (
-            f": {_KEY_DESCRIPTIONS[each['key']]}" if each["place"] is None and each["key"] in _KEY_DESCRIPTIONS else ""
-        )
-        lines.append(
-            f"  {each['key']} = {format_toml_value(each['value'])}  ({each['place'] or 'default'}{meaning}{overrides})"
-        )
+    return lines
+
+
+def _format_status(document: Explanation, status: str) -> str:
+    """Return a sentence such as ``PORT comes from .env:3.``"""
+    name, source, problem = document["name"], document["source"], document["problem"]
+
+    # This problem is a whole sentence already: "PORT in .env must be an integer".
+    if status == "invalid" and source is not None:
+        return f"{problem}."
+    if status == "missing_optional" and problem:
+        return f"{name} has no value: {problem}."
+
+    sentence = f"{name} {_STATUS_PHRASES[status]}"
+    if status == "resolved":
+        place = document["line"] or describe_place(source or "")
+        sentence += f" {place}"
+
+    is_found = status in ("protected", "resolved") and source
+    if problem and not is_found:
+        sentence += f": {problem}"
+    return f"{sentence}."
+
+
+def _format_key(key: KeyExplanation) -> str:
+    """Return a line such as ``required = false  (factorywager.toml:9, overrides factorywager.toml:4)``."""
+    name = key["key"]
+    origin = key["place"] or "default"
+    if key["place"] is None and name in _KEY_DESCRIPTIONS:
+        origin += f": {_KEY_DESCRIPTIONS[name]}"
+    if key["overrode"]:
+        origin += f", overrides {', '.join(reversed(key['overrode']))}"
+    return f"  {name} = {format_toml_value(key['value'])}  ({origin})"
+
+
+def _format_availability(document: Explanation) -> list[str]:
     receivers = ", ".join(_RECEIVERS[level] for level in DELIVERIES[document["delivery"]])
     if not receivers:
         receivers = "`compose`, and `fw get` if the value is in your store"
-    lines += ["", f"Profiles: {', '.join(document['profiles'])}"]
-    lines.append(f'Available to: {receivers} (deliver = "{document["delivery"]}")')
-    for label, names in (("Scopes", document["scopes"]), ("Commands", document["commands"])):
-        if names:
-            lines.append(f"{label}: {', '.join(names)}")
-    return lines if lines[0] else lines[1:]
+
+    lines = [
+        f"Profiles: {', '.join(document['profiles'])}",
+        f'Available to: {receivers} (deliver = "{document["delivery"]}")',
+    ]
+    if document["scopes"]:
+        lines.append(f"Scopes: {', '.join(document['scopes'])}")
+    if document["commands"]:
+        lines.append(f"Commands: {', '.join(document['commands'])}")
+    return lines
