@@ -176,28 +176,44 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
         declared_entries = _list_declared_entries(session, declaration)
 
     if declaration is not None and declared_entries:
+        # STRIPE_KEY and stripe-key mean the entry that `fw run` uses. stripe_key first means one that is spelled so.
         is_other_spelling = ref.name not in (declaration.variable, declaration.entry)
         if is_other_spelling:
             for service in services:
                 yield Ref(service, name)
         yield from declared_entries
     else:
-        entry_names = [ref.name]
-        if project is not None and declaration is not None:
-            entry_names += [entry.name for entry in project.manifest.list_refs(declaration, "store", ref.service)]
-        elif is_in_project_service:
-            entry_names += _list_spellings(ref.name)
-        elif reading and name == ref.name and not session.has_named_service:
-            entry_names.append(_find_migrated_name(name))
+        other_names = _list_other_names(session, name, project, declaration, reading=reading)
         for service in services:
-            for entry_name in dict.fromkeys(entry_names):
+            for entry_name in dict.fromkeys([ref.name, *other_names]):
                 yield Ref(service, entry_name)
 
+    # Another version of `migrate` may have stored the variable under another name, as with DB_PASSWORD and
+    # DATABASE_PASSWORD. A read always tries that, and a change only for the name of a project's undeclared entry.
     is_project_variable = is_in_project_service and is_typed_as_variable(ref.name)
     is_undeclared_entry = is_in_project_service and declaration is None and not is_project_variable
     if reading or is_undeclared_entry:
         current_name = variable_to_entry_name(ref.name) if is_project_variable else ref.name
         yield from _list_legacy_candidates(session, services, current_name, is_declared=declaration is not None)
+
+
+def _list_other_names(
+    session: Session, name: str, project: Project | None, declaration: Declaration | None, *, reading: bool
+) -> Iterable[str]:
+    """Return the entry names to try after the one that the user has typed."""
+    ref = session.ref(name)
+    if project is not None and declaration is not None:
+        return [entry.name for entry in project.manifest.list_refs(declaration, "store", ref.service)]
+
+    # In a project's services, all spellings mean the same entry.
+    if is_project_service(session, ref.service):
+        return _list_spellings(ref.name)
+
+    # Elsewhere, a name is taken as given if it comes with its service, in a reference or with --service.
+    is_exact = name != ref.name or session.has_named_service
+    if reading and not is_exact:
+        return [_find_migrated_name(name)]
+    return []
 
 
 def _list_legacy_candidates(

@@ -61,40 +61,35 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         return _delete_service(session, options)
     if options.name is None:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
-    ref = resolve_for_changing(session, options.name)
-    removal = _plan_declaration_removal(session, options.name) if options.undeclare else None
+    return _delete_secret(session, options, options.name)
+
+
+def _delete_secret(session: Session, options: Options, name: str) -> Result[Deleted | DeletedService]:
+    ref = resolve_for_changing(session, name)
+    removal = _plan_declaration_removal(session, name) if options.undeclare else None
     warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
-    answer = _ask_about_team(session, ref)
-    is_for_team = answer == "team"
+
+    team_answer = _ask_about_team(session, ref)
+    is_for_team = team_answer == "team"
     is_asked = session.may_confirm(ref) and not options.yes and session.run(session.operations.exists(ref))
-    if (is_asked or is_for_team) and removal is None:
-        removal = _plan_removal_with_last_value(session, options.name, ref, is_for_team=is_for_team)
+
+    # For a user who is asked, a required variable goes with its last value. Scripts must pass --undeclare.
+    if removal is None and (is_asked or is_for_team):
+        removal = _plan_removal_with_last_value(session, name, ref, is_for_team=is_for_team)
         options.undeclare = removal is not None
-    places = join_with_and([describe_store(session.store), *(() if removal is None else removal.list_files())])
-    if is_asked and answer is None:
+
+    # There is only one question, so an answer about the team is the confirmation.
+    edited_files = [] if removal is None else removal.list_files()
+    if is_asked and team_answer is None:
+        places = join_with_and([describe_store(session.store), *edited_files])
         session.confirm(ref, escape_text(f"Delete {label} from {places}?"))
+
     team_file = _delete_team_entry(session, ref) if is_for_team else None
     deleted = session.run(session.operations.delete(ref)) or is_for_team
-    if not (deleted or options.missing_ok or options.undeclare):
-        session.changes.entries.clear()  # the error says where the value is
-        raise session.operations.missing(ref, "; nothing was deleted")
-    if is_project_service(session, ref.service) or not (deleted and session.has_named_service):
-        from ..remaining_values import warn_of_other_entry
+    _check_deletion(session, options, name, ref, deleted=deleted)
+    result = _build_result(session, options, ref, label, deleted=deleted)
 
-        warn_of_other_entry(session, options.name, ref)
-    result: Result[Deleted | DeletedService] = Result(
-        lambda: {
-            "service": ref.service,
-            "name": ref.name,
-            "store": session.store,
-            "deleted": deleted and not options.dry_run,
-            "dry_run": options.dry_run,
-        },
-        note=f"{options.past_or_would('deleted', 'delete').capitalize()} {label} from {describe_store(session.store)}."
-        if deleted
-        else f"{label} is not in {describe_store(session.store)}; nothing to delete.",
-    )
     if removal is not None:
         session.finish_changes()  # while the manifest still says where the variable's other values are
         try:
@@ -102,12 +97,51 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
             return result
+
+    # A question has named the places already, so one short line replaces the notes.
     if is_for_team:
-        manifest = "" if removal is None else f" and {removal.list_files()[0]}"
+        manifest = "" if removal is None else f" and {edited_files[0]}"
         result.notes = (f"Deleted {label} for the team. Commit {team_file}{manifest}.",)
-    elif is_asked and not options.dry_run:  # the question has named the places
-        result.notes = (f"Deleted {label}{' for you only' if answer else ''}.",)
+    elif is_asked and not options.dry_run:
+        for_whom = " for you only" if team_answer else ""
+        result.notes = (f"Deleted {label}{for_whom}.",)
     return result
+
+
+def _check_deletion(session: Session, options: Options, name: str, ref: Ref, *, deleted: bool) -> None:
+    """Fail if there was nothing to delete, and warn if `fw get NAME` would still find a value."""
+    may_be_missing = options.missing_ok or options.undeclare  # a variable is undeclared with or without a value
+    if not deleted and not may_be_missing:
+        session.changes.entries.clear()  # the error says where the value is
+        raise session.operations.missing(ref, "; nothing was deleted")
+
+    # With --service, a name means only one entry. In a project's services, it means the other spellings too.
+    deleted_exact_name = deleted and session.has_named_service
+    if is_project_service(session, ref.service) or not deleted_exact_name:
+        from ..remaining_values import warn_of_other_entry
+
+        warn_of_other_entry(session, name, ref)
+
+
+def _build_result(
+    session: Session, options: Options, ref: Ref, label: str, *, deleted: bool
+) -> Result[Deleted | DeletedService]:
+    store = describe_store(session.store)
+    if deleted:
+        note = f"{options.past_or_would('deleted', 'delete').capitalize()} {label} from {store}."
+    else:
+        note = f"{label} is not in {store}; nothing to delete."
+
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "deleted": deleted and not options.dry_run,
+            "dry_run": options.dry_run,
+        },
+        note=note,
+    )
 
 
 def _ask_about_team(session: Session, ref: Ref) -> str | None:
