@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from functools import cache
+from itertools import chain
 from typing import Final, NamedTuple
 from unicodedata import normalize
 
@@ -93,34 +94,58 @@ def find_sheets(text: str) -> tuple[list[Sheet], SheetDraft | None]:
         ArgumentValueError: the words are a SLIP-0039 share of another program.
     """
     words = split_words(text)
-    known = [word for word in words if word.value is not None]
+    readings = _find_valid_readings(words)
+    sheets = [decode_sheet([word.value or 0 for word in reading]) for reading in sorted(readings)]
+
+    # What is neither prose nor inside a valid sheet may be a mistyped sheet.
+    spans = [range(min(reading).position, max(reading).position + 1) for reading in readings]
+    inside_sheets = set(chain.from_iterable(spans))
+    rest = [word for word in words if not word.is_prose and word.position not in inside_sheets]
+
+    # Beside a valid sheet, less than a row of words from the list is only a title.
+    known = [word for word in rest if word.value is not None]
+    min_words = COLUMNS if sheets else 1
+    if len(known) < min_words:
+        return sheets, None
+
+    draft_middle = known[: SHEET_LENGTH // 2][-1].position
+    sheets_before = sum(span.start < draft_middle for span in spans)
+    return sheets, _read_draft(rest)._replace(ordinal=sheets_before + 1)
+
+
+def _find_valid_readings(words: Sequence[SheetWord]) -> list[list[SheetWord]]:
+    """Return the words of each valid sheet, in the sheet's order. No word belongs to two sheets."""
     valid: list[list[SheetWord]] = []
     used: set[SheetWord] = set()
 
-    def take(reading: list[SheetWord]) -> None:
-        if (
-            len(reading) == SHEET_LENGTH
-            and used.isdisjoint(reading)
-            and has_valid_checksum([word.value for word in reading])
-        ):
+    def keep_if_valid(reading: list[SheetWord]) -> None:
+        if len(reading) != SHEET_LENGTH or used.intersection(reading):
+            return
+        if has_valid_checksum([word.value for word in reading]):
             valid.append(reading)
             used.update(reading)
 
-    for candidates in (known, [word for word in known if not word.is_prose]):
+    for reading in _list_consecutive_readings(words):
+        keep_if_valid(reading)
+
+    # Words in any other order can still be sorted by the numbers before them.
+    unused = [word for word in words if word not in used]
+    for group in _group_by_number(unused):
+        keep_if_valid([group[number] for number in sorted(group)])
+    return valid
+
+
+def _list_consecutive_readings(words: Sequence[SheetWord]) -> Iterator[list[SheetWord]]:
+    """Yield each run of words from the list that may be a sheet, read by rows and by columns."""
+    known = [word for word in words if word.value is not None]
+    without_prose = [word for word in known if not word.is_prose]  # a sentence may have words from the list too
+
+    for candidates in (known, without_prose):
         for start in range(len(candidates) - SHEET_LENGTH + 1):
             for order in _ORDERS:
-                if candidates[start + order[2]].value == _THIRD_WORD_VALUE:
-                    take([candidates[start + at] for at in order])
-    for group in _group_by_number([word for word in words if word not in used]):
-        take([group[number] for number in sorted(group)])
-    spans = [range(min(reading).position, max(reading).position + 1) for reading in valid]
-    rest = [word for word in words if not word.is_prose and not any(word.position in span for span in spans)]
-    sheets = [decode_sheet([word.value or 0 for word in reading]) for reading in sorted(valid)]
-    listed = [word for word in rest if word.value is not None]
-    if len(listed) < (COLUMNS if sheets else 1):  # a title
-        return sheets, None
-    middle = listed[: SHEET_LENGTH // 2][-1].position
-    return sheets, _read_draft(rest)._replace(ordinal=1 + sum(span.start < middle for span in spans))
+                third_word = candidates[start + order[2]]
+                if third_word.value == _THIRD_WORD_VALUE:  # it is the same on every sheet
+                    yield [candidates[start + at] for at in order]
 
 
 def correct_draft(draft: SheetDraft, text: str) -> SheetDraft | Sheet | None:

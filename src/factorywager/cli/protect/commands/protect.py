@@ -140,50 +140,86 @@ def _list_protected(session: Session, options: Options) -> Result[Protection]:
 def _protect(
     session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
 ) -> Result[Protection]:
+    # Check the values and the key before any question.
     plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
-    records, dummy_key = load_key_records(session), PrivateKey(os.urandom(32)).public
-    to_encrypt = []
-    for ref, value, *_ in plans:
-        if is_protected(value):
-            records.find(Envelope.parse(value).key_id)
-        else:
-            to_encrypt.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(dummy_key, ref, value)))
-    hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
-    session.run(require_within_limits(session.operations, to_encrypt, lambda *_: hint))
+    records = load_key_records(session)
+    _check_values(session, plans, records)
     _check_key(session, options, records)
+
     changed = [plan for plan in plans if plan.plaintext_values]
     remaining_copies = list_remaining_copies(session, changed, others)
-    unprotected = [describe_place(each) for each in others if not each.is_protected]
+    unprotected = [describe_place(place) for place in others if not place.is_protected]
     if losses := _describe_losses(plans):
         session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
-    _prepare_key(session, options, records)
+
     if not options.dry_run:
+        _prepare_key(session, options, records)
         for plan in plans:
             session.run(protect_entry(session.operations, plan))
+
     secrets = [_describe_secret(plan.ref, bool(plan.plaintext_values), plan) for plan in plans]
-    notes = [f"{options.past_or_would('added', 'add').capitalize()} the key {path}." for path in options.add_key]
-    if already := [plan.ref for plan in plans if not plan.plaintext_values]:
-        notes.append(f"Already protected: {_list_labels(session, already)}.")
-    if losses and not changed:
-        notes.append(f"{options.past_or_would('deleted', 'delete').capitalize()} {losses}.")
-    if changed:
-        deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
-        labels = _list_labels(session, [plan.ref for plan in changed])
-        rotate = format_entry_command(session, "rotate", changed[0].ref) if len(changed) == 1 else "fw rotate NAME"
-        notes.append(f"{options.past_or_would('protected', 'protect').capitalize()} {labels}{deleted}.")
-        notes += ["Readable copies may still exist:", *(f"  {each}" for each in remaining_copies)]
-        notes.append(f"To make those copies useless, run `{rotate}`.")
-    notes += [f"Not protected: {each}" for each in unprotected]
-    for plan in changed:
-        if plan.is_leaked:
-            label = label_secret(session, plan.ref)
-            session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
+    notes = _describe_protection(session, options, plans, losses, remaining_copies)
+    notes += [f"Not protected: {place}" for place in unprotected]
+    _warn_of_leaks(session, changed)
+
     action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
     return Result(
         lambda: _build_document(session, options, action, secrets, [*remaining_copies, *unprotected]),
         note=notes,
         status=_choose_exit_status(others),
     )
+
+
+def _check_values(session: Session, plans: Sequence[ProtectionPlan], records: KeyRecords) -> None:
+    """Fail if a protected value's key is missing, or if a readable value would not fit the store once encrypted."""
+    dummy_key = PrivateKey(os.urandom(32)).public  # only the size matters, and the real key may not exist yet
+    encrypted = []
+    for ref, value, *_ in plans:
+        if is_protected(value):
+            records.find(Envelope.parse(value).key_id)  # raises if the key is missing
+        else:
+            encrypted.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(dummy_key, ref, value)))
+
+    hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
+    session.run(require_within_limits(session.operations, encrypted, lambda *_: hint))
+
+
+def _describe_protection(
+    session: Session, options: Options, plans: Sequence[ProtectionPlan], losses: str, remaining_copies: Sequence[str]
+) -> list[str]:
+    """Return the notes on what was added, protected and deleted."""
+    changed, already_protected = [], []
+    for plan in plans:
+        if plan.plaintext_values:
+            changed.append(plan.ref)
+        else:
+            already_protected.append(plan.ref)
+
+    notes = [f"{options.past_or_would('added', 'add').capitalize()} the key {path}." for path in options.add_key]
+    if already_protected:
+        notes.append(f"Already protected: {_list_labels(session, already_protected)}.")
+
+    if changed:
+        summary = f"{options.past_or_would('protected', 'protect').capitalize()} {_list_labels(session, changed)}"
+        if losses:
+            summary += f", and {'delete' if options.dry_run else 'deleted'} {losses}"
+        rotate = format_entry_command(session, "rotate", changed[0]) if len(changed) == 1 else "fw rotate NAME"
+        notes += [
+            f"{summary}.",
+            "Readable copies may still exist:",
+            *(f"  {place}" for place in remaining_copies),
+            f"To make those copies useless, run `{rotate}`.",
+        ]
+    elif losses:
+        notes.append(f"{options.past_or_would('deleted', 'delete').capitalize()} {losses}.")
+    return notes
+
+
+def _warn_of_leaks(session: Session, plans: Sequence[ProtectionPlan]) -> None:
+    for plan in plans:
+        if plan.is_leaked:
+            label = label_secret(session, plan.ref)
+            session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
 
 
 def _choose_exit_status(others: Sequence[ValueLocation]) -> int:
@@ -216,13 +252,11 @@ def _check_key(session: Session, options: Options, records: KeyRecords) -> None:
 
 def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
     """Create the store's key if it has none, and add the key files."""
-    if options.dry_run:
-        return
     if not records.active:
         create_key(session, options.passphrase_file, options.add_key, has_passphrase=_wants_passphrase(options))
-        return
-    for record in records.active if options.add_key else ():
-        add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
+    elif options.add_key:
+        for record in records.active:
+            add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
 
 
 def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
