@@ -61,25 +61,50 @@ def plan_batch(
     Raises:
         ConflictError: it would change a value, or a manifest cannot be updated.
     """
+    has_apps = any(target is not root for target, _ in folders)
+    names_by_file = _index_apps(context, root) if has_apps else {}
+
     plans = []
-    others = _index_apps(context, root) if any(target is not root for target, _ in folders) else {}
     for target, files in folders:
-        siblings = [names for path, names in others.items() if not is_within(path, target.folder)]
-        shared_names = {name for names in siblings for name in names} if siblings and target is not root else None
-        plan = yield from plan_folder(context, target, files, shared_names)
+        sibling_names = None if target is root else _collect_sibling_names(target, names_by_file)
+        plan = yield from plan_folder(context, target, files, sibling_names)
         check_contents(plan)
         plans.append(plan)
+
+    # A folder with only blanks and samples gets a manifest too, so that a later `fw set` reaches its app.
     active = [plan for plan in plans if plan.moves or plan.waiting]
-    members = [plan.target.folder for plan in active if plan.target is not root]
-    members = [folder for folder in members if can_manifest_cover(root.folder, folder)]
-    root_plan = next((plan for plan in active if plan.target is root), None)
-    drafts = {root.folder: draft_manifest(root, root_plan, members=members) if root_plan or members else None}
-    for plan in active:
-        if plan.target is not root:
-            is_member = plan.target.folder in members and find_repository_root(root.folder) is None
-            drafts[plan.target.folder] = draft_manifest(plan.target, plan, is_member=is_member)
-    manifests = {folder: change for folder, change in drafts.items() if change is not None}
+    manifests = _draft_manifests(root, active)
     return ImportBatch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
+
+
+def _collect_sibling_names(app: ImportTarget, names_by_file: Mapping[str, Collection[str]]) -> set[str] | None:
+    """Return the variables that the other apps set, or ``None`` if no other app has a dotenv file."""
+    siblings = [names for path, names in names_by_file.items() if not is_within(path, app.folder)]
+    if not siblings:
+        return None
+    return set[str]().union(*siblings)
+
+
+def _draft_manifests(root: ImportTarget, plans: Sequence[FolderPlan]) -> dict[str, ManifestChange]:
+    """Return the manifests that change, by folder."""
+    root_plan = None
+    app_plans = {}
+    for plan in plans:
+        if plan.target is root:
+            root_plan = plan
+        else:
+            app_plans[plan.target.folder] = plan
+    members = [folder for folder in app_plans if can_manifest_cover(root.folder, folder)]
+
+    drafts = {}
+    # A root without secrets of its own still has to list its members.
+    if root_plan or members:
+        drafts[root.folder] = draft_manifest(root, root_plan, members=members)
+    for folder, plan in app_plans.items():
+        # Only outside of a git repository does an app need `member = true`.
+        needs_member_key = folder in members and find_repository_root(root.folder) is None
+        drafts[folder] = draft_manifest(plan.target, plan, is_member=needs_member_key)
+    return {folder: change for folder, change in drafts.items() if change is not None}
 
 
 def _index_apps(context: ImportContext, root: ImportTarget) -> dict[str, Collection[str]]:
@@ -108,45 +133,83 @@ def _make_jobs(
     manifests: Mapping[str, ManifestChange],
     shared: str,
 ) -> list[MigrationJob]:
-    batch, unwritten, jobs = os.urandom(8).hex(), dict(manifests), []
+    """Return a migration for each folder and mode in which something changes."""
+    batch_id = os.urandom(8).hex()
+    root_has_plan = any(plan.target is root for plan in plans)
+    unwritten = dict(manifests)
+
+    jobs = []
     for plan in plans:
         target = plan.target
-        changing = [move for move in plan.moves if move.replacement]
-        if not changing and (target.folder in unwritten or root.folder in unwritten):
-            changing = [_pick_unchanged_line(plan)]  # only a manifest changes, and that needs a journal too
-        for mode in dict.fromkeys(move.file.mode for move in changing):
-            moves = [move for move in changing if move.file.mode == mode]
-            lists_members = root.folder in unwritten and all(each.target is not root for each in plans)
-            side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
-            if lists_members:  # the start hooks check the top's service too
-                side_files += filter(None, [plan_checkout_record(root.folder, root.service)])
-            if side_files and target.manifest_file is None and target.service != shared:
-                side_files += filter(None, [plan_service_record(target.folder, target.service)])
-            elif target.manifest_file is not None and mode == changing[0].file.mode:  # as in a teammate's clone
-                side_files += filter(None, [plan_checkout_record(target.folder, target.service)])
-            relinked = {
-                (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
-            }
-            paths = {move.file.source.path for move in moves}
-            contents = {path: raw for path, raw in plan.contents.items() if path in paths}
-            options_hint = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
-            options_hint += (
-                f"; to use a stored value instead, {_advise_keeping(target, moves, mode or context.profile)}"
-            )
-            jobs.append(
-                MigrationJob(
-                    target.get_profile_service(mode or context.profile),
-                    [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
-                    FileTreatment.REPLACE,
-                    provider=context.provider,
-                    manifest_changes=side_files,
-                    conflict_hint=options_hint
-                    if target.manifest_file is not None
-                    else f"use a separate service for this project (service=NAME), {options_hint}",
-                    edit=PrecomputedEdit(batch, contents, plan.replaceable_entries, frozenset(relinked)),
-                )
-            )
+        # The root's manifest is written with the first folder.
+        to_write = {folder: unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten}
+        moves = [move for move in plan.moves if move.replacement]
+        if not moves:
+            if not to_write:
+                continue
+            # Only a manifest changes, and that needs a journal too.
+            moves = [_pick_unchanged_line(plan)]
+
+        side_files = list(to_write.values())
+        # The start hooks check the root's service too, even if the root only lists its members.
+        if root.folder in to_write and not root_has_plan:
+            side_files += filter(None, [plan_checkout_record(root.folder, root.service)])
+        if target.manifest_file is not None:
+            # The manifest may have come with a teammate's clone, which the start hooks refuse until it is on record.
+            side_files += filter(None, [plan_checkout_record(target.folder, target.service)])
+        elif to_write and target.service != shared:
+            side_files += filter(None, [plan_service_record(target.folder, target.service)])
+
+        for mode_moves in _group_by_mode(moves):
+            jobs.append(_make_job(context, plan, mode_moves, side_files, batch_id))
+            side_files = []  # the folder's first job writes them all
     return jobs
+
+
+def _group_by_mode(moves: Sequence[SecretMove]) -> list[list[SecretMove]]:
+    groups: dict[str | None, list[SecretMove]] = {}
+    for move in moves:
+        groups.setdefault(move.file.mode, []).append(move)
+    return list(groups.values())
+
+
+def _make_job(
+    context: ImportContext,
+    plan: FolderPlan,
+    moves: Sequence[SecretMove],
+    side_files: Sequence[ManifestChange],
+    batch_id: str,
+) -> MigrationJob:
+    """Return the migration for a folder's moves of one mode."""
+    target = plan.target
+    profile = moves[0].file.mode or context.profile
+
+    paths = set()
+    relinked_lines = set()
+    for move in moves:
+        paths.add(move.file.source.path)
+        # If an earlier secret keeps its entry, only its line changes, and its value is neither read nor written.
+        if not move.is_new and not move.is_displaced:
+            relinked_lines.add((move.file.source.path, move.found.key))
+    contents = {path: raw for path, raw in plan.contents.items() if path in paths}
+
+    conflict_hint = (
+        "overwrite the stored values (force=True), or keep a variable in the file (without=NAME); "
+        f"to use a stored value instead, {_advise_keeping(target, moves, profile)}"
+    )
+    # The service can be chosen only until a manifest names it.
+    if target.manifest_file is None:
+        conflict_hint = f"use a separate service for this project (service=NAME), {conflict_hint}"
+
+    return MigrationJob(
+        target.get_profile_service(profile),
+        [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
+        FileTreatment.REPLACE,
+        provider=context.provider,
+        manifest_changes=side_files,
+        conflict_hint=conflict_hint,
+        edit=PrecomputedEdit(batch_id, contents, plan.replaceable_entries, frozenset(relinked_lines)),
+    )
 
 
 def _pick_unchanged_line(plan: FolderPlan) -> SecretMove:

@@ -106,48 +106,75 @@ def plan_encrypted(
     Raises:
         ConflictError: two files have different values for a variable, or the manifest cannot be updated.
     """
-    entries, skipped = EntryNamer(operations, target), list[SkippedVariable]()
+    namer = EntryNamer(operations, target)
+    skipped: list[SkippedVariable] = []
     chosen: dict[str | None, list[ChosenValue]] = {}
     for source in sources:
         filename = source.given_path or ""
         mode = parse_mode(sops.strip_marker(os.path.basename(filename))) or profile
-        wanted = []
-        for found in source.values:
-            if found.key in selection.without or (selection.only is not None and found.key not in selection.only):
-                skipped.append(
-                    SkippedVariable(source, found, "--except" if found.key in selection.without else "not taken", False)
-                )
-            elif (obstacle := _find_obstacle(found, target)) is not None:
-                skipped.append(SkippedVariable(source, found, obstacle, True))
-            else:
-                wanted.append(found)
+        wanted, skipped_in_file = _select_values(source, target, selection)
+        skipped += skipped_in_file
+
         service = target.get_profile_service(mode)
-        yield from entries.assign_entries(service, wanted, DotenvFile(filename, filename, mode, {}))
-        for found in wanted:
-            if entries.claim(service, entries.get_name(found.key), found.value, filename) is not None:
+        yield from namer.assign_entries(service, wanted, DotenvFile(filename, filename, mode, {}))
+        for variable in wanted:
+            entry = namer.get_name(variable.key)
+            conflict = namer.claim(service, entry, variable.value, filename)
+            if conflict is not None:
                 raise ConflictError(
-                    f"{found.key} has different values in these files; nothing was imported",
+                    f"{variable.key} has different values in these files; nothing was imported",
                     hint="import one file at a time, each with its own FACTORYWAGER_PROFILE",
                 )
-            chosen.setdefault(mode, []).append(ChosenValue(source, found, entries.get_name(found.key)))
+            chosen.setdefault(mode, []).append(ChosenValue(source, variable, entry))
+    if not chosen:
+        return EncryptedPlan(target, jobs={}, skipped=skipped, manifest=None)
+
     profiles = [mode for mode in chosen if mode is not None]
-    manifest = declare_variables(target, _draft_declarations(chosen), profiles) if chosen else None
-    side_files = [] if manifest is None else [manifest]
-    if side_files and target.manifest_file is None and target.service != shared:
-        side_files += filter(None, [plan_service_record(target.folder, target.service)])
-    edit, jobs = PrecomputedEdit(os.urandom(8).hex(), {}), dict[str | None, MigrationJob]()
-    advice = "overwrite the stored values (force=True), or skip a variable (without=NAME)"
+    manifest = declare_variables(target, _draft_declarations(chosen), profiles)
+    side_files = []
+    if manifest is not None:
+        side_files.append(manifest)
+        # With its first manifest, a folder that has a service of its own is put on record.
+        if target.manifest_file is None and target.service != shared:
+            side_files += filter(None, [plan_service_record(target.folder, target.service)])
+    return EncryptedPlan(target, _make_jobs(target, chosen, side_files), skipped, manifest)
+
+
+def _select_values(
+    source: ValueFile, target: ImportTarget, selection: ImportSelection
+) -> tuple[list[FoundValue], list[SkippedVariable]]:
+    """Return a file's variables that are imported, and those that are not."""
+    wanted = []
+    skipped = []
+    for variable in source.values:
+        if variable.key in selection.without:
+            skipped.append(SkippedVariable(source, variable, "--except", was_requested=False))
+        elif selection.only is not None and variable.key not in selection.only:
+            skipped.append(SkippedVariable(source, variable, "not taken", was_requested=False))
+        elif (obstacle := _find_obstacle(variable, target)) is not None:
+            skipped.append(SkippedVariable(source, variable, obstacle, was_requested=True))
+        else:
+            wanted.append(variable)
+    return wanted, skipped
+
+
+def _make_jobs(
+    target: ImportTarget, chosen: Mapping[str | None, Sequence[ChosenValue]], side_files: Sequence[ManifestChange]
+) -> dict[str | None, MigrationJob]:
+    """Return a migration for each profile. None of them changes a sops file."""
+    edit = PrecomputedEdit(batch=os.urandom(8).hex(), contents={})
+    jobs = {}
     for mode, values in chosen.items():
-        job_side_files = () if jobs else side_files
         jobs[mode] = MigrationJob(
             target.get_profile_service(mode),
             values,
             FileTreatment.REPLACE,
-            manifest_changes=job_side_files,
-            conflict_hint=advice,
+            manifest_changes=side_files,
+            conflict_hint="overwrite the stored values (force=True), or skip a variable (without=NAME)",
             edit=edit,
         )
-    return EncryptedPlan(target, jobs, skipped, manifest)
+        side_files = ()  # the first job writes them all
+    return jobs
 
 
 def check_encrypted(operations: Operations, plan: EncryptedPlan, warn: Callable[[str], None]) -> Flow[None]:
