@@ -29,6 +29,7 @@ from .targets import ImportTarget, ServiceDefaults, choose_manifest_folder, find
 
 if TYPE_CHECKING:
     from ...flow import Deadline, Flow
+    from ...project.project import Project
     from ...project.value_files import ValueFile
 
 
@@ -61,28 +62,25 @@ def gather_input(
     base_folder = identify_path(start)
     project = find_project(base_folder)
     survey = RepositorySurvey(find_repository_root(base_folder) or (base_folder if project is None else project.root))
-    sources = {locate_file(source.given_path or ""): source for source in named}
-    if not named:
-        has_own = any(
-            is_within(path, base_folder) and os.path.basename(path) in COMMON_DOTENV_NAMES for path in survey.files
-        )
-        if project is not None and not has_own and (project.manifest.dotenvs or project.manifest.members):
-            base_folder = project.directory
-        tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == base_folder]
-        known = [os.path.normpath(os.path.join(base_folder, file)) for table in tables for file in table.files]
-        for path in (yield from find_files(base_folder, survey, known, deadline)):
+
+    if named:
+        sources = {locate_file(source.given_path or ""): source for source in named}
+    else:
+        earlier_files = []
+        if project is not None:
+            base_folder = _choose_search_folder(base_folder, project, survey)
+            earlier_files = _list_earlier_files(base_folder, project)
+        sources = {}
+        for path in (yield from find_files(base_folder, survey, earlier_files, deadline)):
             sources[path] = yield from value_files.read_value_file(format_path(path), "dotenv", deadline)
-    owned: dict[str, dict[str, ValueFile]] = {}
-    for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
-        owned.setdefault(find_app_folder(path, base_folder), {})[path] = source
-    grouped: dict[str, dict[str, ValueFile]] = {}
-    for folder, folder_sources in owned.items():
-        grouped.setdefault(choose_manifest_folder(folder, list(folder_sources.values())), {}).update(folder_sources)
+
+    grouped = _group_by_manifest_folder(sources, base_folder)
     root_folder = _find_root(base_folder, list(grouped))
     targets: dict[str, ImportTarget] = {}
     for folder in dict.fromkeys([root_folder, *grouped]):
-        taken = [each.service for each in targets.values()]
-        targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken)
+        taken_services = [target.service for target in targets.values()]
+        targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken_services)
+
     folders = []
     examples: dict[str, CommittedExamples] = {}
     for folder, folder_sources in grouped.items():
@@ -123,21 +121,64 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
     return found
 
 
+def _choose_search_folder(start: str, project: Project, survey: RepositorySurvey) -> str:
+    """Return the folder whose files a bare `fw import` takes."""
+    if any(is_within(path, start) and os.path.basename(path) in COMMON_DOTENV_NAMES for path in survey.files):
+        return start
+    # In a subfolder without a .env, such as src/, it imports the project's files again.
+    if _has_dotenvs_or_members(project):
+        return project.directory
+    return start
+
+
+def _has_dotenvs_or_members(project: Project) -> bool:
+    return bool(project.manifest.dotenvs or project.manifest.members)
+
+
+def _list_earlier_files(folder: str, project: Project) -> list[str]:
+    """Return the files that earlier imports of a folder took."""
+    paths = []
+    for table in project.manifest.dotenvs:
+        if table.directory == folder:
+            paths += [os.path.normpath(os.path.join(folder, file)) for file in table.files]
+    return paths
+
+
+def _group_by_manifest_folder(sources: dict[str, ValueFile], base_folder: str) -> dict[str, dict[str, ValueFile]]:
+    """Return the files by path, for each folder whose manifest gets their secrets."""
+    # A file that several paths lead to is imported once, under the last of them.
+    by_real_path = {source.path: (path, source) for path, source in sources.items()}
+    by_app: dict[str, dict[str, ValueFile]] = {}
+    for path, source in by_real_path.values():
+        by_app.setdefault(find_app_folder(path, base_folder), {})[path] = source
+
+    by_manifest: dict[str, dict[str, ValueFile]] = {}
+    for app_folder, app_sources in by_app.items():
+        manifest_folder = choose_manifest_folder(app_folder, list(app_sources.values()))
+        by_manifest.setdefault(manifest_folder, {}).update(app_sources)
+    return by_manifest
+
+
 def _find_root(base_folder: str, folders: Sequence[str]) -> str:
     """The folder that gets the apps among these as members."""
     first = folders[0]
-    parent_project = find_project(os.path.dirname(first)) if len(folders) == 1 else None
-    if parent_project is not None and (parent_project.manifest.members or parent_project.manifest.dotenvs):
-        return (
-            parent_project.directory if is_app(first) and can_manifest_cover(parent_project.directory, first) else first
-        )
-    is_below = any(can_manifest_cover(base_folder, folder) for folder in folders)
-    return (
-        base_folder
-        if is_below
-        and (base_folder in folders or is_app(base_folder) or find_repository_root(base_folder) or len(folders) > 1)
-        else first
-    )
+
+    # A single app, such as apps/web, joins the project above it if that is imported already.
+    if len(folders) == 1:
+        parent = find_project(os.path.dirname(first))
+        if parent is not None and _has_dotenvs_or_members(parent):
+            can_join = is_app(first) and can_manifest_cover(parent.directory, first)
+            return parent.directory if can_join else first
+
+    # The home directory, for example, cannot have members.
+    if not any(can_manifest_cover(base_folder, folder) for folder in folders):
+        return first
+
+    # A plain folder such as ~/code becomes a root only if several folders are imported together.
+    is_project = base_folder in folders or is_app(base_folder) or find_repository_root(base_folder) is not None
+    if is_project or len(folders) > 1:
+        return base_folder
+    return first
 
 
 def _read_files(

@@ -91,11 +91,29 @@ def choose_manifest_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     project = find_project(folder)
     if project is None or is_app(folder):
         return folder
-    table = next((each for each in project.manifest.dotenvs if each.directory == project.directory), None)
-    listed = set() if table is None else {identify_path(os.path.join(table.directory, each)) for each in table.files}
-    new = [source for source in sources if source.path not in listed]
-    is_shared = any(found.key in project.manifest.declarations for source in new for found in source.values)
-    return folder if is_shared or (new and not can_manifest_cover(project.directory, folder)) else project.directory
+
+    # Files that the project has imported before stay with it.
+    imported_paths = _list_imported_paths(project)
+    new_sources = [source for source in sources if source.path not in imported_paths]
+    if not new_sources:
+        return project.directory
+
+    # If the project declares DB_PASSWORD already, that of a new file needs an entry in another manifest.
+    new_names = {value.key for source in new_sources for value in source.values}
+    if not new_names.isdisjoint(project.manifest.declarations):
+        return folder
+    # A manifest in the home directory, for example, takes no other folder's secrets.
+    if not can_manifest_cover(project.directory, folder):
+        return folder
+    return project.directory
+
+
+def _list_imported_paths(project: Project) -> set[str]:
+    """Return the real paths of the files in a project's own ``[dotenv]`` table."""
+    for table in project.manifest.dotenvs:
+        if table.directory == project.directory:
+            return {identify_path(os.path.join(table.directory, file)) for file in table.files}
+    return set()
 
 
 def find_target(
