@@ -74,25 +74,49 @@ class EntryNamer:
         as they are.  Those that it does not declare count if their entry exists.
         """
         target = self._target
-        governed, declared = set(target.dotenv_table.variables), target.manifest_tables.get("secrets", {})
-        entries = {
-            name: get_shadowed_entry_name(self._names[name]) if line.is_shadowed else self._names[name]
-            for name, line in file.lines.items()
-            if line.form != "value" and name in self._names and (name in governed or name not in declared)
-        }
-        for name in entries.keys() - governed:
+        governed = set(target.dotenv_table.variables)
+        declared_outside_dotenv = set(target.manifest_tables.get("secrets", {})) - governed
+
+        entries = {}
+        names_to_read = []
+        for name, line in file.lines.items():
+            if line.form == "value" or name not in self._names or name in declared_outside_dotenv:
+                continue
+            if line.is_shadowed:
+                # `run` delivers the value of .env.local for this variable, so it cannot tell this line's value.
+                entries[name] = get_shadowed_entry_name(self._names[name])
+            else:
+                entries[name] = self._names[name]
+                if name in governed:
+                    names_to_read.append(name)
+
+        undeclared = entries.keys() - governed
+        for name in undeclared:
             if not (yield from self._operations.exists(Ref(target.get_profile_service(profile), entries[name]))):
                 del entries[name]
-        names = [name for name in entries if name in governed and not file.lines[name].is_shadowed]
-        project, values = load_project(target.folder, [profile] if profile else ()) if names else None, {}
-        if project is not None:
-            # without a reason, some profiles give no values
-            with closing(open_resolver(self._operations.locked(), project)) as resolver, suppress(ArgumentValueError):
-                outcomes = yield from resolver.resolve_all(names, unlock=False)
-                self.protected.update(name for name, each in outcomes.items() if each.is_protected)
-                values = reveal_and_wipe(outcomes)
-                values = {name: values[name] for name in values if resolver.dotenv.is_stored(outcomes[name])}
+
+        values, protected = yield from self._read_stored_values(profile, names_to_read)
+        self.protected.update(protected)
         return [(FoundValue(name, values.get(name, UNREAD_VALUE)), entry) for name, entry in entries.items()]
+
+    def _read_stored_values(self, profile: str | None, names: list[str]) -> Flow[tuple[dict[str, str], set[str]]]:
+        """Return the stored values that can be read without a prompt, and the variables that are protected."""
+        if not names:
+            return {}, set()
+        project = load_project(self._target.folder, [profile] if profile else ())
+        if project is None:
+            return {}, set()
+
+        values: dict[str, str] = {}
+        protected: set[str] = set()
+        # A profile that requires a reason raises ArgumentValueError without one.
+        with closing(open_resolver(self._operations.locked(), project)) as resolver, suppress(ArgumentValueError):
+            outcomes = yield from resolver.resolve_all(names, unlock=False)
+            protected = {name for name, outcome in outcomes.items() if outcome.is_protected}
+            values = reveal_and_wipe(outcomes)
+            # The resolver may also take a value from a dotenv file's line, which is not the one in the entry.
+            values = {name: values[name] for name in values if resolver.dotenv.is_stored(outcomes[name])}
+        return values, protected
 
 
 def _find_entry(text: str, service: str) -> str | None:

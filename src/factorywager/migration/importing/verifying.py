@@ -25,7 +25,9 @@ from .targets import find_project
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
+    from ...project.project import Project
     from .planning import FolderPlan, SecretMove
+    from .reading import ImportFile
 
 
 def check_contents(plan: FolderPlan) -> None:
@@ -35,26 +37,39 @@ def check_contents(plan: FolderPlan) -> None:
         ConflictError: one differs.
     """
     for file in plan.files:
-        after = plan.contents.get(file.source.path or "")
-        if after is None:
+        new_content = plan.contents.get(file.source.path or "")
+        if new_content is None:
             continue
         moves = [move for move in plan.moves if move.file is file]
-        index = index_lines(decode_file_text(file.source.raw))
-        lines = {name: line for name, line in index.items() if line.form == "reference"}
-        earlier = {move.found.key: move.delivered_value for move in moves if not move.is_new}
-        environment = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
-        before = earlier | {found.key: found.value for found in file.source.values}
-        if b"${" in file.source.raw:  # those values were read with this process's variables
-            before |= dotenv.read_values(file.source.raw, file.display_path, environment, lenient=True)
-        for move in moves:
-            environment[move.variable] = before[move.found.key]
-        actual = {**environment, **dotenv.read_values(after, file.display_path, environment, lenient=True)}
-        if changed := [name for name, value in before.items() if actual.get(name) != value]:
+        if changed := _list_changed_variables(file, moves, new_content):
             raise ConflictError(
                 f"moving the secrets would change the value of {changed[0]} in {file.display_path}; "
                 "nothing was imported",
                 hint=f"move {changed[0]} below the variables that it is built from, or exclude those with --except",
             )
+
+
+def _list_changed_variables(file: ImportFile, moves: Sequence[SecretMove], new_content: bytes) -> list[str]:
+    """Return the variables for which a file's new content gives another value under `run` than its old one."""
+    # `run` already passes the secrets of earlier imports, also in the variables that their references name.
+    old_lines = index_lines(decode_file_text(file.source.raw))
+    earlier_secrets = {move.found.key: move.delivered_value for move in moves if not move.is_new}
+    environment = dict(earlier_secrets)
+    for name, value in earlier_secrets.items():
+        line = old_lines.get(name)
+        if line is not None and line.form == "reference":
+            environment[line.text] = value
+
+    before = earlier_secrets | {parsed.key: parsed.value for parsed in file.source.values}
+    # A line such as URL=${HOST}/api was expanded with this process's variables, so read it again with those of `run`.
+    if b"${" in file.source.raw:
+        before |= dotenv.read_values(file.source.raw, file.display_path, environment, lenient=True)
+
+    # After the import, `run` passes the new secrets too.
+    for move in moves:
+        environment[move.variable] = before[move.found.key]
+    after = {**environment, **dotenv.read_values(new_content, file.display_path, environment, lenient=True)}
+    return [name for name, value in before.items() if after.get(name) != value]
 
 
 def check_delivery(
@@ -133,40 +148,55 @@ def _simulate_delivery(
     project = find_project(folder, profiles)
     assert project is not None  # its manifest was just written
     manifest = project.manifest
+    # A profile that requires a reason gives no values without one, so nothing can be checked.
     if manifest.needs_reason and operations.caller.reason is None:
         return {}, manifest.declarations, []
+
+    warnings: list[str] = []
     resolver = open_resolver(operations, project)
     try:
-        names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.layout_by_variable]
+        imported = {name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.layout_by_variable}
         # Each secret is checked in its own folder, and all apps together at the root.
-        parent_variables = {
-            name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables
-        }
-        warnings: list[str] = []
+        parent_variables = _list_parent_variables(project)
         request = DeliveryRequest({}, warnings.append, may_deliver=lambda name: name not in parent_variables)
         delivery = DotenvDelivery(resolver, request._replace(includes_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
-        protected = {name for name, each in outcomes.items() if each.is_protected}
-        # Their writes were verified. The team's value wins over one that it has replaced.
-        names = [name for name in names if name not in protected and name not in resolver.differing_from_team]
+
+        # A protected secret is not read, and the team's value wins over one that it has replaced. Neither can be
+        # compared with its line, but both were verified when they were written.
+        protected = {name for name, outcome in outcomes.items() if outcome.is_protected}
+        checkable = imported.difference(protected, resolver.differing_from_team)
+
         required = delivery.relax_requirements(outcomes)
-        missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
+        unresolved = [name for name, outcome in required.items() if outcome.status is ValueStatus.MISSING_REQUIRED]
         try:
-            resolver.require({name: each for name, each in required.items() if name in names}, is_for_run=False)
+            resolver.require({name: required[name] for name in required if name in checkable}, is_for_run=False)
         except NotFoundError:
             pass  # it was missing before the import, too
         finally:
             values = reveal_and_wipe(outcomes)
-        inherited = InheritedEnvironment(os.environ, project).caller_variables
-        missing = [name for name in missing if name not in inherited]
-        yield from delivery.compute_variables(
-            {name: value for name, value in values.items() if name not in parent_variables}
-        )
+
+        # A variable that the user's shell sets is not missing in a real `fw run`.
+        shell_variables = InheritedEnvironment(os.environ, project).caller_variables
+        missing = [name for name in unresolved if name not in shell_variables]
+
+        own_values = {name: value for name, value in values.items() if name not in parent_variables}
+        yield from delivery.compute_variables(own_values)
     finally:
         resolver.close()
+
     for warning in group_warnings(warnings):
         warn(warning)
-    return delivery.variables, manifest.declarations.keys() - set(names), missing
+    return delivery.variables, manifest.declarations.keys() - checkable, missing
+
+
+def _list_parent_variables(project: Project) -> set[str]:
+    """Return the variables that were imported in the folders above a project's own."""
+    names: set[str] = set()
+    for table in project.manifest.dotenvs:
+        if table.directory != project.directory:
+            names.update(table.variables)
+    return names
 
 
 def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str]) -> bool:
