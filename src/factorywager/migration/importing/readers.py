@@ -91,27 +91,46 @@ class RepositorySurvey:
     def find_readers(self, path: str) -> list[DotenvReader]:
         """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""
         uses = [use for use in self._find_uses(path) if use.loader]
-        known = [use for use in uses if use.loader != UNKNOWN]
+        readers = self._merge_uses(path, uses) if uses else self._guess_readers(path)
+        if not readers:
+            return []
+
+        # A task runner such as Turborepo or tox counts if it is set up above the file, or above code that loads it.
+        evidence = [use.evidence for use in uses]
+        folders = set(map(os.path.dirname, [*self._list_names(path), *evidence]))
+        for folder in sorted(folders):
+            for runner in self._list_runners_above(folder):
+                readers.setdefault(runner.loader, runner)
+        return list(readers.values())
+
+    def _merge_uses(self, path: str, uses: list[LoaderUse]) -> dict[str, DotenvReader]:
+        """Return a reader for each loader, with the evidence of its first use and the caveats of all."""
+        known_uses = [use for use in uses if use.loader != UNKNOWN]
+        best_uses = known_uses or uses
+
         readers: dict[str, DotenvReader] = {}
-        for use in known or uses:
+        for use in best_uses:
             reader = readers.setdefault(use.loader, DotenvReader(use.loader, use.evidence))
             if use.caveat:
-                readers[use.loader] = reader._replace(
-                    caveats=[*reader.caveats, self._format_caveat(use, use.caveat, path)]
-                )
+                caveat = self._format_caveat(use, use.caveat, path)
+                readers[use.loader] = reader._replace(caveats=[*reader.caveats, caveat])
         if docker := readers.get("docker-env-file"):
             readers[docker.loader] = docker._replace(passed=self._list_passed_to_docker(path, uses))
-        for mention in () if readers else self.find_mentions(path):
-            if mention.path.rpartition(".")[2] in LANGUAGES:  # the app loads it in its own way
-                readers.setdefault(UNKNOWN, DotenvReader(UNKNOWN, mention.path))
-        if readers:
-            folders = {os.path.dirname(each) for each in (*self._list_names(path), *(use.evidence for use in uses))}
-            for parent in (parent for folder in sorted(folders) for parent in self._tree.list_parents(folder)):
-                if parent not in self._runners:
-                    self._runners[parent] = list(self._find_runners(parent))
-                for runner in self._runners[parent]:
-                    readers.setdefault(runner.loader, runner)
-        return list(readers.values())
+        return readers
+
+    def _guess_readers(self, path: str) -> dict[str, DotenvReader]:
+        """Source code that names a file without calling a loader, as in ``open(".env")``, loads it in its own way."""
+        for mention in self.find_mentions(path):
+            if mention.path.rpartition(".")[2] in LANGUAGES:
+                return {UNKNOWN: DotenvReader(UNKNOWN, mention.path)}
+        return {}
+
+    def _list_runners_above(self, folder: str) -> Iterator[DotenvReader]:
+        """Yield the task runners of a folder and its parents, the nearest first. Each folder is searched once."""
+        for parent in self._tree.list_parents(folder):
+            if parent not in self._runners:
+                self._runners[parent] = list(self._find_runners(parent))
+            yield from self._runners[parent]
 
     def is_loaded_by_library(self, path: str) -> bool:
         """Whether code beside or below this file uses `factorywager.load`, which is no loader that `run` must serve."""

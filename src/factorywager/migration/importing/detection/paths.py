@@ -140,42 +140,71 @@ class SourceFile:
 
     def _locate(self, name: str, before: str, written: str) -> tuple[str, ...]:
         """A file, given the operands that are joined in front of its name."""
+        # In f"{ROOT}/.env", the variable is one more operand, and only what follows it is the name.
         before += " ".join(re.findall(r"\{([^{}]*)\}/", written))
         if "*" in os.path.dirname(name):
             name = name[os.path.dirname(name).rindex("*") + 1 :].partition("/")[2]
-        elif name.startswith("/") and not before:
+        elif name.startswith("/") and not before:  # an absolute path, unlike __dirname + "/.env"
             return (name,)
-        parts = [found[2] for found in _STRING.finditer(before) if _PLAIN_PATH.fullmatch(found[2])]
-        name = "/".join(part.strip("/") or "." for part in (*parts, name))
+
+        # For join(__dirname, "..", ".env"), the relative path is ../.env, and the base is this file's folder.
+        folders = [string[2] for string in _STRING.finditer(before) if _PLAIN_PATH.fullmatch(string[2])]
+        relative = "/".join(part.strip("/") or "." for part in (*folders, name))
         base = self._find_base(before, _MAX_STEPS)
-        if base is not None and self.tree.has_dotenv((paths := join_paths(base, [name]))[0]):
+
+        if base is None:
+            has_variable = _NAME.search(_STRING.sub("", before)) is not None
+            if _WORKING_FOLDER.search(before) or not has_variable:
+                return self.locate_default(relative)
+            # A variable that cannot be followed may also name a folder above the app.
+            return self.tree.find_first([*self.working_folders, *self.tree.list_parents(self.project)], relative)
+
+        paths = join_paths(base, [relative])
+        if self.tree.has_dotenv(paths[0]):
             return paths
-        if base is not None and self._find_base(before, 0) and not name.startswith(".."):
-            return join_paths(base, [name])
-        if base is not None:  # compiled code runs from another depth than its source
-            return self.tree.find_first([base, *self.working_folders], name)
-        if _WORKING_FOLDER.search(before) or not _NAME.search(_STRING.sub("", before)):
-            return self.locate_default(name)
-        return self.tree.find_first([*self.working_folders, *self.tree.list_parents(self.project)], name)
+        # Without a variable or "..", as in join(__dirname, ".env"), the path counts even if there is no such file.
+        if self._find_base(before, steps=0) and not relative.startswith(".."):
+            return paths
+        # Compiled code runs from another depth than its source.
+        return self.tree.find_first([base, *self.working_folders], relative)
 
     def _find_base(self, expression: str, steps: int) -> str | None:
         """The folder that an expression derives from the location of this file."""
-        base = (
-            self.path if _FILE_ITSELF.search(expression) else self.folder if _FILE_FOLDER.search(expression) else None
-        )
-        if base is None and steps:
-            for definition in self.find_definitions(expression):
-                if base := self._find_base(definition, steps - 1):
-                    parts = [found[2].strip("/") for found in _STRING.finditer(definition)]
-                    base = os.path.normpath(os.path.join(base, *parts))
-                    break
-        if base is not None:
-            for found in _PARENT_STEP.finditer(expression):
-                for _ in range(
-                    int(found[1]) + 1 if found[1] else int(found[2]) - 1 if found[2] else int(found[3] or 1)
-                ):
-                    base = os.path.dirname(base)
+        base = self._find_starting_path(expression, steps)
+        if base is None:
+            return None
+        for parent_step in _PARENT_STEP.finditer(expression):
+            for _ in range(_count_levels(parent_step)):
+                base = os.path.dirname(base)
         return base
+
+    def _find_starting_path(self, expression: str, steps: int) -> str | None:
+        """Return the path that an expression starts from, before any ``.parent`` or ``dirname()``."""
+        if _FILE_ITSELF.search(expression):
+            return self.path
+        if _FILE_FOLDER.search(expression):
+            return self.folder
+        if not steps:
+            return None
+
+        # Follow a variable to a definition such as ROOT = join(__dirname, "..").
+        for definition in self.find_definitions(expression):
+            if base := self._find_base(definition, steps - 1):
+                parts = [string[2].strip("/") for string in _STRING.finditer(definition)]
+                return os.path.normpath(os.path.join(base, *parts))
+        return None
+
+
+def _count_levels(parent_step: re.Match[str]) -> int:
+    """Return how many folders a match of `_PARENT_STEP` goes up."""
+    parents_index, dirname_levels, subtracted = parent_step.groups()
+    if parents_index:  # .parents[0] is the first parent
+        return int(parents_index) + 1
+    if dirname_levels:  # in dirname(__DIR__, 2), "dirname(" is a match of its own, which counts one level
+        return int(dirname_levels) - 1
+    if subtracted:  # as in environ.Path(__file__) - 3
+        return int(subtracted)
+    return 1
 
 
 def _read_operands(text: str, end: int) -> str:

@@ -87,18 +87,27 @@ def _share_with_dependents(
 ) -> list[LoaderUse]:
     """A workspace library that loads ``.env`` from the working directory loads that of each app that imports it."""
     libraries = {package.folder: package for package in packages if package.name and package.language == "node"}
+
     shared: list[LoaderUse] = []
     for use in uses:
         library = libraries.get(tree.find_project(os.path.dirname(use.evidence)))
-        if library is None or LANGUAGES.get(use.evidence.rpartition(".")[2]) != "node":
+        language = LANGUAGES.get(use.evidence.rpartition(".")[2])
+        if library is None or language != "node":
             continue
-        if not _NOT_LIBRARY.search(use.evidence[len(library.folder) :]):
-            library_paths = [
-                path for path in use.paths if os.path.dirname(path) == library.folder and not tree.has_dotenv(path)
-            ]
-            for app in packages:
-                if library.name in app.dependencies:
-                    shared.append(use._replace(paths=join_paths(app.folder, map(os.path.basename, library_paths))))
+        # Apps do not import the library's tests, scripts or configuration, such as scripts/seed.js.
+        if _NOT_LIBRARY.search(use.evidence[len(library.folder) :]):
+            continue
+
+        # If the library has no .env of its own, its code is taken to mean the app's.
+        file_names = []
+        for path in use.paths:
+            folder, name = os.path.split(path)
+            if folder == library.folder and not tree.has_dotenv(path):
+                file_names.append(name)
+
+        for app in packages:
+            if library.name in app.dependencies:
+                shared.append(use._replace(paths=join_paths(app.folder, file_names)))
     return shared
 
 
@@ -115,19 +124,33 @@ def _add_node_options_caveats(
     tree: RepositoryTree, uses: list[LoaderUse], packages: list[PackageManifest]
 ) -> list[LoaderUse]:
     """Mark the loaders that depend on the preload where a script or a package manager drops it."""
-    dropping = {
-        package.folder: path for package in packages for path in list_overwriting_files(package.folder, tree.read_text)
-    }
-    dropping |= {
-        package.folder: package.path
-        for package in packages
-        for line in package.scripts
-        if overwrites_options(line, has_hook=False)
-        and (re.search("dotenv|env-cmd", line) or not _NEEDS_NO_PRELOAD.search(line))
-    }
+    overwriting_files = _find_node_options_overwrites(tree, packages)
     for index, use in enumerate(uses):
-        package = next(filter(None, map(dropping.get, tree.list_parents(os.path.dirname(use.evidence)))), None)
-        if package and use.loader not in ("", "foreman") and LOADERS[use.loader].preloadable and not use.caveat:
-            shown = make_relative_path(package, tree.top).replace("{", "{{").replace("}", "}}")
-            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=shown), reference_pattern="."))
+        parents = tree.list_parents(os.path.dirname(use.evidence))
+        files_above = [overwriting_files[folder] for folder in parents if folder in overwriting_files]
+        if not files_above:
+            continue
+
+        # Foreman is written in Ruby, so its preload does not depend on NODE_OPTIONS.
+        uses_node_preload = use.loader not in ("", "foreman") and LOADERS[use.loader].preloadable
+        if uses_node_preload and not use.caveat:
+            # The caveat's text is formatted once more, so the braces in a path are escaped.
+            nearest = make_relative_path(files_above[0], tree.top).replace("{", "{{").replace("}", "}}")
+            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=nearest), reference_pattern="."))
     return uses
+
+
+def _find_node_options_overwrites(tree: RepositoryTree, packages: list[PackageManifest]) -> dict[str, str]:
+    """Return the file that overwrites ``NODE_OPTIONS`` in each folder. ``package.json`` wins over ``.npmrc``."""
+    settings_files = {}
+    script_files = {}
+    for package in packages:
+        for path in list_overwriting_files(package.folder, tree.read_text):
+            settings_files[package.folder] = path
+        for script in package.scripts:
+            if not overwrites_options(script, has_hook=False):
+                continue
+            # `NODE_OPTIONS=--inspect next build` needs no preload, unless the script also uses dotenv or env-cmd.
+            if re.search("dotenv|env-cmd", script) or not _NEEDS_NO_PRELOAD.search(script):
+                script_files[package.folder] = package.path
+    return settings_files | script_files
