@@ -10,6 +10,7 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 from .commands import is_makefile
@@ -137,27 +138,53 @@ def _split_commands(pipeline: str) -> list[list[str]]:
 
 
 def _apply_filter(program: str, words: Sequence[str], rows: list[str]) -> list[str]:
+    """Return the rows that a command with these arguments prints."""
     flags = "".join(word[1:] for word in words if re.fullmatch(r"-[A-Za-z]+", word))
-    operands = [word for word in words if not word.startswith("-")]
-    scripts = [words[index + 1] for index, word in enumerate(words[:-1]) if re.fullmatch(r"-[A-Za-z]*e", word)]
-    scripts = scripts or operands[:1]
-    is_extended = program in ("egrep", "awk") or not {"E", "P", "r"}.isdisjoint(flags)
+    scripts = _list_scripts(words)
+    is_extended = program == "egrep" or not {"E", "P", "r"}.isdisjoint(flags)
+
     if program in ("grep", "egrep"):
         patterns = [_compile_pattern(script, is_extended=is_extended, any_case="i" in flags) for script in scripts]
-        is_inverted = "v" in flags or "--invert-match" in words
-        return [row for row in rows if any(pattern.search(row) for pattern in patterns) != is_inverted]
+        return _select_matching(rows, patterns, is_inverted="v" in flags or "--invert-match" in words)
     if program == "sed":
-        for address, action, removed in _SED_COMMAND.findall(";".join(scripts)):
-            pattern = _compile_pattern(address or removed, is_extended=is_extended)
-            if removed:
-                rows = [pattern.sub("", row) for row in rows]
-            elif action != "p" or "n" in flags:
-                rows = [row for row in rows if bool(pattern.search(row)) != (action == "d")]
-    elif program == "awk" and "||" not in "".join(scripts):
-        for negation, address in re.findall(r"(?:^|&&) *(!?) */([^/]+)/(?! *\{ *next)", "".join(scripts)):
-            pattern = _compile_pattern(address, is_extended=True)
-            rows = [row for row in rows if bool(pattern.search(row)) != bool(negation)]
+        return _apply_sed(";".join(scripts), rows, is_extended=is_extended, is_quiet="n" in flags)
+    if program == "awk":
+        return _apply_awk("".join(scripts), rows)
     return rows
+
+
+def _list_scripts(words: Sequence[str]) -> list[str]:
+    """Return a filter's patterns or scripts: the word after each ``-e`` or ``-ve``, or else the first operand."""
+    scripts = [word for option, word in pairwise(words) if re.fullmatch(r"-[A-Za-z]*e", option)]
+    operands = [word for word in words if not word.startswith("-")]
+    return scripts or operands[:1]
+
+
+def _apply_sed(script: str, rows: list[str], *, is_extended: bool, is_quiet: bool) -> list[str]:
+    for address, action, removed in _SED_COMMAND.findall(script):
+        pattern = _compile_pattern(address or removed, is_extended=is_extended)
+        if removed:  # s/#.*//
+            rows = [pattern.sub("", row) for row in rows]
+        elif action == "d":  # /^#/d
+            rows = _select_matching(rows, [pattern], is_inverted=True)
+        elif action == "!d" or is_quiet:  # /=/!d, or /=/p, which drops the other rows only with -n
+            rows = _select_matching(rows, [pattern])
+    return rows
+
+
+def _apply_awk(script: str, rows: list[str]) -> list[str]:
+    """Apply conditions that must all hold, as in ``!/^#/ && /=/``. Alternatives are not understood."""
+    if "||" in script:
+        return rows
+    for negation, address in re.findall(r"(?:^|&&) *(!?) */([^/]+)/(?! *\{ *next)", script):
+        pattern = _compile_pattern(address, is_extended=True)
+        rows = _select_matching(rows, [pattern], is_inverted=bool(negation))
+    return rows
+
+
+def _select_matching(rows: list[str], patterns: Sequence[re.Pattern[str]], *, is_inverted: bool = False) -> list[str]:
+    """Return the rows that match one of the patterns, or if inverted, the other rows."""
+    return [row for row in rows if any(pattern.search(row) for pattern in patterns) != is_inverted]
 
 
 def _compile_pattern(pattern: str, *, is_extended: bool, any_case: bool = False) -> re.Pattern[str]:
@@ -170,7 +197,8 @@ def _compile_pattern(pattern: str, *, is_extended: bool, any_case: bool = False)
     if not is_extended:  # a backslash has the opposite effect on these
         pattern = re.sub(r"(\\?)([(){}|+?])", lambda found: found[2] if found[1] else "\\" + found[2], pattern)
     is_grouped = pattern.count("(") > 1
-    repeats = [len(re.findall(r"[*+?{(]", part)) for part in ([pattern] if is_grouped else pattern.split("|"))]
+    alternatives = [pattern] if is_grouped else pattern.split("|")
+    repeats = [len(re.findall(r"[*+?{(]", alternative)) for alternative in alternatives]
     if max(repeats) > _MAX_REPEATS or re.search(r"\)[*+{]|\[\[|\{\d{3}", pattern):
         raise ValueError(pattern)
     return re.compile(pattern, re.IGNORECASE if any_case else 0)

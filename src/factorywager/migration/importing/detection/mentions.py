@@ -83,26 +83,51 @@ def find_mentions(
     Args:
         loading: the files in which a known loader was found.
     """
-    needles = {".env" if is_dotenv_name(name) and ".env" in name else name for name in map(os.path.basename, files)}
+    names = set(map(os.path.basename, files))
+    needles = set(map(_choose_needle, names))
     targets = _FileIndex(tree, files)
+
     mentions: dict[str, list[DotenvMention]] = defaultdict(list)
-    for path, text in _read_files(tree, {os.fsencode(os.path.basename(file)) for file in files}):
+    for path, text in _read_files(tree, set(map(os.fsencode, names))):
         is_code = path.rpartition(".")[2] in LANGUAGES
-        written = text.split("\n")
+        written_lines = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
-        for index, line in enumerate(lines):
-            if len(line) > _MAX_LINE_LENGTH or not any(each in line for each in needles):
-                continue
-            for file, mention in _find_exports(targets, DotenvMention(path, index + 1), line):
+
+        for index in _find_lines_with(needles, lines):
+            for file, mention in _find_exports(targets, DotenvMention(path, index + 1), lines[index]):
                 mentions[file].append(mention)
-            if _USES_FW.search(written[index]) or is_test_file(os.path.basename(path)):
+
+            # A line that names fw, even in a comment such as "# fw: only the settings", needs no warning.
+            if _USES_FW.search(written_lines[index]):
                 continue
+            # Tests usually make dotenv files of their own.
+            if is_test_file(path):
+                continue
+
+            # Only a notebook's code cells are read, so its line numbers are not known.
+            line_number = 0 if path.endswith(".ipynb") else index + 1
             for above, command, word in _find_words(path, lines, index, needles):
-                found = [each for each in targets.locate(path, word) if each != path]
-                if found and not (path in loading and _is_loader(tree, path, "\n".join([*above, command]))):
-                    for file in found:
-                        mentions[file].append(DotenvMention(path, 0 if path.endswith(".ipynb") else index + 1))
+                named_files = [file for file in targets.locate(path, word) if file != path]
+                if not named_files:
+                    continue
+                # A known loader, such as `node --env-file=.env`, explains the line.
+                if path in loading and _is_loader(tree, path, "\n".join([*above, command])):
+                    continue
+                for file in named_files:
+                    mentions[file].append(DotenvMention(path, line_number))
     return mentions
+
+
+def _choose_needle(name: str) -> str:
+    """Return the text that each mention of a file has. Code may write ``.env.test`` as ``.env.${mode}``."""
+    return ".env" if is_dotenv_name(name) and ".env" in name else name
+
+
+def _find_lines_with(needles: Collection[str], lines: Sequence[str]) -> Iterator[int]:
+    """Yield the index of each line that has one of these texts, unless it is so long that it must be generated."""
+    for index, line in enumerate(lines):
+        if len(line) <= _MAX_LINE_LENGTH and any(needle in line for needle in needles):
+            yield index
 
 
 def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Iterator[tuple[str, DotenvMention]]:
@@ -117,23 +142,28 @@ def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Itera
 
 def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tuple[str, str]]:
     """The path and text of each script, source or configuration file that may mention one of these names."""
-    unusual = [name for name in names if not _DOTENV.search(name)]
-    binary: set[str] = set()  # extensions, so that a folder of images or data costs one read
+    unusual_names = [name for name in names if not _DOTENV.search(name)]  # such as .dev.vars
+    binary_extensions: set[str] = set()
+
     for folder in track_search(_list_own_folders(tree)):
         for name in tree.folders[folder]:
             extension = os.path.splitext(name)[1]
-            if (
-                extension in binary
-                or is_dotenv_name(name)
-                or is_template(name)
-                or (is_test_file(name) and extension[1:] in LANGUAGES)
-                or _SKIPPED_FILE.search(name)
-            ):
+            is_code = extension[1:] in LANGUAGES
+            if extension in binary_extensions:
                 continue
-            raw = tree.read_code(path := os.path.join(folder, name))
+            if is_dotenv_name(name) or is_template(name) or _SKIPPED_FILE.search(name):
+                continue
+            # A test that is a shell script is still read, because its `export $(…)` can leak secrets.
+            if is_code and is_test_file(name):
+                continue
+
+            path = os.path.join(folder, name)
+            raw = tree.read_code(path)
             if b"\0" in raw:
-                binary.update([extension] if extension and extension[1:] not in LANGUAGES else ())
-            elif _DOTENV.search(raw) or any(file_name in raw for file_name in unusual):
+                # After one binary .png, the others are skipped, so that a folder of images costs one read.
+                if extension and not is_code:
+                    binary_extensions.add(extension)
+            elif _DOTENV.search(raw) or any(unusual_name in raw for unusual_name in unusual_names):
                 yield path, decode_text(raw)
 
 
@@ -163,27 +193,53 @@ def _find_words(
 ) -> Iterator[tuple[Sequence[str], str, str]]:
     """The file names that one line may read or edit, each after its statement's earlier lines and its command."""
     name = os.path.basename(path)
-    has_strings = name.rpartition(".")[2] in (*LANGUAGES, "json") and name not in ("package.json", "composer.json")
-    line, above = _COMMENT.sub("", lines[index]), _list_lines_above(lines, index)
-    if is_makefile(name) and re.match(r"[^\t=:]*:(?!:?=)", line):  # a target and its prerequisites
+    line = _COMMENT.sub("", lines[index])
+    # A Makefile's "run: .env" only lists a prerequisite.
+    if is_makefile(name) and re.match(r"[^\t=:]*:(?!:?=)", line):
         return
-    head = above[0][:_MAX_LINE_LENGTH].rstrip("\\") if above and not SEPARATOR.search(" ".join(above)) else ""
-    previous = lines[index - 1][-_MAX_LINE_LENGTH:] if index else ""
-    is_message = _IN_MESSAGE.search(previous + line[: max(map(line.rfind, needles))]) is not None
-    for command in SEPARATOR.split(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)):
-        for found in _WORD.finditer(command):
-            word = mask_variables(re.sub(r"\$\{?HOME\b\}?", "~", found[0]))
-            if found[0][0] == "*" or not any(each in word.rpartition("/")[2] for each in needles):
+
+    # The statement's first line may tell what the name is for, as "exclude:" does above a list.
+    above = _list_lines_above(lines, index)
+    continues_command = bool(above) and not SEPARATOR.search(" ".join(above))
+    head = above[0][:_MAX_LINE_LENGTH].rstrip("\\") if continues_command else ""
+
+    # The scripts of package.json and composer.json are shell commands, in which a name needs no quotes.
+    quotes_names = name.rpartition(".")[2] in (*LANGUAGES, "json") and name not in ("package.json", "composer.json")
+    previous_line = lines[index - 1][-_MAX_LINE_LENGTH:] if index else ""
+    before_last_name = line[: max(map(line.rfind, needles))]
+    is_message = _IN_MESSAGE.search(previous_line + before_last_name) is not None
+
+    with_defaults = re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", line)  # ${ENV_FILE:-.env} becomes .env
+    for command in SEPARATOR.split(with_defaults):
+        for before, word, after in _split_at_file_names(command, needles):
+            # In code, a name that is only part of a string counts only in a command, as in os.system("cat .env").
+            is_whole_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
+            if quotes_names and not is_whole_string:
+                if is_message or not RUNS_COMMAND.search(command):
+                    continue
+            # The last argument of `cp defaults .env` is written, not read.
+            if _COPIES.search(before) and not after.strip(" \"',)"):
                 continue
-            before, after = command[: found.start()], command[found.end() :]
-            if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
+            if _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after):
                 continue
-            is_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
-            if has_strings and not is_string and (is_message or not RUNS_COMMAND.search(command)):
-                continue
-            is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
-            if not (is_copied_to or _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after)):
-                yield above, command, word
+            yield above, command, word
+
+
+def _split_at_file_names(command: str, needles: Collection[str]) -> Iterator[tuple[str, str, str]]:
+    """Yield the text before, the path, and the text after, for each path whose file name has one of the needles."""
+    for match in _WORD.finditer(command):
+        written = match[0]
+        if written.startswith("*"):  # a pattern such as *.env
+            continue
+        path = mask_variables(re.sub(r"\$\{?HOME\b\}?", "~", written))
+        if not any(needle in path.rpartition("/")[2] for needle in needles):
+            continue
+
+        before, after = command[: match.start()], command[match.end() :]
+        # Neither the property in config().env nor the regular expression \.env is a file.
+        if written.startswith(".") and before.endswith((")", "]", "?", "\\")):
+            continue
+        yield before, path, after
 
 
 def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:

@@ -97,16 +97,26 @@ def _list_visible_files(
 
 def _list_layers(service: ComposeService, services: Sequence[ComposeService]) -> list[ComposeService]:
     """A service with the definitions that Compose merges into it: those of the default files, and what it extends."""
-    neighbors = [each for each in services if each.folder == service.folder]
-    is_overlay = any(not _is_complete(each.definition) for each in neighbors if each.path == service.path)
     layers = [service]
+
+    # A file in which a service has neither an image nor a build context works only on top of compose.yaml.
+    neighbors = [other for other in services if other.folder == service.folder]
+    is_overlay = any(not _is_complete(other.definition) for other in neighbors if other.path == service.path)
     if is_overlay or is_default_file(service.path):
-        layers += [each for each in neighbors if each.name == service.name and is_default_file(each.path)]
+        layers += [other for other in neighbors if other.name == service.name and is_default_file(other.path)]
+
+    return layers + _list_extended(service, services)
+
+
+def _list_extended(service: ComposeService, services: Sequence[ComposeService]) -> list[ComposeService]:
+    """Return the services that a service names under ``extends``."""
+    extended = []
     for base in list_values(service.definition, "extends"):
+        # `extends: web` is short for `extends: {service: web}`. Without `file`, that service is in the same file.
         options = base if isinstance(base, dict) else {"service": base}
         [path] = join_paths(service.folder, [expand_defaults(options.get("file")) or service.path])
-        layers += [each for each in services if (each.path, each.name) == (path, options.get("service"))]
-    return layers
+        extended += [other for other in services if (other.path, other.name) == (path, options.get("service"))]
+    return extended
 
 
 def _is_complete(definition: Mapping[str, Any]) -> bool:
