@@ -33,7 +33,8 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
     examples: dict[str, CommittedExamples] = {}  # by repository
     for each in chain([resolver], resolver.open_members()):
         try:
-            for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:
+            layouts = each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]
+            for layout in layouts:
                 retired = describe_retired_plaintext(each, layout)
                 warnings += retired.values()
                 reported = set(retired)

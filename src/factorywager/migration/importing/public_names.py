@@ -35,8 +35,10 @@ def list_new_values(plan: FolderPlan) -> Iterator[FoundValue]:
     for candidate in plan.skipped:
         if identify_path(candidate.file.path) not in imported_paths:
             yield candidate.found
+        if not candidate.reading.used_variables:
+            continue
         # VITE_KEY=${STRIPE_KEY} publishes the other variable's value.
-        for secret in moved if candidate.reading.used_variables else ():
+        for secret in moved:
             if secret.key in candidate.reading.used_variables:
                 yield secret._replace(key=candidate.name)
 

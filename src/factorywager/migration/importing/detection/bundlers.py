@@ -36,7 +36,8 @@ def _bundles_environment(source: SourceFile) -> bool:
     if source.contains(r"EnvironmentPlugin\(\s*[\"']all[\"']\s*\)"):  # vite-plugin-environment
         return True
     is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))
-    for value in source.find_after(f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES, ",;\n"):
+    defines = f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES
+    for value in source.find_after(defines, ",;\n"):
         for each in (value, *source.find_definitions(value.replace("...", " "))):
             if re.search(_WHOLE_PROCESS_ENV, each) and not _FILTER_CALL.search(each):
                 return True

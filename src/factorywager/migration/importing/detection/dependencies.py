@@ -142,8 +142,16 @@ def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
         read_table("prisma").get("seed"),
         read_table("nodemonConfig").get("exec"),
     ]
-    commands += [" ".join(map(str, each)) for each in (read_table("jest").get("setupFiles"),) if isinstance(each, list)]
-    lines = [line for each in commands for line in (each if isinstance(each, list) else [each])]
+    setup_files = read_table("jest").get("setupFiles")
+    if isinstance(setup_files, list):
+        commands.append(" ".join(map(str, setup_files)))
+    lines: list[object] = []
+    for command in commands:
+        if isinstance(command, list):
+            lines += command
+        else:
+            lines.append(command)
+
     name = str(document.get("name", "")) if isinstance(document, dict) else ""
     if isinstance(document, dict) and str(document.get("packageManager")).startswith("bun@"):
         needs["bun"] = ""
