@@ -241,3 +241,11 @@ def test_sops_can_prompt_at_the_terminal(command: CommandLine) -> None:
     terminal.type("\n")
     assert terminal.end() == 0
     assert _run(command) == {"DB_PASSWORD": "Xk29"}
+
+
+@pytest.mark.parametrize("option", ["--only=DB_PASSWORD", "--except=PORT"])
+def test_a_variable_that_is_left_out_is_not_stored(command: CommandLine, option: str) -> None:
+    _encrypt(command, ".env", "DB_PASSWORD=Xk29fjq8Zm\nPORT=3000\n")
+    _succeed(command("import", option))
+    assert command("get", "DB_PASSWORD").out == b"Xk29fjq8Zm\n"
+    assert command("get", "PORT").out == b""

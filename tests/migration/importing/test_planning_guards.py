@@ -1,0 +1,86 @@
+"""Which files a bare `import` takes, and which entries it may write."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.errors import ConflictError, NotFoundError
+
+from .in_process import Shop
+from .workshop import NEXT, OTHER, SECRET, commit, read, write
+
+_LINE = f"API_KEY={SECRET}\n"
+_OTHER_LINE = f"API_KEY={OTHER}\n"
+
+
+def test_apps_are_taken_only_below_a_project(shop: Shop) -> None:
+    write(shop, {"api/.env": _LINE})
+    shop.fw("import", NotFoundError.exit_status)
+    shop.import_files({"package.json": "{}"})
+    assert SECRET not in read(shop, "api/.env")
+
+
+def test_a_nested_file_is_taken_only_if_its_app_has_no_other(shop: Shop) -> None:
+    nested = f"MAIL_TOKEN={OTHER}\n"
+    shop.import_files({"package.json": "{}", "api/.env": _LINE, "api/config/.env": nested, "web/config/.env": nested})
+    assert read(shop, "api/config/.env") == nested
+    assert OTHER not in read(shop, "web/config/.env")
+
+
+@pytest.mark.external
+def test_the_tracked_file_of_an_app_is_not_taken(shop: Shop) -> None:
+    write(shop, {"api/.env": "PORT=1\n"})
+    commit(shop, "api/.env")
+    shop.import_files({"api/.env": _LINE, "web/.env": _OTHER_LINE})
+    assert read(shop, "api/.env") == _LINE
+    assert OTHER not in read(shop, "web/.env")
+
+
+def test_a_subfolder_takes_the_projects_file_only_without_its_own(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.import_files({".env": _LINE, "src/a.txt": ""})
+    shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
+    write(shop, {"jobs/.env": f"JOB_TOKEN={SECRET}\n"})
+
+    monkeypatch.chdir(shop.directory / "jobs")
+    shop.fw("import")
+    assert OTHER in read(shop, ".env")
+
+    monkeypatch.chdir(shop.directory / "src")
+    shop.fw("import")
+    assert OTHER not in read(shop, ".env")
+
+
+@pytest.mark.parametrize(("name", "gets_manifest"), [("API_KEY", True), ("JOB_TOKEN", False)])
+def test_a_subfolder_gets_a_manifest_only_for_a_declared_name(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, name: str, gets_manifest: bool
+) -> None:
+    shop.import_files({".env": _LINE})
+    write(shop, {"jobs/.env": f"{name}={OTHER}\n"})
+    monkeypatch.chdir(shop.directory / "jobs")
+    shop.fw("import --force")
+    assert (shop.directory / "jobs/factorywager.toml").exists() == gets_manifest
+    assert shop.read_store()["api-key"] == SECRET
+
+
+def test_an_entry_is_replaced_without_force_if_its_value_gets_another(shop: Shop) -> None:
+    shop.import_files({**NEXT, ".env": _LINE})
+    shop.import_files({".env.local": _OTHER_LINE})
+    stored = shop.read_store()
+    assert stored["api-key"] == OTHER
+    assert SECRET in stored.values()
+
+
+def test_a_changed_line_does_not_replace_its_entry_without_force(shop: Shop) -> None:
+    shop.import_files({**NEXT, ".env": _LINE})
+    write(shop, {".env": _OTHER_LINE})
+    shop.fw("import", ConflictError.exit_status)
+    assert shop.read_store()["api-key"] == SECRET
+
+
+def test_a_line_that_only_changes_its_form_writes_no_entry(shop: Shop) -> None:
+    shop.import_files({**NEXT, ".env": _LINE})
+    shop.store("api-key", None)
+    shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
+    shop.import_files({".env.production": "API_KEY=other\n"})
+    assert "API_KEY=${" in read(shop, ".env")
+    assert "api-key" not in shop.read_store()
