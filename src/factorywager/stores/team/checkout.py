@@ -82,41 +82,53 @@ class TeamCheckout:
         Args:
             values: ``None`` for no value, which is reported if a newer checkout has changed the entry.
         """
-        found: dict[Ref, str] = {}
+        advice: dict[Ref, str] = {}
         for (access, profile), group in (yield from self._group_by_file(values, terms)).items():
             is_member = yield from _is_member(access, terms)
-            yield from self._main.observe_fetched(terms)
-            yield from access.observe_fetched(terms)
-            (yield from access.open_records(terms)).require_readable()
-            if purpose == "push":
-                yield from access.observe_copy((yield from access.read_bytes(terms)), terms, is_accepted=True)
-            if is_member:  # a new laptop has the old copies, but has seen none of the old files
-                yield from access.observe_history(terms, is_once=True)
+            yield from self._update_seen_record(access, purpose, terms, is_member=is_member)
             record = yield from access.load_record(terms)
             contents = yield from _read_lines(access, terms)
+
             moved = yield from self._find_moved_profile(access, profile, terms)
             newer = (yield from locate_newer_lines(access, group, terms)) if is_member and not moved else {}
             versions = record.list_versions()
             newest = record.find_newest(contents)
             accepted = yield from _accept_newest(access, {newest[ref]: newer[ref] for ref in newer}, purpose, terms)
+
             for ref in group:
                 value = values[ref]
                 fingerprint = None if value is None else _fingerprint_secret(record, value)
-                matching = [line for line in versions.get(ref, ()) if line.fingerprint == fingerprint]
-                is_here = any(has_line(contents, line) for line in matching)
-                if not matching and (fingerprint is not None or ref not in newest):
+                history = versions.get(ref, ())
+                matching = [line for line in history if line.fingerprint == fingerprint]
+                if value is not None and not matching:  # the team never had this value
                     continue
+
                 if ref not in newest:
-                    found |= {ref: UNMERGED_VALUE} if purpose in ("deploy", "push") else {}
-                elif moved:  # an outsider cannot know what has happened to the values since
-                    found[ref] = moved
+                    # A secret that only an unmerged branch has may be used locally, but is not deployed.
+                    if matching and purpose in ("deploy", "push"):
+                        advice[ref] = UNMERGED_VALUE
+                elif moved:
+                    # The profile is restricted by now, and an outsider cannot know what has happened to its values.
+                    advice[ref] = moved
                 elif ref in newer:
-                    if fingerprint != newest[ref].fingerprint or not (is_here or newest[ref] in accepted):
-                        found[ref] = advise_team_update(newer[ref])
-                # Once the team has stopped sharing a secret, its last value stays in use.
-                elif matching and not is_here and (newest[ref].fingerprint or versions[ref][-1] not in matching):
-                    found[ref] = REPLACED_VALUE
-        return found
+                    # This checkout lacks the newest line. Only a copy of that line's value can do without an update.
+                    may_use_copy = _has_any_line(contents, matching) or newest[ref] in accepted
+                    if fingerprint != newest[ref].fingerprint or not may_use_copy:
+                        advice[ref] = advise_team_update(newer[ref])
+                elif _was_replaced(contents, matching, history, newest[ref]):
+                    advice[ref] = REPLACED_VALUE
+        return advice
+
+    def _update_seen_record(self, access: TeamAccess, purpose: Purpose, terms: Terms, *, is_member: bool) -> Flow[None]:
+        """Record the versions of a file that git has, so that values are compared with them too."""
+        yield from self._main.observe_fetched(terms)
+        yield from access.observe_fetched(terms)
+        (yield from access.open_records(terms)).require_readable()
+
+        if purpose == "push":  # the values that a host is about to get are no longer tentative
+            yield from access.observe_copy((yield from access.read_bytes(terms)), terms, is_accepted=True)
+        if is_member:  # a new laptop has the old copies, but has seen none of the old files
+            yield from access.observe_history(terms, is_once=True)
 
     def find_exposed_values(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[set[Ref]]:
         """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
@@ -170,6 +182,22 @@ def _read_lines(access: TeamAccess, terms: Terms) -> Flow[TeamFileContents]:
         return (yield from access.read(terms)).contents
     except OutsiderError:
         return (yield from access.read_contents(terms))
+
+
+def _has_any_line(contents: TeamFileContents, lines: Iterable[SeenLine]) -> bool:
+    return any(has_line(contents, line) for line in lines)
+
+
+def _was_replaced(
+    contents: TeamFileContents, matching: Sequence[SeenLine], history: Sequence[SeenLine], newest: SeenLine
+) -> bool:
+    """Whether an up-to-date file has replaced a value, given the lines of the entry's history that match it."""
+    if not matching or _has_any_line(contents, matching):
+        return False
+
+    # Once the team has stopped sharing a secret, its last value stays in use.
+    is_still_shared = bool(newest.fingerprint)
+    return is_still_shared or history[-1] not in matching
 
 
 def _fingerprint_secret(record: SeenRecord, value: Secret) -> str:

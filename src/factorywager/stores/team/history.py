@@ -22,8 +22,11 @@ def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Bra
     from ...system.branch_files import read_unmerged_versions
 
     top = _find_repository(paths[0])
+    if not top:
+        return {}
+
     found: dict[str, Branch] = {}
-    for raw, branch in read_unmerged_versions(top, paths).items() if top else ():
+    for raw, branch in read_unmerged_versions(top, paths).items():
         found = dict.fromkeys({*marks}.intersection(_SEPARATOR.split(raw.decode(errors="replace"))), branch) | found
     return found
 

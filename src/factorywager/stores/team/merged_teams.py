@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import AccessDeniedError, CorruptError
-from .file import STORE, TeamFileContents, TeamLine, decode_keys
+from .file import STORE, LineNames, TeamFileContents, TeamLine, decode_keys
 from .profiles import is_entry
 
 if TYPE_CHECKING:
@@ -37,38 +37,62 @@ def keep_first_team(
     first, *others = _split_teams(contents)
     if not others:
         return contents, []
-    own_keys = {line.key for line in first}
-    envelopes = tuple(each for each in contents.envelopes if _list_key_ids(each, identities) & own_keys)
+
+    # An envelope does not name its team, so only a member who can open it can tell which to keep.
+    first_keys = {line.key for line in first}
+    envelopes = tuple(envelope for envelope in contents.envelopes if _list_key_ids(envelope, identities) & first_keys)
     if not envelopes:
         raise AccessDeniedError(
             f"{contents.name} contains two unrelated teams, and you are not a member of the first",
             hint=f"ask one of its members ({_join_members(first)}) to run `fw team repair`, and to add you",
             store=STORE,
         )
+
     other_keys = {line.key for team in others for line in team}
-    kept = {names: [line for line in lines if line.key not in other_keys] for names, lines in contents.lines.items()}
-    dropped = [line for lines in contents.lines.values() for line in lines if line.key in other_keys]
-    lost = {f"{'/'.join(line.names)} of the second team" for line in dropped if is_entry(line.names) and not line.gone}
-    lines = {names: each for names, each in kept.items() if each}
-    return contents._replace(envelopes=envelopes, lines=lines), sorted(lost)
+    kept: dict[LineNames, list[TeamLine]] = {}
+    lost = set()
+    for names, lines in contents.lines.items():
+        for line in lines:
+            if line.key not in other_keys:
+                kept.setdefault(names, []).append(line)
+            elif is_entry(line.names) and not line.gone:  # a member's line or a deletion holds no secret
+                lost.add(f"{'/'.join(line.names)} of the second team")
+    return contents._replace(envelopes=envelopes, lines=kept), sorted(lost)
 
 
 def _split_teams(contents: TeamFileContents) -> list[list[TeamLine]]:
-    """Return the member lines of each team, the oldest team first.
+    """Return the member lines of each team, the oldest team first. There is at least one list, which may be empty."""
+    if len(contents.envelopes) < 2:  # each team brings its own envelope of keys
+        return [[]]
+
+    member_lines = [line for names, lines in contents.lines.items() if len(names) == 1 for line in lines]
+    if not member_lines:
+        return [[]]
+
+    # A later group is another team only if somebody has added themselves to it, as `fw team init` does.
+    oldest, *later = sorted(_group_related_lines(member_lines), key=lambda group: min(line.made for line in group))
+    return [oldest, *(group for group in later if any(map(_is_founder, group)))]
+
+
+def _group_related_lines(lines: Sequence[TeamLine]) -> list[list[TeamLine]]:
+    """Group the lines that share a key or an ID, directly or through other lines.
 
     A line keeps its ID under a new key, and lists those that it replaces, so the keys of one team share IDs.
     """
-    if len(contents.envelopes) < 2:
-        return [[]]
     groups: list[tuple[set[str], list[TeamLine]]] = []
-    for line in (line for names, lines in contents.lines.items() if len(names) == 1 for line in lines):
-        ids = {line.key, line.identity, *line.replaces}
-        related = [group for group in groups if group[0] & ids]
-        groups = [group for group in groups if group not in related]
-        members = [each for _, lines in related for each in lines]
-        groups.append((ids.union(*(known for known, _ in related)), [*members, line]))
-    teams = sorted((lines for _, lines in groups), key=lambda lines: min(line.made for line in lines))
-    return [teams[0], *(team for team in teams[1:] if any(map(_is_founder, team)))] if teams else [[]]
+    for line in lines:
+        line_ids = {line.key, line.identity, *line.replaces}
+        joined_ids = set(line_ids)
+        joined_lines: list[TeamLine] = []
+        unrelated = []
+        for group_ids, group_lines in groups:
+            if group_ids & line_ids:
+                joined_ids |= group_ids
+                joined_lines += group_lines
+            else:
+                unrelated.append((group_ids, group_lines))
+        groups = [*unrelated, (joined_ids, [*joined_lines, line])]
+    return [group_lines for _, group_lines in groups]
 
 
 def _is_founder(line: TeamLine) -> bool:
