@@ -111,10 +111,13 @@ class FieldsStore:
         except AccessDeniedError:
             if (fields := (yield from self._read(service, terms))) is None:
                 raise
-            for name in _list_names(service, fields) if names is None else names:  # a policy may allow some paths
+            wanted = _list_names(service, fields) if names is None else names
+            for name in wanted:  # a policy may allow some paths
                 if (value := (yield from _unless_denied(self._store.get(Ref(service, name), terms), None))) is not None:
                     found[name] = value
-        for name in _list_names(service, fields) if names is None else names:
+
+        wanted = _list_names(service, fields) if names is None else names
+        for name in wanted:
             if name not in found and (value := _extract_value(fields, name)) is not None:
                 found[name] = value
         return found
@@ -296,9 +299,12 @@ class FieldsStore:
     def _select_fields(self, service: str, names: Sequence[str], terms: Terms) -> Flow[builtins.list[str]]:
         """The names that are fields, or will be when they are written."""
         fields = (yield from self._read(service, terms)) if names else None
+        if fields is None:
+            return []
+
         found = []
-        for name in names if fields is not None else ():
-            fits = self._access.is_service({**(fields or {}), name: ""})
+        for name in names:
+            fits = self._access.is_service({**fields, name: ""})
             if fits and not (yield from self._has_path(Ref(service, name), terms)):
                 found.append(name)
         return found

@@ -56,7 +56,8 @@ class StoreCommands(NamedTuple):
 
     def format_entry(self, ref: Ref) -> str | None:
         """The program's name for an entry; ``None`` if it would name another entry, an option, or a place outside."""
-        if not all(_is_safe_name(text) for text in (ref if self.has_services else ref[1:])):
+        parts = [ref.service, ref.name] if self.has_services else [ref.name]
+        if not all(map(_is_safe_name, parts)):
             return None
         name = _fill_template(self.entry, {"service": ref.service, "name": ref.name})
         return name if _match_template(self.entry, name, ref.service) == ref else None

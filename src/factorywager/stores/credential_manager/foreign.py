@@ -32,17 +32,24 @@ def recognize_entry(credential: advapi.Credential) -> tuple[str, str, str] | Non
     target, name, comment = credential.target or "", credential.user or "", credential.comment or ""
     if credential.type != advapi.GENERIC or not is_encodable(target):
         return None
+
     if comment == entry.KEYRING_COMMENT:
-        found = ("python-keyring", target.removeprefix(f"{name}@"), name)
-    elif entry.decode_ref(credential) is not None or (comment and not comment.startswith("keyring-rs ")):
+        writer, service = "python-keyring", target.removeprefix(f"{name}@")
+    elif entry.decode_ref(credential) is not None:  # it is in Bun's form, so `get` reads it
+        return None
+    elif comment and not comment.startswith("keyring-rs "):  # no known writer leaves another comment
         return None
     elif name and target.startswith(f"{name}."):
-        found = ("keyring-rs", target[len(name) + 1 :], name)
+        writer, service = "keyring-rs", target.removeprefix(f"{name}.")
     elif target.endswith(f":{name}") and not comment:
-        found = ("go-keyring", target[: -len(name) - 1], name)
+        writer, service = "go-keyring", target.removesuffix(f":{name}")
     else:
         return None
-    return found if Ref.possible(found[1], name or found[0]) else None
+
+    # `Ref` allows no empty name, so the writer's stands in for it in this check.
+    if not Ref.possible(service, name or writer):
+        return None
+    return writer, service, name
 
 
 def list_foreign(service: str | None) -> list[Foreign]:

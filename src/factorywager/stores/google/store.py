@@ -121,21 +121,33 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
+        refs = yield from self._list_refs(service, terms)
+
+        # A listing can lag by minutes, so it may lack a secret that this process has just written.
+        for ref in self._latest.list_missing(service, refs):
+            if (yield from self._read_revision(ref, terms)) is not None:
+                refs.add(ref)
+        return self._build_infos(refs, service)
+
+    def _list_refs(self, service: str | None, terms: Terms) -> Flow[set[Ref]]:
+        """Return the entries on all pages of the server's listing."""
+        query = f"/secrets?pageSize={_PAGE}"
         prefix = "" if service is None else encode_prefix(service)
-        query = f"/secrets?pageSize={_PAGE}" + (f"&filter={quote(f'name:{prefix}')}" if prefix else "")
-        found: set[Ref] = set()
+        if prefix:
+            query += f"&filter={quote(f'name:{prefix}')}"
+
+        refs: set[Ref] = set()
         page_token = ""
         while True:
             response = yield from self._request("GET", f"{query}&pageToken={quote(page_token, safe='')}", terms)
-            refs = [decode_ref(entry["name"].rpartition("/")[2]) for entry in response.body.get("secrets") or ()]
-            found.update(ref for ref in refs if ref is not None and service in (None, ref.service))
-            page_token = response.body.get("nextPageToken") or ""
+            for entry in response.body.get("secrets") or ():
+                ref = decode_ref(entry["name"].rpartition("/")[2])
+                if ref is not None and service in (None, ref.service):
+                    refs.add(ref)
+
+            page_token = response.body.get("nextPageToken", "")
             if not page_token:
-                break
-        for ref in self._latest.list_missing(service, found):
-            if (yield from self._read_revision(ref, terms)) is not None:
-                found.add(ref)
-        return self._build_infos(found, service)
+                return refs
 
     # --- history ------------------------------------------------------------------------------
 

@@ -56,7 +56,8 @@ def _list_config_files(environment: Mapping[str, str]) -> list[str]:
         return [home + configured[1:] if home and configured.startswith(("~/", f"~{os.sep}")) else configured]
     # `vault` does not read BAO_ADDR, so its helper's token is not meant for a server that only that variable names.
     only_bao = read_bao_variable("ADDR", os.environ) != (os.environ.get("VAULT_ADDR") or None)
-    paths = [f"{home}{os.sep}{name}" for name in ((".bao",) if only_bao else (".vault", ".bao"))]
+    names = (".bao",) if only_bao else (".vault", ".bao")
+    paths = [f"{home}{os.sep}{name}" for name in names]
     return [path for path in paths if home and not os.path.isdir(path)]
 
 

@@ -118,20 +118,30 @@ def _search_small_service(
     connection = conversation.connection
     if len(names) < _MANY_NAMES or not connection.daemon.signals_before_reply:
         return None
+
     since = connection.paths.position
-    matches = SearchResult(
-        *api.parse_search_result((yield from conversation.request(api.search(api.service_attributes(service)))))
-    )
-    if matches.locked or sum(connection.paths.ref(path) is None for path in matches.unlocked) >= len(names):
+    reply = yield from conversation.request(api.search(api.service_attributes(service)))
+    matches = SearchResult(*api.parse_search_result(reply))
+    if matches.locked:  # a locked item may show only hashes of its names
         return None
-    wanted, found = set(names), dict[str, SearchResult]()
-    for path, ref in (yield from identify_items(connection, matches.unlocked, conversation.deadline)).items():
+
+    # Identifying an unknown item takes one call, as does searching for a name.
+    unknown_count = sum(connection.paths.ref(path) is None for path in matches.unlocked)
+    if unknown_count >= len(names):
+        return None
+
+    wanted = set(names)
+    results: dict[str, SearchResult] = {}
+    refs_by_path = yield from identify_items(connection, matches.unlocked, conversation.deadline)
+    for path, ref in refs_by_path.items():
         if ref.service == service and ref.name in wanted:
-            found.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
-    missing = [api.attributes(Ref(service, name)) for name in names if name not in found]
+            results.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
+
+    # The search is out of date if a collection has been unlocked since, or if an item has changed.
+    missing = [api.attributes(Ref(service, name)) for name in names if name not in results]
     if missing and (yield from unlock_candidate_collections(conversation, *missing)):
         return None
-    return found if connection.paths.is_unchanged(since) else None
+    return results if connection.paths.is_unchanged(since) else None
 
 
 def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, SearchResult]]:

@@ -172,9 +172,10 @@ def read_entry(conversation: Conversation, ref: Ref, paths: Sequence[str], since
     values = list(found.values())
     first, others = values[0], values[1:]
     agree = all(first == other for other in others)
-    for value in others if agree else values:
+    for value in others:
         value.wipe()
     if not agree:
+        first.wipe()
         raise AmbiguousError(
             f"the keyring has {len(paths)} entries for this secret, with different values",
             hint="run `fw set` with the correct value; this removes the duplicates in the default collection",

@@ -80,7 +80,8 @@ class VaultEntries:
         from ...model.partial_values import PartialValues
 
         found: PartialValues[Secret] = PartialValues()
-        for name in self.revision_tags(service) if names is None else names:
+        wanted = self.revision_tags(service) if names is None else names
+        for name in wanted:
             try:
                 value = self.get(Ref(service, name))
             except CorruptError as error:
