@@ -264,11 +264,9 @@ def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
         revoked = yield from _read_revocations(vault, terms)
         revocations = {name: fields["at"] for name, fields in revoked.items() if Ref(*fields["entry"]) == ref}
         record = yield from vault.get(_record_ref(ref), terms)
-        leaked = [
-            each["revoked"]
-            for each in (() if record is None else _iter_leaks(_parse_record(record)))
-            if "revoked" in each
-        ]
+        leaked = []
+        if record is not None:
+            leaked = [fields["revoked"] for fields in _iter_leaks(_parse_record(record)) if "revoked" in fields]
         latest = max([*revocations.values(), *leaked], default=None)
         if latest is None:
             return 0

@@ -70,36 +70,61 @@ def find_previous_versions(
     .. versionadded:: 1.4
     """
     operations = operations.internally("searched for earlier values").stored()
-    closed_leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_current and not leak.is_revoked]
-    found: list[PreviousVersion] = []
+    # These leaked values have been replaced in the store, but may still be valid.
+    leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_current and not leak.is_revoked]
+    worth_a_request = set(refs) if fetch_all else {leak.ref for leak in leaks}
+
+    versions: list[PreviousVersion] = []
     skipped: set[Ref] = set()
     for service in sorted({ref.service for ref in refs}):
-        names = sorted(ref.name for ref in refs if ref.service == service)
-        versions = yield from operations.administer(
-            Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names
-        )
-        if versions is None:
-            wanted = [name for name in names if fetch_all or any(leak.ref == (service, name) for leak in closed_leaks)]
-            skipped |= {Ref(service, name) for name in names if name not in wanted}
-            versions = yield from _read_one_by_one(operations, service, wanted)
-        for name, version, stored in versions:
+        rows, unread = yield from _read_service(operations, service, refs, worth_a_request)
+        skipped |= unread
+
+        for name, version, stored in rows:
             ref = Ref(service, name)
             if stored is None or (is_protected(stored) and not decrypt):
-                found.append(PreviousVersion(ref, None, version, None))
+                versions.append(PreviousVersion(ref, value=None, version=version, leak=None))
                 continue
+
             value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
-            leak = next(
-                (each for each in closed_leaks if each.ref == ref and (each.matches(value) or each.matches(stored))),
-                None,
-            )
+            leak = _find_leak(leaks, ref, value, stored)
             is_revoked = leak is None and known.is_revoked(value)
-            if revoked or not is_revoked:
-                found.append(PreviousVersion(ref, value, version, leak, is_revoked))
-            else:
+            if is_revoked and not revoked:
                 value.wipe()
-    matched = [each.leak for each in found]
-    found += [PreviousVersion(leak.ref, None, None, leak) for leak in closed_leaks if leak not in matched]
-    return PreviousVersions(found, skipped)
+            else:
+                versions.append(PreviousVersion(ref, value, version, leak, is_revoked))
+
+    return PreviousVersions([*versions, *_list_unmatched_leaks(leaks, versions)], skipped)
+
+
+def _read_service(
+    operations: Operations, service: str, refs: Collection[Ref], worth_a_request: set[Ref]
+) -> Flow[tuple[PreviousVersionRows, set[Ref]]]:
+    """Return the previous versions of those entries that are in a service, and the entries that were skipped."""
+    in_service = sorted(ref for ref in refs if ref.service == service)
+    names = [ref.name for ref in in_service]
+    rows = yield from operations.administer(Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names)
+    if rows is not None:
+        return rows, set()
+
+    # This store needs a request for each version.
+    wanted = [ref.name for ref in in_service if ref in worth_a_request]
+    wanted_rows = yield from _read_one_by_one(operations, service, wanted)
+    return wanted_rows, set(in_service) - worth_a_request
+
+
+def _find_leak(leaks: Sequence[Leak], ref: Ref, value: Secret, stored: Secret) -> Leak | None:
+    """Return the leak of a version. For a protected one, ``value`` is the plaintext and ``stored`` the ciphertext."""
+    for leak in leaks:
+        if leak.ref == ref and (leak.matches(value) or leak.matches(stored)):
+            return leak
+    return None
+
+
+def _list_unmatched_leaks(leaks: Sequence[Leak], versions: Sequence[PreviousVersion]) -> list[PreviousVersion]:
+    """Return the leaks whose values the store has not returned. They may be valid all the same."""
+    matched = [version.leak for version in versions]
+    return [PreviousVersion(leak.ref, value=None, version=None, leak=leak) for leak in leaks if leak not in matched]
 
 
 def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[PreviousVersionRows | None]]:

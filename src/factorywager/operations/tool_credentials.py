@@ -59,6 +59,9 @@ def find_candidates(operations: Operations, service: str, request: CredentialReq
     """
     if request.is_place_truncated:
         return (yield from _find_by_prefix(operations, service, request))
+
+    # With a known user, the entries' names follow from the request, and the store need not be listed. But a place with
+    # a single user may have stored another one, and a user name that may be a secret must not be looked up.
     if request.user is not None and not request.single_user and not request.is_user_secret:
         users = dict.fromkeys((request.user, ""))
         return [
@@ -66,6 +69,7 @@ def find_candidates(operations: Operations, service: str, request: CredentialReq
             for place in request.places
             for user in users
         ]
+
     entries = yield from _find_entries(operations, service, request.tool, lambda place: place in request.places)
     if request.is_user_secret:
         entries = [entry for entry in entries if entry.user in (request.user, "")]
@@ -163,16 +167,31 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
         AmbiguousError: the name has no user, and several users have credentials for that place.
     """
     tool = name.partition(":")[0]
-    wanted = parse_credential_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
+    if tool not in (*HELPER_TOOLS, "npm"):
+        return None
+    wanted = parse_credential_name(tool, name)
     if wanted is None:
         return None
-    place, user = wanted
-    stored = {
-        info.name: parse_credential_name(tool, info.name) for info in (yield from operations.list(HELPERS_SERVICE))
-    }
-    matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
-    if name in stored or not matches:
-        return Ref(HELPERS_SERVICE, name) if name in stored or tool != "npm" else None
+
+    infos = yield from operations.list(HELPERS_SERVICE)
+    logins = {info.name: parse_credential_name(tool, info.name) for info in infos}
+    if name in logins:
+        return Ref(HELPERS_SERVICE, name)
+
+    # A name without a user, such as git:https://github.com, matches the login of any user at that place.
+    wanted_place, wanted_user = wanted
+    matches = []
+    for stored_name, login in logins.items():
+        if login is None:
+            continue
+        place, user = login
+        if place == wanted_place and wanted_user in ("", user):
+            matches.append(stored_name)
+
     if len(matches) > 1:
         raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
-    return Ref(HELPERS_SERVICE, matches[0])
+    if matches:
+        return Ref(HELPERS_SERVICE, matches[0])
+
+    # npm is not among the helper tools, so a name that starts with "npm:" means a login only if one is stored.
+    return None if tool == "npm" else Ref(HELPERS_SERVICE, name)
