@@ -70,42 +70,51 @@ def _delete_secret(session: Session, options: Options, name: str) -> Result[Dele
     warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
 
-    team_answer = _ask_about_team(session, ref)
+    team_answer = _ask_about_team(session, ref)  # "team", "mine", or None if there was no such question
     is_for_team = team_answer == "team"
-    is_asked = session.may_confirm(ref) and not options.yes and session.run(session.operations.exists(ref))
+    needs_consent = session.may_confirm(ref) and not options.yes and session.run(session.operations.exists(ref))
 
-    # For a user who is asked, a required variable goes with its last value. Scripts must pass --undeclare.
-    if removal is None and (is_asked or is_for_team):
+    # If this is the only value of a required STRIPE_KEY, `fw run` would fail afterwards. So a user who confirms the
+    # deletion removes the declaration too. Scripts must pass --undeclare for that.
+    if removal is None and (needs_consent or is_for_team):
         removal = _plan_removal_with_last_value(session, name, ref, is_for_team=is_for_team)
         options.undeclare = removal is not None
 
-    # There is only one question, so an answer about the team is the confirmation.
+    # A user who has answered the question about the team is not asked again.
     edited_files = [] if removal is None else removal.list_files()
-    if is_asked and team_answer is None:
+    if needs_consent and team_answer is None:
         places = join_with_and([describe_store(session.store), *edited_files])
         session.confirm(ref, escape_text(f"Delete {label} from {places}?"))
 
     team_file = _delete_team_entry(session, ref) if is_for_team else None
     deleted = session.run(session.operations.delete(ref)) or is_for_team
     _check_deletion(session, options, name, ref, deleted=deleted)
-    result = _build_result(session, options, ref, label, deleted=deleted)
 
+    details = [_describe_deletion(session, options, label, deleted=deleted)]
     if removal is not None:
         session.finish_changes()  # while the manifest still says where the variable's other values are
         try:
-            result.notes = (*result.notes, removal.apply(session))
+            details.append(removal.apply(session))
         except FactoryWagerError as error:  # the report must still say that the value is gone
-            result.failure = error
-            return result
+            return _build_result(session, options, ref, details, deleted=deleted, failure=error)
 
-    # A question has named the places already, so one short line replaces the notes.
+    # After a question, which has named the places already, one short line is enough.
     if is_for_team:
-        manifest = "" if removal is None else f" and {edited_files[0]}"
-        result.notes = (f"Deleted {label} for the team. Commit {team_file}{manifest}.",)
-    elif is_asked and not options.dry_run:
+        manifest = "" if removal is None else f" and {removal.list_files()[0]}"
+        notes = [f"Deleted {label} for the team. Commit {team_file}{manifest}."]
+    elif needs_consent and not options.dry_run:
         for_whom = " for you only" if team_answer else ""
-        result.notes = (f"Deleted {label}{for_whom}.",)
-    return result
+        notes = [f"Deleted {label}{for_whom}."]
+    else:
+        notes = details
+    return _build_result(session, options, ref, notes, deleted=deleted)
+
+
+def _describe_deletion(session: Session, options: Options, label: str, *, deleted: bool) -> str:
+    store = describe_store(session.store)
+    if deleted:
+        return f"{options.past_or_would('deleted', 'delete').capitalize()} {label} from {store}."
+    return f"{label} is not in {store}; nothing to delete."
 
 
 def _check_deletion(session: Session, options: Options, name: str, ref: Ref, *, deleted: bool) -> None:
@@ -124,14 +133,14 @@ def _check_deletion(session: Session, options: Options, name: str, ref: Ref, *, 
 
 
 def _build_result(
-    session: Session, options: Options, ref: Ref, label: str, *, deleted: bool
+    session: Session,
+    options: Options,
+    ref: Ref,
+    notes: list[str],
+    *,
+    deleted: bool,
+    failure: FactoryWagerError | None = None,
 ) -> Result[Deleted | DeletedService]:
-    store = describe_store(session.store)
-    if deleted:
-        note = f"{options.past_or_would('deleted', 'delete').capitalize()} {label} from {store}."
-    else:
-        note = f"{label} is not in {store}; nothing to delete."
-
     return Result(
         lambda: {
             "service": ref.service,
@@ -140,7 +149,8 @@ def _build_result(
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=note,
+        note=notes,
+        failure=failure,
     )
 
 

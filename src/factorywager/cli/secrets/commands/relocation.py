@@ -93,6 +93,7 @@ class _VariableRename(NamedTuple):
     old_variable: str
     new_variable: str
     plan: RenamePlan
+    declaration: PendingDeclaration | None
 
 
 class _ProjectChange(NamedTuple):
@@ -136,48 +137,81 @@ def relocate_secret(
             resources.enter_context(closing(new.operations))
         _check_target(session, old, new, is_move=is_move)
 
-        # Read every entry, and ask about losses, before the first write.
         change = _plan_project_change(session, options, old, new, is_move=is_move)
-        rename, declaration = change.rename, change.declaration
-        pairs = rename.plan.moves if rename else [(old, new)]
-        transfers = [_plan_transfer(session, options, *pair, resources, is_move=is_move) for pair in pairs]
-        if not change.moves_variable:
+        if change.rename is not None:
+            return _rename_variable(session, options, old, new, change.rename, resources)
+
+        # Read the entry, and ask about losses, before the first write.
+        transfer = _plan_transfer(session, options, old, new, resources, is_move=is_move)
+        if change.moves_variable:
+            declaration = change.declaration
+        else:
             declaration = _plan_declaration(session, options.target, old, new, is_move=is_move)
-        named, also_moved = _select_moved(transfers, source, rename)
 
-        _write_targets(session, transfers)
-        move_choices(session, pairs if is_move else ())
+        _write_targets(session, [transfer])
+        move_choices(session, [(old, new)] if is_move else ())
         if is_move:
-            if rename:
-                notes = _replace_variable(session, rename, declaration, old, new, also_moved)
-            elif change.successor:
+            if change.successor:
                 follow_team_rename(session, source, change.successor, new.ref.name)
-            # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
-            _remove_sources(session, [named])
+            _remove_sources(session, [transfer])
 
-    _mark_reported(session, [named, *also_moved])
-    what = _describe_move(session, named.old, named.new)
+    _mark_reported(session, [transfer])
+    what = _describe_move(session, old, new)
     if is_move:
-        _warn_of_references(session, old, new, is_renamed=rename is not None)
+        _warn_of_references(session, old, new, is_renamed=False)
+    notes = [] if declaration is None else declaration.apply(session)
+    return _build_result(options, transfer, [transfer], what, notes, is_move=is_move)
 
-    if rename:
-        notes += describe_copies(session, rename.new_variable, [transfer.old.ref for transfer in transfers])
-        what = _describe_rename(rename, transfers, old.operations.name) or what
-        if len([named, *also_moved]) < len(transfers):
-            what += ", keeping the old name outside the selected profile"
-    else:
-        notes = [] if declaration is None else declaration.apply(session)
-    return _build_result(options, named, transfers, what, notes, is_move=is_move)
+
+def _rename_variable(
+    session: Session,
+    options: RelocationOptions,
+    old: EntryLocation,
+    new: EntryLocation,
+    rename: _VariableRename,
+    resources: ExitStack,
+) -> Result[RelocationResult]:
+    """Move the entries of a declared variable, and replace it in the manifest."""
+    old_variable, new_variable, plan, declaration = rename
+
+    # Read every entry, and ask about losses, before the first write.
+    transfers = [_plan_transfer(session, options, *move, resources, is_move=True) for move in plan.moves]
+    named, also_moved = _select_moved(transfers, old.ref, plan)
+
+    _write_targets(session, transfers)
+    move_choices(session, plan.moves)
+    notes_on_new = introduce_variable(session, old_variable, (new_variable, new.ref), plan.kept, declaration)
+
+    # Outdated copies of the team's values do not move: under the new name, they would count as the user's own.
+    for ref in plan.outdated:
+        session.run(old.operations.delete(ref))
+    _remove_sources(session, also_moved)
+    notes_on_old = retire_variable(session, old_variable, plan.kept)
+
+    # The entry that the user has named goes last, so that the same command finishes an interrupted rename.
+    _remove_sources(session, [named])
+    resources.close()  # this wipes the values, which the report does not need
+
+    moved = [named, *also_moved]
+    _mark_reported(session, moved)
+    named_move = _describe_move(session, named.old, named.new)
+    _warn_of_references(session, old, new, is_renamed=True)
+    notes_on_team = describe_copies(session, new_variable, [transfer.old.ref for transfer in transfers])
+
+    what = _describe_rename(rename, transfers, old.operations.name) or named_move
+    if len(moved) < len(transfers):
+        what += ", keeping the old name outside the selected profile"
+    return _build_result(options, named, transfers, what, [*notes_on_old, *notes_on_new, *notes_on_team], is_move=True)
 
 
 def _plan_project_change(
     session: Session, options: RelocationOptions, old: EntryLocation, new: EntryLocation, *, is_move: bool
 ) -> _ProjectChange:
     variable = find_declared_variable(session, old.ref) if is_move else None
+    moves_variable = variable is not None
     declaration = None
     if variable:
         declaration = _plan_declaration(session, options.target, old, new, is_move=True, is_renamed=True)
-    change = _ProjectChange(moves_variable=variable is not None, declaration=declaration)
 
     new_variable: str | None
     if declaration and declaration.project:
@@ -188,7 +222,7 @@ def _plan_project_change(
     # Only a move within one store and service can rename a variable.
     is_in_place = (new.operations.name, new.ref.service) == (old.operations.name, old.ref.service)
     if not (is_move and is_in_place):
-        return change
+        return _ProjectChange(moves_variable, declaration)
 
     rename = None
     if variable is None:
@@ -196,39 +230,18 @@ def _plan_project_change(
     elif new_variable and new_variable != variable:
         plan = plan_rename(session, (variable, old.ref), (new_variable, new.ref))
         if plan.moves:
-            rename = _VariableRename(variable, new_variable, plan)
-    return change._replace(successor=new_variable, rename=rename)
+            rename = _VariableRename(variable, new_variable, plan, declaration)
+    return _ProjectChange(moves_variable, declaration, successor=new_variable, rename=rename)
 
 
-def _select_moved(
-    transfers: Sequence[_Transfer], source: Ref, rename: _VariableRename | None
-) -> tuple[_Transfer, list[_Transfer]]:
+def _select_moved(transfers: Sequence[_Transfer], source: Ref, plan: RenamePlan) -> tuple[_Transfer, list[_Transfer]]:
     """Return the transfer of the entry that the user has named, and the others whose old entries are deleted."""
     # A script may repeat the move for each profile, so the other profiles get the new name and keep the old one.
-    if rename and rename.plan.kept:
+    if plan.kept:
         transfers = [transfer for transfer in transfers if transfer.old.ref.service == source.service]
 
     named = next(transfer for transfer in reversed(transfers) if transfer.old.ref == source)
     return named, [transfer for transfer in transfers if transfer is not named]
-
-
-def _replace_variable(
-    session: Session,
-    rename: _VariableRename,
-    declaration: PendingDeclaration | None,
-    old: EntryLocation,
-    new: EntryLocation,
-    also_moved: Sequence[_Transfer],
-) -> list[str]:
-    """Add the new variable, then remove the old one except for the named entry. Return the notes for the user."""
-    old_variable, new_variable, plan = rename
-    notes = introduce_variable(session, old_variable, (new_variable, new.ref), plan.kept, declaration)
-
-    # Outdated copies of the team's values do not move: under the new name, they would count as the user's own.
-    for ref in plan.outdated:
-        session.run(old.operations.delete(ref))
-    _remove_sources(session, also_moved)
-    return [*retire_variable(session, old_variable, plan.kept), *notes]
 
 
 def _mark_reported(session: Session, transfers: Sequence[_Transfer]) -> None:
@@ -367,15 +380,16 @@ def _resolve_target(
         existing = find_entry(target_session, target, reading=False)
         return EntryLocation(operations, existing or ref)
 
-    # A move within a store may respell a name, as from stripe-key to stripe_key, because that leaves no twin.
-    # A plain STRIPE_KEY is no such request: it names the variable, whose entry gets the usual spelling.
-    is_plain = session.in_project and options.to_service is None and not is_reference(options.target)
-    names_variable = is_plain and looks_like_variable(ref.name)
+    # A target such as STRIPE_KEY names a variable, whose entry gets the usual spelling, stripe-key.
+    project_chooses_service = session.in_project and options.to_service is None and not is_reference(options.target)
+    names_variable = project_chooses_service and looks_like_variable(ref.name)
+
+    # A move from stripe-key to stripe_key is taken literally. A copy is not, or the store would have both spellings.
     moves_within_store = is_move and target_session is session
     if moves_within_store and not names_variable and _is_respelling(session, old.ref, ref):
         return EntryLocation(operations, ref)
 
-    return EntryLocation(operations, resolve_for_storing(target_session, target, is_plain=is_plain))
+    return EntryLocation(operations, resolve_for_storing(target_session, target, is_plain=project_chooses_service))
 
 
 def _parse_target(
@@ -470,26 +484,44 @@ def _confirm_losses(
     protection_plan: ProtectionPlan | None,
 ) -> None:
     """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
-    existing = session.run((new.operations if source_entry.is_protected else new.operations.stored()).get(new.ref))
-    reasons = []
-    if existing is not None:
-        if existing != source_entry.value:
-            reasons.append(f"{escape_text(str(new))} already has a different value")
-        existing.wipe()
-    if protection_plan is not None and (protection_plan.version_count or protection_plan.runs):
-        reasons.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
-    if lost and any(is_protected(each.value) for each in source_entry.previous_versions):
-        reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
-    elif lost:
-        reasons.append(f"{describe_store(new.operations.name)} cannot keep {' and '.join(lost)}")
-    if not reasons or options.yes:
+    losses = _list_target_losses(session, new, source_entry, protection_plan)
+    if lost:
+        what = " and ".join(lost)
+        if any(is_protected(version.value) for version in source_entry.previous_versions):
+            losses.append(f"{what} would be lost: a protected version moves only with a protected secret")
+        else:
+            losses.append(f"{describe_store(new.operations.name)} cannot keep {what}")
+
+    if not losses or options.yes:
         return
+
+    # A script needs --yes even for a dry run. At a terminal, a dry run asks nothing.
+    summary = "; ".join(losses)
     if not session.can_prompt_at_terminal:
         raise new.operations.error(
-            ConflictError, f"{'; '.join(reasons)}; nothing was changed", hint="add --yes to continue anyway"
+            ConflictError, f"{summary}; nothing was changed", hint="add --yes to continue anyway"
         )
-    if not options.dry_run and not session.prompts.confirm(f"{'; '.join(reasons)}. Continue?"):
+    if not options.dry_run and not session.prompts.confirm(f"{summary}. Continue?"):
         raise new.operations.error(CanceledError, "nothing was changed", new.ref)
+
+
+def _list_target_losses(
+    session: Session, new: EntryLocation, source_entry: SourceEntry, protection_plan: ProtectionPlan | None
+) -> list[str]:
+    """Return a clause for each thing that the target has now, and would lose."""
+    losses = []
+
+    # A protected source has been decrypted, so the target must be too for the comparison.
+    reader = new.operations if source_entry.is_protected else new.operations.stored()
+    existing = session.run(reader.get(new.ref))
+    if existing is not None:
+        if existing != source_entry.value:
+            losses.append(f"{escape_text(str(new))} already has a different value")
+        existing.wipe()
+
+    if protection_plan is not None and (protection_plan.version_count or protection_plan.runs):
+        losses.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
+    return losses
 
 
 def _plan_declaration(
@@ -501,24 +533,29 @@ def _plan_declaration(
     is_move: bool,
     is_renamed: bool = False,
 ) -> PendingDeclaration | None:
-    """A target in capitals is a variable, if the source is one or the project has dotenv files.
-
-    Without a line in those files, the target may be a spare such as ``API_TOKEN_OLD``, which is deleted later. So a
-    copy is not declared, and a variable that a script renames is optional.
-    """
+    """A target in capitals is a variable, if the source is one or the project has dotenv files."""
     if target is None or not target.isupper() or new.operations is not old.operations:
         return None
     project = find_project(session, new.ref.service)
     if project is None or not (project.manifest.dotenvs or list_declarations(session, old.ref)):
         return None
+
     pending = PendingDeclaration.plan(session, target, new.ref)
-    if pending is not None and is_renamed:  # a renamed variable is required where the old one was
-        pending = pending._replace(keys={key: each for key, each in pending.keys.items() if key != "required"})
-    if pending is None or pending.has_line or (is_move and session.can_prompt_at_terminal):
-        return pending
+    if pending is None:
+        return None
+
+    keys = dict(pending.keys)
+    if is_renamed:  # a renamed variable is required where the old one was
+        keys.pop("required", None)
+
+    if pending.has_line or (is_move and session.can_prompt_at_terminal):
+        return pending._replace(keys=keys)
+
+    # Without a line in a dotenv file, the target may be a spare such as API_TOKEN_OLD, which is deleted later.
+    # So a variable that a script renames becomes optional, and anything else is not declared at all.
     if is_move and list_declarations(session, old.ref):
-        return pending._replace(keys={**pending.keys, "required": False})
-    return pending._replace(project=None)
+        return pending._replace(keys={**keys, "required": False})
+    return pending._replace(keys=keys, project=None)
 
 
 def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation, *, is_renamed: bool) -> None:

@@ -81,24 +81,35 @@ def plan_rename(session: Session, old: tuple[str, Ref], new: tuple[str, Ref]) ->
         own_moves.append(selected_move)  # reading it fails with the usual error
     moves = [*team_moves, *own_moves]
 
-    taken_services = {place.ref.service for place in places if place.variable == new_variable and place.ref}
+    # The new variable may have a value already. A script then moves only the selected profile's. A person goes on only
+    # to finish an interrupted rename; otherwise the empty plan makes this an ordinary move of one entry.
+    taken_services = _find_services(places, new_variable)
     if other_places and taken_services:
         if kept:
             return RenamePlan([selected_move], kept)
         if not _was_interrupted(session, moves):
             return RenamePlan()
 
+    # No profile may be left behind with a value under the old name.
     outdated = []
     if session.store == "team" or current.team_manifest(session) is not None:
         services = {origin.ref.service for origin, _ in moves if session.run(origin.operations.exists(origin.ref))}
         _require_all_profiles(session, variable, manifests, services | taken_services)
         outdated = _find_outdated(session, variable, manifests, moves_team=bool(team_moves))
     _require_movable(variable, other_places, moves)
+
     if team_store is not None and team_moves:
         readers = session.run(find_readers(team_store, source.service))
         session.confirm(source, f"Rename {variable} for the team ({join_first(readers.members)})?")
-    current_moves = [move for move in own_moves if move[0].ref not in outdated]
+
+    # An outdated copy of the team's value does not move: under the new name, it would count as the user's own.
+    current_moves = [(origin, destination) for origin, destination in own_moves if origin.ref not in outdated]
     return RenamePlan([*team_moves, *current_moves], kept, outdated)
+
+
+def _find_services(places: Sequence[ValueLocation], variable: str) -> set[str]:
+    """Return the services in which a variable has an entry."""
+    return {place.ref.service for place in places if place.variable == variable and place.ref}
 
 
 def _find_places(session: Session, variable: str, new_variable: str) -> tuple[list[Manifest], list[ValueLocation]]:
@@ -187,7 +198,9 @@ def _find_outdated(session: Session, variable: str, manifests: Collection[Manife
     outdated = []
     for manifest in manifests:
         copies = updater and updater.find_copies(manifest.services[0])
-        for difference in session.run(copies.find_differences([manifest.declarations[variable]])) if copies else ():
+        if not copies:
+            continue
+        for difference in session.run(copies.find_differences([manifest.declarations[variable]])):
             if not (moves_team and difference.is_harmless):
                 raise ConflictError(f"{variable} was not renamed: {difference.detail}")
             if difference.is_outdated:
@@ -270,12 +283,20 @@ def describe_copies(session: Session, variable: str, refs: Collection[Ref]) -> l
     if updater is None:
         return []
     session.get_cached(make_reported_entries).update((updater.operations.name, ref) for ref in refs)
-    left = [ref for ref in list_team_entries() if ref in refs]
-    if left and not (updater.in_team or session.can_prompt_at_terminal):
-        labels = ", ".join(label_secret(session, ref) for ref in left)
+
+    # Only a rename at a terminal, or one with `--store team`, has moved the team's entries too.
+    left_in_team = [ref for ref in list_team_entries() if ref in refs]
+    if left_in_team and not updater.in_team and not session.can_prompt_at_terminal:
+        labels = ", ".join(label_secret(session, ref) for ref in left_in_team)
         push = get_hint_builder(session).format_command("team push", variable)
         return [f"The team still has {labels}. Run `{push}` with each of those profiles."]
+
+    files = ["the team files", "the manifest", *_list_committed_files(session, variable)]
+    return [f"Commit {join_with_and(files)}."]
+
+
+def _list_committed_files(session: Session, variable: str) -> list[str]:
+    """Return the imported dotenv files that mention a variable and are in git."""
     layouts = current.resolver(session).dotenv.layouts
     paths = [file.path for layout in layouts for file in layout.imported if variable in file.text]
-    tracked = [format_path(path) for path in paths if session.run(read_committed_file(path, session.start_deadline()))]
-    return [f"Commit {join_with_and(['the team files', 'the manifest', *tracked])}."]
+    return [format_path(path) for path in paths if session.run(read_committed_file(path, session.start_deadline()))]
