@@ -92,7 +92,8 @@ def _warn_of_remaining_values(session: Session, project: Project, name: str, pla
     """Name the place that `run` uses next, or every place if the variable is leaving the manifest."""
     places = sorted(places, key=lambda place: not place.is_used)  # the team's value wins over an inherited one
     places = [place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES]
-    for place in places if session.intent.undeclares else places[:1]:
+    to_report = places if session.intent.undeclares else places[:1]
+    for place in to_report:
         _warn_of_remaining_value(session, project, name, place)
 
 

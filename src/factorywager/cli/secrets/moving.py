@@ -144,8 +144,10 @@ def write_entry_copy(source_entry: SourceEntry, location: EntryLocation) -> Flow
     ):
         return
     previous = [*source_entry.previous_versions]
-    for at, each in enumerate(previous if encrypts else ()):
-        previous[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
+    if encrypts:
+        for at, version in enumerate(previous):
+            encrypted = yield from operations.encrypt(ref, version.value)
+            previous[at] = version._replace(value=encrypted)
 
     def inherit(store: Store, terms: Terms) -> Flow[None]:
         assert isinstance(store, TakesHistory)

@@ -176,44 +176,45 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
         declared_entries = _list_declared_entries(session, declaration)
 
     if declaration is not None and declared_entries:
-        # STRIPE_KEY and stripe-key mean the entry that `fw run` uses. stripe_key first means one that is spelled so.
+        # STRIPE_KEY and stripe-key mean the entry that `fw run` uses. For another spelling, such as stripe_key,
+        # an entry with exactly that name comes first.
         is_other_spelling = ref.name not in (declaration.variable, declaration.entry)
         if is_other_spelling:
             for service in services:
                 yield Ref(service, name)
         yield from declared_entries
     else:
-        other_names = _list_other_names(session, name, project, declaration, reading=reading)
+        entry_names = [ref.name]
+        if project is not None and declaration is not None:
+            entry_names += [entry.name for entry in project.manifest.list_refs(declaration, "store", ref.service)]
+        elif is_in_project_service:
+            # In a project's services, STRIPE_KEY, stripe_key and stripe-key mean the same secret.
+            entry_names += _list_spellings(ref.name)
+        elif reading and name == ref.name and not session.has_named_service:
+            # Elsewhere, a read also tries the name that `migrate` gives, but not for a reference or with --service.
+            entry_names.append(_find_migrated_name(name))
+
         for service in services:
-            for entry_name in dict.fromkeys([ref.name, *other_names]):
+            for entry_name in dict.fromkeys(entry_names):
                 yield Ref(service, entry_name)
 
-    # Another version of `migrate` may have stored the variable under another name, as with DB_PASSWORD and
-    # DATABASE_PASSWORD. A read always tries that, and a change only for the name of a project's undeclared entry.
-    is_project_variable = is_in_project_service and is_typed_as_variable(ref.name)
-    is_undeclared_entry = is_in_project_service and declaration is None and not is_project_variable
+    is_declared = declaration is not None
+    yield from _list_migrated_entries(
+        session, services, ref.name, in_project=is_in_project_service, is_declared=is_declared, reading=reading
+    )
+
+
+def _list_migrated_entries(
+    session: Session, services: Iterable[str], name: str, *, in_project: bool, is_declared: bool, reading: bool
+) -> Iterator[Ref]:
+    """Yield the entries in which another version of `migrate` may have stored the same variable."""
+    is_project_variable = in_project and is_typed_as_variable(name)
+    is_undeclared_entry = in_project and not is_declared and not is_project_variable
+
+    # A read always tries them. A change does only for a name such as db-password that the project does not declare.
     if reading or is_undeclared_entry:
-        current_name = variable_to_entry_name(ref.name) if is_project_variable else ref.name
-        yield from _list_legacy_candidates(session, services, current_name, is_declared=declaration is not None)
-
-
-def _list_other_names(
-    session: Session, name: str, project: Project | None, declaration: Declaration | None, *, reading: bool
-) -> Iterable[str]:
-    """Return the entry names to try after the one that the user has typed."""
-    ref = session.ref(name)
-    if project is not None and declaration is not None:
-        return [entry.name for entry in project.manifest.list_refs(declaration, "store", ref.service)]
-
-    # In a project's services, all spellings mean the same entry.
-    if is_project_service(session, ref.service):
-        return _list_spellings(ref.name)
-
-    # Elsewhere, a name is taken as given if it comes with its service, in a reference or with --service.
-    is_exact = name != ref.name or session.has_named_service
-    if reading and not is_exact:
-        return [_find_migrated_name(name)]
-    return []
+        current_name = variable_to_entry_name(name) if is_project_variable else name
+        yield from _list_legacy_candidates(session, services, current_name, is_declared=is_declared)
 
 
 def _list_legacy_candidates(

@@ -63,11 +63,22 @@ def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -
     manifest = current.manifest(session)
     if manifest is None or session.dry_run or session.store_override is not None or session.intent.is_sync:
         return
+
     synced = (session.store, manifest.services[0])
-    deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
-    for name, remote in manifest.sync.items() if deletions else ():
-        if remote.get("direction") != "pull" and not (remote["store"] == "team" and manifest.reads_team):
-            option, effect = (" --dry-run", "see what it still contains") if True in deletions else ("", "update it")
-            session.output.note(
-                f"The remote {name} was not changed. Run `fw store sync {quote_argument(name)}{option}` to {effect}."
-            )
+    synced_changes = {ref: is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
+    if not synced_changes:
+        return
+
+    has_deletion = any(synced_changes.values())
+    for name, remote in manifest.sync.items():
+        if remote.get("direction") == "pull":  # a sync never changes this remote
+            continue
+        if remote["store"] == "team" and manifest.reads_team:  # `team_changes` warns of the team's copies
+            continue
+
+        command = f"fw store sync {quote_argument(name)}"
+        if has_deletion:
+            advice = f"Run `{command} --dry-run` to see what it still contains."
+        else:
+            advice = f"Run `{command}` to update it."
+        session.output.note(f"The remote {name} was not changed. {advice}")

@@ -130,25 +130,40 @@ def _find_problem(
     outcome: ValueOutcome | None,
 ) -> str | None:
     """Why `run` does not deliver the entry's value, with the next step; ``None`` if it does."""
+    # A line such as `STRIPE_KEY=` in .env hides the stored value.
     if resolver.manifest.dotenvs and any(place.ref is not None for place in places):
         from ...project.dotenv.hiding import find_hiding_line
 
         if (hiding := find_hiding_line(resolver, name)) is not None:
             return hiding.warning
+
     used = next((place for place in places if place.is_used), None)
     if used is None:
         explain = format_project_command(resolver, "project explain", name)
         return f"`fw run` does not read {ref} here; run `{explain}` to see where it looks"
-    is_moved_too = session.intent.is_move and (session.store, used.ref) in session.get_cached(make_reported_entries)
-    if used.error is None and not (is_moved_too or is_place_of(session, used, ref)):
+
+    # Another place may win over the entry. That is expected if the same rename has moved both.
+    was_moved_too = session.intent.is_move and (session.store, used.ref) in session.get_cached(make_reported_entries)
+    if used.error is None and not was_moved_too and not is_place_of(session, used, ref):
         where, advice = advise_removal(session, used)
         return f"`fw run` still takes {name} from {where}; {advice}"
-    is_invalid = outcome is not None and outcome.status is ValueStatus.INVALID
-    if outcome is not None and is_invalid and name not in session.get_cached(make_reported_variables):
-        return f"{outcome.problem}; `fw run` will fail until you fix the value or its rule in the manifest"
-    layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
+
+    # The value may break a rule of the manifest, which the command may have said already.
+    if outcome is not None and outcome.status is ValueStatus.INVALID:
+        if name not in session.get_cached(make_reported_variables):
+            return f"{outcome.problem}; `fw run` will fail until you fix the value or its rule in the manifest"
+
+    return _find_loader_problem(resolver, name)
+
+
+def _find_loader_problem(resolver: Resolver, name: str) -> str | None:
+    """What the app's dotenv loader gets wrong with a new value of the default profile; ``None`` if nothing."""
+    if not resolver.manifest.dotenvs:
+        return None
+    layout = resolver.dotenv.layout_by_variable.get(name)
     if layout is None or not layout.loaders or resolver.manifest.has_selected_profile:
         return None
+
     return (
         _find_overridden_profiles(resolver, layout, name)
         or _find_development_file(resolver, layout, name)

@@ -36,6 +36,14 @@ _MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is no
 _DISPLAY: Final = 1  # the object that is there from the beginning
 _NULL_OBJECT: Final = 0
 
+# Each kind of object numbers its events, and its requests, from 0.
+_DISPLAY_ERROR: Final = 0
+_REGISTRY_GLOBAL: Final = 0
+_DEVICE_DATA_OFFER: Final = 0
+_DEVICE_SELECTION: Final = 1
+_SOURCE_SEND: Final = 0
+_OFFER_DESTROY: Final = 1
+
 
 def supports_data_control(environment: Mapping[str, str]) -> bool:
     """Whether the compositor lets programs without a window use the clipboard."""
@@ -196,27 +204,32 @@ class WaylandClipboard:
             yield sender, head & 0xFFFF, arguments
 
     def _handle_event(self, sender: int, opcode: int, arguments: bytes) -> None:
-        if sender == _DISPLAY and opcode == 0:
+        if sender == _DISPLAY and opcode == _DISPLAY_ERROR:
             raise OSError(None, "the compositor reported an error")
-        first = struct.unpack_from("=I", arguments)[0] if arguments else _NULL_OBJECT
-        if sender == self._registry and opcode == 0:
-            self._globals.setdefault(_decode_string(arguments[4:]), first)
+
+        first_argument = struct.unpack_from("=I", arguments)[0] if arguments else _NULL_OBJECT
+        if sender == self._registry and opcode == _REGISTRY_GLOBAL:
+            self._globals.setdefault(_decode_string(arguments[4:]), first_argument)
         elif sender == self._pending_callback:
             self._pending_callback = _NULL_OBJECT
-        elif sender == self._device and opcode == 0:  # something will be offered
-            self._types[first] = set()
-        elif sender == self._device and opcode == 1:  # it is on the clipboard now
-            for old in self._types.keys() - {first}:
-                self._request(old, 1, b"")
-            self._selection = first
-            self._types = {each: kinds for each, kinds in self._types.items() if each == first}
-        elif sender in self._types:
+        elif sender == self._device and opcode == _DEVICE_DATA_OFFER:  # the new offer's types follow
+            self._types[first_argument] = set()
+        elif sender == self._device and opcode == _DEVICE_SELECTION:
+            self._select_offer(first_argument)
+        elif sender in self._types:  # an offer names one of its types, such as text/plain
             self._types[sender].add(_decode_string(arguments))
         elif sender == self._source and self._source:
-            if opcode == 0:
+            if opcode == _SOURCE_SEND:  # a program pastes our value
                 self._serve(_decode_string(arguments), self._descriptors.pop(0))
             else:  # another program has copied something
                 self._forget()
+
+    def _select_offer(self, selected: int) -> None:
+        """Record which offer is on the clipboard now, and destroy all others."""
+        for offer in self._types.keys() - {selected}:
+            self._request(offer, _OFFER_DESTROY, b"")
+        self._selection = selected
+        self._types = {offer: types for offer, types in self._types.items() if offer == selected}
 
     # --- values -------------------------------------------------------------------------------
 

@@ -127,22 +127,34 @@ def _read_current(session: Session, ref: Ref, *, is_required: bool) -> Secret | 
 
 def _build_recipe(options: Options) -> dict[str, Any] | None:
     """The table that `generate_random` takes, as the options ask for it; ``None`` if they leave it open."""
-    if options.lines is not None and not options.generates:
-        raise ArgumentValueError("--lines only applies to generated values", hint="add --generate")
     if not options.generates:
+        if options.lines is not None:
+            raise ArgumentValueError("--lines only applies to generated values", hint="add --generate")
         raise ArgumentValueError("--copy, --clear and --show only apply to generated values", hint="add --generate")
+
+    # With --generate, the argument VALUE is the length, as in `fw set NAME 20 --generate`.
     if options.words is not None:
         if options.value is not None:
             raise ArgumentValueError("a length (VALUE) cannot be used with --words")
         return {"kind": "words", "length": _parse_number(options.words, _WORDS, "--words")}
     if options.value is None and options.symbols is None:
         return None
+
     length = _DEFAULT_LENGTH if options.value is None else _parse_number(options.value, _LENGTHS, "invalid length")
-    symbols = {"all": string.punctuation, "none": ""}.get(options.symbols or "none", options.symbols or "")
-    if not all(" " < each <= "~" for each in symbols):
-        raise ArgumentValueError("--symbols: expected all, none, or a list of printable ASCII characters")
-    characters = dict.fromkeys(string.ascii_letters + string.digits + symbols)  # each once: all equally probable
+    # A character that the user repeats in --symbols must not become more probable than the others.
+    characters = dict.fromkeys(string.ascii_letters + string.digits + _parse_symbols(options.symbols))
     return {"kind": "password", "length": length, "characters": "".join(characters)}
+
+
+def _parse_symbols(text: str | None) -> str:
+    """Return the characters that ``--symbols`` adds to letters and digits."""
+    if text is None or text == "none":
+        return ""
+    if text == "all":
+        return string.punctuation
+    if not all(" " < character <= "~" for character in text):
+        raise ArgumentValueError("--symbols: expected all, none, or a list of printable ASCII characters")
+    return text
 
 
 def _parse_number(text: str, allowed: range, label: str) -> int:
