@@ -103,23 +103,36 @@ class _SheetPrompt:
         self._process_answer(answer)
 
     def _process_answer(self, answer: str) -> None:
-        corrected = None if self._rejected is None or self._partial else correct_draft(self._rejected, answer)
-        if isinstance(corrected, Sheet):
-            sheets, draft = [corrected], None
-        elif corrected is not None:
-            sheets, draft = [], corrected
-        else:
-            earlier = find_sheets(self._text)[0]
-            self._text += f"{answer}\n"
-            sheets, draft = find_sheets(self._text)
-            sheets = sheets[len(earlier) :]
+        sheets, draft = self._take_words(answer)
         for sheet in sheets:
             self._add(sheet)
-        self._partial = draft if draft is not None and draft.entered_count is not None else None
-        if self._partial is None and (sheets or draft):
+
+        # A sheet may be typed over several lines, so too few words are no mistake yet.
+        if draft is not None and draft.entered_count is not None:
+            self._partial = draft
+            return
+
+        # The sheet has ended, valid or not, and the next answer starts a new text.
+        self._partial = None
+        if sheets or draft:
             self._text = ""
-            if draft is not None and not self.is_complete:
-                self._reject(draft, f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
+        if draft is not None and not self.is_complete:
+            self._reject(draft, f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
+
+    def _take_words(self, answer: str) -> tuple[list[Sheet], SheetDraft | None]:
+        """Apply an answer as a correction, or else add it to the text. Return the new sheets, and what is left."""
+        # An answer such as "7 academic" corrects the rejected sheet, unless the user has begun another.
+        if self._rejected is not None and self._partial is None:
+            corrected = correct_draft(self._rejected, answer)
+            if isinstance(corrected, Sheet):
+                return [corrected], None
+            if corrected is not None:
+                return [], corrected
+
+        earlier_sheets, _ = find_sheets(self._text)
+        self._text += f"{answer}\n"
+        sheets, draft = find_sheets(self._text)
+        return sheets[len(earlier_sheets) :], draft
 
     def _add(self, sheet: Sheet) -> None:
         self._rejected, self._failures = None, 0

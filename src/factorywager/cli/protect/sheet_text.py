@@ -102,7 +102,7 @@ def find_sheets(text: str) -> tuple[list[Sheet], SheetDraft | None]:
     inside_sheets = set(chain.from_iterable(spans))
     rest = [word for word in words if not word.is_prose and word.position not in inside_sheets]
 
-    # Beside a valid sheet, less than a row of words from the list is only a title.
+    # A title may have a few words from the list. So beside a valid sheet, it takes a whole row to begin another.
     known = [word for word in rest if word.value is not None]
     min_words = COLUMNS if sheets else 1
     if len(known) < min_words:
@@ -154,21 +154,28 @@ def correct_draft(draft: SheetDraft, text: str) -> SheetDraft | Sheet | None:
     Returns:
         ``None`` if the text is not a correction, or changes nothing.
     """
-    words, values = split_words(text), list(draft.values)
-    if (
-        len(words) == 1
-        and words[0].number is None
-        and draft.wrong_index is not None
-        and words[0].value not in values[:1]
-    ):
-        words = [words[0]._replace(number=draft.wrong_index + 1)]
-    if len(values) != SHEET_LENGTH or not all(word.number for word in words):
+    if len(draft.values) != SHEET_LENGTH:
         return None
+    words = split_words(text)
+
+    # A single word without a number replaces the reported one. The sheet's first word starts the sheet again instead.
+    is_bare_word = len(words) == 1 and words[0].number is None
+    if is_bare_word and draft.wrong_index is not None and words[0].value != draft.values[0]:
+        words = [words[0]._replace(number=draft.wrong_index + 1)]
+
+    values = list(draft.values)
     for word in words:
-        values[(word.number or 0) - 1] = word.value
+        if word.number is None:
+            return None
+        values[word.number - 1] = word.value
+
     if has_valid_checksum(values):
         return decode_sheet([value or 0 for value in values])
-    return None if values == list(draft.values) or len(words) > 1 else _explain(values)
+
+    # Several words count as a correction only if they make the sheet valid.
+    if len(words) > 1 or values == list(draft.values):
+        return None
+    return _explain(values)
 
 
 def _group_by_number(words: Sequence[SheetWord]) -> list[dict[int, SheetWord]]:
@@ -190,30 +197,47 @@ def _group_by_number(words: Sequence[SheetWord]) -> list[dict[int, SheetWord]]:
 
 
 def _read_draft(words: Sequence[SheetWord]) -> SheetDraft:
+    """Say what is wrong with words that are not a valid sheet."""
     groups = _group_by_number(words)
-    if groups and 2 * sum(word.number is not None for word in words) > len(words):
-        group = groups[0]
-        values = [group[number].value if number in group else None for number in range(1, SHEET_LENGTH + 1)]
-        absent = [at for at in range(SHEET_LENGTH) if at + 1 not in group]
-        if not absent:
-            return _explain(values)
-        is_begun = sum(word.number is not None and word.value is not None for word in words) < SHEET_LENGTH
-        if len(absent) == 1 and SHEET_LENGTH in group:
-            is_begun = False
-        problem = f"{_name_words(absent)} of {{}} {'are' if absent[1:] else 'is'} missing"
-        return SheetDraft(values, problem, absent[0], len(group) if is_begun else None)
-    values = [word.value for word in words]
-    for find in (_find_wrong_word, _find_misplaced_word):
+    numbered = [word for word in words if word.number is not None]
+    is_mostly_numbered = 2 * len(numbered) > len(words)
+    if groups and is_mostly_numbered:
+        return _read_numbered_draft(groups[0], known_count=sum(word.value is not None for word in numbered))
+    return _read_unnumbered_draft([word.value for word in words])
+
+
+def _read_numbered_draft(by_number: dict[int, SheetWord], *, known_count: int) -> SheetDraft:
+    """Read a sheet by its numbers. ``known_count`` is how many numbered words of the whole text are in the list."""
+    values = [by_number[number].value if number in by_number else None for number in range(1, SHEET_LENGTH + 1)]
+    absent = [at for at in range(SHEET_LENGTH) if at + 1 not in by_number]
+    if not absent:
+        return _explain(values)
+
+    # With too few words, the user may still be typing. With word 20 and only one gap, they have skipped a word.
+    has_skipped_one = len(absent) == 1 and SHEET_LENGTH in by_number
+    is_unfinished = known_count < SHEET_LENGTH and not has_skipped_one
+
+    problem = f"{_name_words(absent)} of {{}} {'are' if len(absent) > 1 else 'is'} missing"
+    return SheetDraft(values, problem, wrong_index=absent[0], entered_count=len(by_number) if is_unfinished else None)
+
+
+def _read_unnumbered_draft(values: list[int | None]) -> SheetDraft:
+    # The checksum can locate a single mistake. A title may come first, so each of the first words is tried as word 1.
+    for find_mistake in (_find_wrong_word, _find_misplaced_word):
         for start in range(min(_MAX_TITLE_WORDS, len(values))):
-            if (draft := next(find(values[start:]), None)) is not None:
+            if (draft := next(find_mistake(values[start:]), None)) is not None:
                 return draft
-    start = next(at for at, value in enumerate(values) if value is not None)
+
+    # Otherwise the third word, which is the same on every sheet, shows where the sheet starts.
     if _THIRD_WORD_VALUE in values[2 : _MAX_TITLE_WORDS + 2]:
         start = values.index(_THIRD_WORD_VALUE, 2) - 2
-    values = values[start : start + SHEET_LENGTH]
-    if len(values) < SHEET_LENGTH:
-        return SheetDraft(values, f"{{}} has only {len(values)} of its {SHEET_LENGTH} words", entered_count=len(values))
-    return _explain(values)
+    else:
+        start = next(at for at, value in enumerate(values) if value is not None)
+
+    sheet = values[start : start + SHEET_LENGTH]
+    if len(sheet) < SHEET_LENGTH:
+        return SheetDraft(sheet, f"{{}} has only {len(sheet)} of its {SHEET_LENGTH} words", entered_count=len(sheet))
+    return _explain(sheet)
 
 
 def _find_wrong_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:

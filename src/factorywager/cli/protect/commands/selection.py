@@ -25,21 +25,38 @@ def select_named(session: Session, names: Sequence[str]) -> list[Ref]:
     """Return the entries of these names: in a project, all that it has for them."""
     inventory = current.find_inventory(session) if names and session.in_project else None
     entries = {} if inventory is None else _list_entries(session, inventory)
+
     refs: list[Ref] = []
     for name in names:
-        found = [ref for ref, place in entries.items() if _is_named(name, ref, place)]
-        if inventory is not None and not found and (places := inventory.list_places(name)):
-            raise NotFoundError(
-                f"{name} has no value in {describe_store(session.store)}"
-                f"{' for this profile' if session.settings.profiles else ''}",
-                hint=f"it is in {', '.join(each.description for each in places)}; "
-                f"`{format_command(session, 'set', name)}` stores your own",
-            )
-        refs += (len(found) > 1 and _skip_references(session, found)) or found or [_find_entry(session, name)]
+        matching = [ref for ref, place in entries.items() if _is_named(name, ref, place)]
+        if len(matching) > 1:
+            # STRIPE_KEY may have an entry in each profile. References among them are skipped, unless all are.
+            refs += _skip_references(session, matching) or matching
+        elif matching:
+            refs += matching
+        else:
+            if inventory is not None:
+                _reject_value_elsewhere(session, inventory, name)
+            refs.append(_find_entry(session, name))
+
     for ref in refs:
         if is_reserved(ref.service):
             raise session.operations.error(ArgumentValueError, "FactoryWager's own entries cannot be protected", ref)
     return list(dict.fromkeys(refs))
+
+
+def _reject_value_elsewhere(session: Session, inventory: Inventory, name: str) -> None:
+    """Fail if a variable without an entry has its value in another place, such as the team file."""
+    places = inventory.list_places(name)
+    if not places:
+        return
+
+    scope = " for this profile" if session.settings.profiles else ""
+    where = ", ".join(place.description for place in places)
+    raise NotFoundError(
+        f"{name} has no value in {describe_store(session.store)}{scope}",
+        hint=f"it is in {where}; `{format_command(session, 'set', name)}` stores your own",
+    )
 
 
 def select_project(session: Session) -> list[Ref]:
@@ -59,17 +76,29 @@ def select_project(session: Session) -> list[Ref]:
 
 def list_other_places(session: Session, refs: Collection[Ref], *, is_project: bool) -> list[ValueLocation]:
     """Return the places that the variables of these entries have besides them, and manifests that could not be read."""
+    if not refs:
+        return []
+
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
-        if refs and (inventory := current.find_inventory(session)) is not None:
-            names = {each.variable for each in inventory.places if _find_ref(session, each) in refs}
-            names |= {each.variable for each in inventory.places if is_project and each.declaration.secret}
-            return [
-                each
-                for each in inventory.places
-                if (each.variable in names or (each.kind == "manifest" and session.in_project))
-                and _find_ref(session, each) not in refs
-                and each.kind not in ("prompt", "lease")  # these keep no value
-            ]
+        inventory = current.find_inventory(session)
+        if inventory is None:
+            return []
+
+        # With --project, every secret counts, also one that has no entry in this store.
+        variables = {place.variable for place in inventory.places if _find_ref(session, place) in refs}
+        if is_project:
+            variables |= {place.variable for place in inventory.places if place.declaration.secret}
+
+        others = []
+        for place in inventory.places:
+            if _find_ref(session, place) in refs:
+                continue
+            if place.kind in ("prompt", "lease"):  # these keep no value
+                continue
+            # A manifest that could not be read may declare any of the variables.
+            if place.variable in variables or (place.kind == "manifest" and session.in_project):
+                others.append(place)
+        return others
     return []
 
 
@@ -83,17 +112,26 @@ def _find_entry(session: Session, name: str) -> Ref:
 
 def _list_entries(session: Session, inventory: Inventory) -> dict[Ref, ValueLocation | None]:
     """The project's entries in the store in use, or the named profile's; one that is not declared has no place."""
-    manifests = [each.manifest for each in inventory.resolvers]
-    places = {ref: each for each in inventory.places if (ref := _find_ref(session, each)) is not None}
-    services = [service for each in manifests for service in each.services]
-    entries: dict[Ref, ValueLocation | None] = {**places}
+    manifests = [resolver.manifest for resolver in inventory.resolvers]
+    places = {ref: place for place in inventory.places if (ref := _find_ref(session, place)) is not None}
+    all_services = [service for manifest in manifests for service in manifest.services]
+
+    entries: dict[Ref, ValueLocation | None]
     if session.settings.profiles:
-        entries = {ref: each for ref, each in places.items() if each.is_selected and ref.service not in services}
-        selected = [each for each in manifests if each.profiles[-1] == manifests[0].profiles[-1]]
-        services = [each.select_service(service) for each in selected for service in each.services]
+        # `--profile production` means production's own services, without the entries that it inherits, and the entries
+        # that it reads from outside the project's services.
+        in_profile = [manifest for manifest in manifests if manifest.profiles[-1] == manifests[0].profiles[-1]]
+        services = [manifest.select_service(service) for manifest in in_profile for service in manifest.services]
+        entries = {ref: place for ref, place in places.items() if place.is_selected and ref.service not in all_services}
+    else:
+        services = all_services
+        entries = {**places}
+
+    # The inventory knows only declared variables, so the services are listed for the other entries.
     for service in dict.fromkeys(services):
-        refs = sorted(Ref(service, info.name) for info in session.run(session.operations.list(service)))
-        entries |= {ref: places.get(ref) for ref in refs}
+        infos = session.run(session.operations.list(service))
+        for ref in sorted(Ref(service, info.name) for info in infos):
+            entries[ref] = places.get(ref)
     return entries
 
 
