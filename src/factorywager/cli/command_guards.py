@@ -142,12 +142,21 @@ def check_command_allowed(command: str, options: CommonOptions, typed: str) -> N
         for field in options.FIELDS
         if getattr(options, field.name) != field.default
     }
-    keys = [command, *(f"{command} {word}" for label in given for word in (label, *given[label]))]
-    listed = [ALLOWED_COMMANDS[key] for key in keys if key in ALLOWED_COMMANDS]
-    if not listed:
+
+    # For `copy --dry-run`, the rules of both "copy" and "copy --dry-run" apply.
+    keys = [command]
+    for label, spellings in given.items():
+        keys += [f"{command} {word}" for word in (label, *spellings)]
+    rules = [ALLOWED_COMMANDS[key] for key in keys if key in ALLOWED_COMMANDS]
+    if not rules:
         raise _make_error(typed, is_reading=command in _READING_COMMANDS)
-    allowed = {"--dry-run", *" ".join(listed).split()}
-    allowed |= {field.label for field in CommonOptions.FIELDS if field.name != "store" or _LOCAL_STORE not in allowed}
+
+    # The common options need no mention in a rule, but a rule with `_LOCAL_STORE` limits --store.
+    allowed = {"--dry-run", *" ".join(rules).split()}
+    may_use_any_store = _LOCAL_STORE not in allowed
+    allowed |= {field.label for field in CommonOptions.FIELDS if field.name != "store" or may_use_any_store}
+
+    # A rule allows an option either with any value (--store), or with certain ones (--store=local).
     rejected = [label for label, spellings in given.items() if label not in allowed and not spellings <= allowed]
     if rejected:
         raise _make_error(" ".join([typed, *rejected]), is_reading="--show" in rejected)

@@ -83,16 +83,21 @@ def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str
     """The variables of the project and its apps, and the other names in the services that the line so far selects."""
     names: list[str] = []
     with _open_session(parsed_args) as session:
+        # The manifests come first, so that their variables are offered even if the store is locked.
         manifest = find_manifest(session)
-        if manifest is not None:  # first, because the store may be locked
+        if manifest is not None:
             names += manifest.declarations
             for folder in current.project(session).list_member_folders():
                 names += current.load_project(session, (), folder).manifest.declarations
+
+        # The entry stripe-key is left out if its variable, STRIPE_KEY, is offered for this prefix.
         for service in filter(None, (*session.services, session.shared_service)):
             for info in session.run(session.operations.list(service)):
                 declarations = manifest.list_declarations(info.name) if manifest else ()
                 if not any(declaration.variable.startswith(prefix) for declaration in declarations):
                     names.append(info.name)
+
+    # Before `--`, a name that starts with a dash would be taken for an option.
     offers = [name for name in dict.fromkeys(names) if _can_offer(name, prefix)]
     return [name for name in offers if _options_ended() or not name.startswith("-")]
 

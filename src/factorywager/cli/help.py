@@ -39,19 +39,25 @@ Run `fw help COMMAND` for details.
 
 def handle_non_command(line: CommandLine) -> int:
     """Handle ``--help``, ``--version`` and ``help``. Any other line without a command is an error."""
-    if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in GROUPS):
-        return _help(line.command.split(), line.arguments)
-    if line.arguments[:1] in (["--version"], ["-V"]) and not line.command:
-        write(format_version().encode() + b"\n")
-        return 0
+    # `fw` and `fw team` list their commands: as help with --help, and as a usage error with no arguments.
+    has_subcommands = not line.command or line.command in GROUPS
+    if has_subcommands:
+        if {"-h", "--help"} & set(line.arguments):
+            return _help(line.command.split(), line.arguments)
+        if not line.arguments:
+            usage = format_group_help(line.command) if line.command else format_overview()
+            write_stderr(adapt_program_name(usage), end="")
+            return ArgumentValueError.exit_status
+
     if line.command == "help":
         return _help([word for word in line.arguments if not word.startswith("-")], line.arguments)
-    if not line.arguments and (not line.command or line.command in GROUPS):
-        write_stderr(adapt_program_name(format_group_help(line.command) if line.command else format_overview()), end="")
-        return ArgumentValueError.exit_status
-    if not line.command:
-        raise ArgumentValueError("missing command", hint="run `fw help` to list the commands")
-    raise make_unknown_command_error(line.command)
+    if line.command:
+        raise make_unknown_command_error(line.command)
+
+    if line.arguments[:1] in (["--version"], ["-V"]):
+        write(format_version().encode() + b"\n")
+        return 0
+    raise ArgumentValueError("missing command", hint="run `fw help` to list the commands")
 
 
 def _help(words: Sequence[str], options: Sequence[str]) -> int:

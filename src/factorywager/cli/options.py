@@ -232,8 +232,10 @@ class BaseOptions:
                 continue
             if field.metavar is None:
                 words.append(field.label)
+            elif field.many:
+                words += [f"{field.label}={item}" for item in value]
             else:
-                words += [f"{field.label}={each}" for each in (value if field.many else (value,))]
+                words.append(f"{field.label}={value}")
         return words
 
 

@@ -160,7 +160,8 @@ class Output:
         cells = [list(headers), *([escape_text(cell) for cell in row] for row in rows)]
         from ..system.terminal.width import layout_table, terminal_width
 
-        for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, droppable)):
+        width = terminal_width() if os.isatty(STDOUT) else None
+        for number, lines in enumerate(layout_table(cells, width, droppable)):
             for line in lines:
                 self.write_line(colorize(line, BOLD) if number == 0 else line)
 

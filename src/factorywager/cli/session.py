@@ -524,8 +524,9 @@ class Session(ABC):
 
             deleted = [entry for entry, is_deleted in changed.items() if is_deleted]
             record_deletions(deleted)
-            for store, ref in () if self.intent.is_cleanup or self.intent.is_import else deleted:
-                forget_released(store, ref)
+            if not self.intent.is_cleanup and not self.intent.is_import:
+                for store, ref in deleted:
+                    forget_released(store, ref)
         try:
             may_have_copies = self.may_have_copies
         except FactoryWagerError:  # a broken manifest, which this command did not need

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ...middleware.audit.format.event import AuditEvent
+    from ...model import Ref
     from ..session import Session
 
 _LOOKUPS: Final = frozenset({Verb.EXISTS.name, Verb.LIST.name})
@@ -59,14 +60,25 @@ def label_entries(session: Session, event: AuditEvent, pattern: str | None = Non
     """Return the secrets under the names that the user knows, those that match the pattern first."""
     if not event.refs:
         return event.service
+
     refs = sorted(event.refs, key=lambda ref: pattern is not None and not match_name(session, pattern, ref))
-    names = [(find_variable(session, ref) or ref.name) if event.service else str(ref) for ref in refs]
-    if is_reserved(event.service):  # most of these names are hashes, as wide as the terminal
-        names = [
-            name if len(name) <= _MAX_INTERNAL_NAME_LENGTH else f"{name[:_MAX_INTERNAL_NAME_LENGTH]}..."
-            for name in names
-        ]
+    names = [_label_entry(session, event, ref) for ref in refs]
     text = join_first(names, 3 if terminal_width() >= _WIDE else 1)
+
+    # The service is left out if each name includes its own, or if it is that of the current project.
     manifest = find_manifest(session)
-    is_implied = not event.service or (manifest is not None and event.service == manifest.service)
-    return text if is_implied else f"{text} ({label_service(session, event.service)})"
+    is_current_project = manifest is not None and event.service == manifest.service
+    if not event.service or is_current_project:
+        return text
+    return f"{text} ({label_service(session, event.service)})"
+
+
+def _label_entry(session: Session, event: AuditEvent, ref: Ref) -> str:
+    if not event.service:
+        return str(ref)
+
+    # Most names in FactoryWager's own services are hashes, as wide as the terminal.
+    name = find_variable(session, ref) or ref.name
+    if is_reserved(event.service) and len(name) > _MAX_INTERNAL_NAME_LENGTH:
+        return f"{name[:_MAX_INTERNAL_NAME_LENGTH]}..."
+    return name

@@ -31,7 +31,8 @@ class DeclarationRemoval(NamedTuple):
 
     def list_files(self) -> list[str]:
         """Return the files that `apply` changes, for a message."""
-        lines = [(file, file.lines.get(self.variable)) for file in (self.layout.imported if self.layout else ())]
+        files = self.layout.imported if self.layout else ()
+        lines = [(file, file.lines.get(self.variable)) for file in files]
         linked = [format_path(file.path) for file, line in lines if line is not None and line.refers_to_store]
         return [format_path(self.change.path), *linked]
 

@@ -78,13 +78,14 @@ def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
         _follow(session, options)
     found: list[tuple[AuditEvent, bool]] = []
     hidden = 0
-    for each in _select_events(session, options) if options.limit else ():
-        if _is_hidden(options, *each):
-            hidden += 1
-            continue
-        found.append(each)
-        if len(found) == options.limit:
-            break
+    if options.limit:
+        for event, trusted in _select_events(session, options):
+            if _is_hidden(options, event, trusted):
+                hidden += 1
+                continue
+            found.append((event, trusted))
+            if len(found) == options.limit:
+                break
     found.reverse()
     notes = [f"Not shown: {format_count(hidden, 'routine record')}. Add --all to see everything."] if hidden else []
     if not found:

@@ -48,8 +48,9 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
     members = _list_members(session) if shell else []
     changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
     sharing = _share_services(session, project)
-    for each in () if options.dry_run else [*members, project]:
-        trust.allow(each, shell=shell)
+    if not options.dry_run:
+        for trusted in [*members, project]:
+            trust.allow(trusted, shell=shell)
     notes = [*sharing, _describe_loading(project, members, shell=shell)]
     return build_trust_result(session, options, allowed=True, changed=changed or bool(sharing), notes=notes)
 
@@ -64,8 +65,9 @@ def _share_services(session: Session, project: Project) -> list[str]:
             projects.append(current.load_project(session, (), folder))
     guards = [current.add_guard(session, each) for each in projects]
     owners = {service: owner for guard in guards for service, owner in guard.list_foreign_services().items()}
-    for service in () if session.dry_run else owners:
-        share_service(project.root, service)
+    if not session.dry_run:
+        for service in owners:
+            share_service(project.root, service)
     verb = "could then" if session.dry_run else "can now"
     return [
         f"{service} holds the secrets of {describe_owner(owner)}. This project {verb} read and change them in all "

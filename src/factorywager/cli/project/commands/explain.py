@@ -100,9 +100,9 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
 
     # The audit log comes first, or the last read would be this command's own.
     last_read = _find_last_read(session, declaration)
-    found = session.run(resolver.predict_run([name]))
-    wipe_outcomes(found)
-    outcome = found[name]
+    outcomes = session.run(resolver.predict_run([name]))
+    wipe_outcomes(outcomes)
+    outcome = outcomes[name]
     others = _list_other_locations(session, outcome)
 
     if manifest.dotenvs:
@@ -117,49 +117,37 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
 
 
 def _build_document(session: Session, manifest: Manifest, name: str, lookup: _Lookup) -> Explanation:
-    declaration, outcome = lookup.declaration, lookup.outcome
+    declaration, outcome, last_read = lookup.declaration, lookup.outcome, lookup.last_read
     due = None if outcome is None else describe_due_dates(session, {name: outcome}).get(name)
+    sources = _explain_sources(session, declaration, outcome)
+    keys = [] if lookup.is_setting else _list_keys(manifest, declaration)
     commands = [
         title for title, table in manifest.commands.items() if _is_passed_to_command(manifest, declaration, table)
     ]
-    document: Explanation = {
+
+    return {
         "schema_version": 1,
         "name": name,
         "profiles": list(manifest.profiles),
-        "declared": [],
-        "keys": [],
-        "links": _explain_sources(session, declaration, outcome),
+        "declared": [] if lookup.is_setting else list(manifest.declared_at(name)),
+        "keys": [
+            {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
+            for key, value, places in keys
+        ],
+        "links": sources,
         "others": lookup.others,
-        "status": None,
-        "source": None,
-        "line": None,
-        "problem": None,
+        "status": None if outcome is None else outcome.state,
+        "source": None if outcome is None else outcome.source,
+        "line": None if outcome is None else _find_line(current.resolver(session), outcome),
+        "problem": None if outcome is None else outcome.problem,
         "due": due,
         "changed": format_iso(lookup.changed),
-        "read": None,
-        "read_by": None,
+        "read": last_read and format_iso_seconds(last_read.record.time / 1e6),
+        "read_by": last_read and f"{last_read.program} {last_read.purpose}".rstrip(),
         "delivery": declaration.delivery,
         "scopes": [scope for scope, names in manifest.scopes.items() if name in names],
         "commands": commands,
     }
-
-    if not lookup.is_setting:
-        document["keys"] = [
-            {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
-            for key, value, places in _list_keys(manifest, declaration)
-        ]
-        document["declared"] = list(manifest.declared_at(name))
-
-    if outcome is not None:
-        document["status"] = outcome.state
-        document["source"] = outcome.source
-        document["line"] = _find_line(current.resolver(session), outcome)
-        document["problem"] = outcome.problem
-
-    if event := lookup.last_read:
-        document["read"] = format_iso_seconds(event.record.time / 1e6)
-        document["read_by"] = f"{event.program} {event.purpose}".rstrip()
-    return document
 
 
 def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:

@@ -33,6 +33,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
     with closing(session.providers.open_split(session.settings)) as store:
         if options.undo and not os.path.isdir(store.directory):
             raise NotFoundError("nothing to undo: no projects were moved to the vault")
+
         operations, vault = session.wrap_store(store), VaultOperations(session.wrap_store(store.vault))
         status = session.run(vault.status())
         if status.exists and status.mode is not Mode.SEALED and not options.undo:
@@ -40,44 +41,60 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
                 f"you already have a vault, and its key mode is {status.mode}; nothing was changed",
                 hint="run `fw store rekey --mode sealed`, then run this command again",
             )
+
         move = ProjectMove(store, operations, to_vault=not options.undo)
         services, counts = _plan_move(session, store, options)
-        direction = "the vault back to the keyring" if options.undo else "the keyring to the sealed vault"
-        count_text = format_count(
-            sum(counts[each] for each in services if not move.is_switched(each)), "project secret"
-        )
-        session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {count_text} from {direction}.")
-        for service in services:
-            verb = "old copies of " if move.is_switched(service) else ""
-            session.output.note(f"  {escape_text(service)}: {verb}{format_count(counts[service], 'secret')}")
-        if not options.undo:
-            session.output.note("Bun cannot read them there. Secrets of all other services stay in the keyring.")
+        # Of a service that an earlier run has switched, only old copies are left to delete.
+        total = sum(counts[service] for service in services if not move.is_switched(service))
+        count_text = format_count(total, "project secret")
+
+        _show_plan(session, options, move, services, counts, count_text)
         if options.dry_run:
             return Result(lambda: build_status_document(status))
         _confirm(session, options)
-        if not options.undo:
-            remember_keyring(session.settings)  # first: a vault with entries would otherwise compete for the default
+
+        if options.undo:
+            _move_services(session, move, services, source="vault")
+            _forget_services(store)
+            notes = [f"Moved {count_text}."]
+        else:
+            # The keyring is recorded as the default store first, or a vault with entries would compete with it.
+            remember_keyring(session.settings)
             if not status.exists:
                 session.run(vault.init(Mode.SEALED, None))
             make_private_directory(store.directory)
-        try:
-            for service in services:
-                session.run(move.move(service))
-        finally:
-            mark_change()
-            for ref in move.undeleted_refs:
-                advice = describe_deletion("vault" if options.undo else store.name, ref)
-                session.output.warning(f"an old copy of {ref} was not deleted and is no longer used; {advice}")
-        if options.undo:
-            _forget_services(store)
+
+            _move_services(session, move, services, source=store.name)
+            notes = [
+                f"Moved {count_text}. New projects will use the vault too. Restart programs that use the library.",
+                "Undo: fw store init --move-projects --undo",
+            ]
         final_status = session.run(vault.status())
-    notes = [f"Moved {count_text}."]
-    if not options.undo:
-        notes = [
-            f"Moved {count_text}. New projects will use the vault too. Restart programs that use the library.",
-            "Undo: fw store init --move-projects --undo",
-        ]
     return Result(lambda: build_status_document(final_status), note=notes)
+
+
+def _show_plan(
+    session: Session, options: Options, move: ProjectMove, services: list[str], counts: Counter[str], count_text: str
+) -> None:
+    direction = "the vault back to the keyring" if options.undo else "the keyring to the sealed vault"
+    session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {count_text} from {direction}.")
+    for service in services:
+        prefix = "old copies of " if move.is_switched(service) else ""
+        session.output.note(f"  {escape_text(service)}: {prefix}{format_count(counts[service], 'secret')}")
+    if not options.undo:
+        session.output.note("Bun cannot read them there. Secrets of all other services stay in the keyring.")
+
+
+def _move_services(session: Session, move: ProjectMove, services: list[str], *, source: str) -> None:
+    """Move the services, and name the copies that remain in the source store, also after a failure."""
+    try:
+        for service in services:
+            session.run(move.move(service))
+    finally:
+        mark_change()
+        for ref in move.undeleted_refs:
+            advice = describe_deletion(source, ref)
+            session.output.warning(f"an old copy of {ref} was not deleted and is no longer used; {advice}")
 
 
 def _check_store(session: Session, options: Options) -> None:
