@@ -1,0 +1,22 @@
+"""`HybridConfig` resolves a project's variable only if the manifest lets the library have it."""
+
+import pytest
+
+from factorywager.blocking import HybridConfig
+from factorywager.errors import NotFoundError
+from harness.in_process import run_in_process
+
+
+@pytest.mark.parametrize("delivery", ["get", "never"])
+def test_a_variable_is_resolved_only_if_it_may_be_delivered(tmp_path, monkeypatch, delivery):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    (tmp_path / "factorywager.toml").write_text(
+        f'[project]\nname = "shop"\n[secrets.TIER_API_TOKEN]\nname = "other"\ndeliver = "{delivery}"\n'
+    )
+    assert run_in_process(["set", "TIER_API_TOKEN"], "example").status == 0
+    if delivery == "get":
+        assert HybridConfig().get_api_token() == "example"
+    else:
+        with pytest.raises(NotFoundError):
+            HybridConfig().get_api_token()

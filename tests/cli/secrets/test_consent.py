@@ -1,0 +1,124 @@
+"""`copy`, `rename`, `protect` and `delete` lose a value only with consent, and make no protected value readable."""
+
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from factorywager.cli.session import Session
+from factorywager.errors import CanceledError, ConflictError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref
+from factorywager.model.secret import is_protected
+from factorywager.operations import Operations
+from factorywager.operations.leaks import LeakRecords
+from factorywager.operations.previous_versions import find_previous_versions
+from factorywager.stores.vault.store import VaultStore
+from factorywager.system.terminal.prompts import Prompts
+from harness.in_process import run_in_process
+from harness.protection import make_unlocker, protect, read_stored, reveal
+
+PLAIN, LOCKED = Ref("shop", "plain"), Ref("shop", "locked")
+MANIFEST = Path("factorywager.toml")
+
+
+def fw(line, stdin=""):
+    return run_in_process(line.split(), stdin)
+
+
+@pytest.fixture
+def store(tmp_path, monkeypatch):
+    """A vault with a protected secret, and a readable one that has a previous version."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.setattr(Session, "unlock_key", lambda _, program, record, refs: make_unlocker().ask(record, refs))
+    for value in ("older", "example"):
+        assert fw(f"set fw://{PLAIN}", value).status == 0
+    with closing(VaultStore()) as store:
+        protect(store, *LOCKED, "example")
+        yield store
+
+
+def answer_at_terminal(monkeypatch, *, agrees):
+    monkeypatch.setattr(Session, "can_prompt_at_terminal", True)
+    monkeypatch.setattr(Prompts, "confirm", Mock(return_value=agrees))
+
+
+@pytest.mark.parametrize("line", [f"delete fw://{PLAIN}", f"protect fw://{PLAIN}", f"copy fw://{LOCKED} fw://{PLAIN}"])
+def test_nothing_is_written_until_the_user_agrees(store, monkeypatch, line):
+    before = store.access.stamp()
+    answer_at_terminal(monkeypatch, agrees=False)
+    assert (fw(line).status, store.access.stamp()) == (CanceledError.exit_status, before)
+
+    answer_at_terminal(monkeypatch, agrees=True)
+    assert (fw(f"{line} --dry-run").status, store.access.stamp()) == (0, before)
+    assert fw(line).status == 0
+    assert store.access.stamp() != before
+
+
+def test_a_script_needs_yes_to_delete_the_targets_readable_versions(store):
+    line = f"copy fw://{LOCKED} fw://{PLAIN}"
+    assert fw(line).status == ConflictError.exit_status
+    assert read_stored(store, *PLAIN) == "example"
+
+    assert fw(f"{line} --yes").status == 0
+    assert reveal(store, *PLAIN) == "example" != read_stored(store, *PLAIN)
+
+
+def test_a_protected_copy_has_no_readable_version_and_can_be_repeated(store):
+    protect(store, *LOCKED, "newer")
+    target = Ref("shop", "target")
+    for _ in range(2):
+        assert fw(f"copy fw://{LOCKED} fw://{target}").status == 0
+
+    stored = Operations(store).stored()
+    values = [run(stored.get_version(target, version.number)) for version in run(stored.versions(target))]
+    assert list(map(is_protected, values)) == [True, True]
+
+
+@pytest.mark.parametrize(("decrypt", "expected"), [(False, None), (True, "example")])
+def test_a_protected_previous_version_is_decrypted_only_on_request(store, decrypt, expected):
+    protect(store, *LOCKED, "newer")
+    operations = Operations(store, unlocker=make_unlocker())
+    no_leaks = Mock(LeakRecords, leaks=[], is_revoked=lambda _: False)
+    (version,) = run(find_previous_versions(operations, [LOCKED], no_leaks, decrypt=decrypt)).values
+    assert (None if version.value is None else version.value.reveal()) == expected
+
+
+@pytest.mark.parametrize(("option", "stays_declared"), [("", False), ("--yes", True)])
+def test_deleting_the_last_value_undeclares_only_after_a_question(store, monkeypatch, option, stays_declared):
+    MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
+    answer_at_terminal(monkeypatch, agrees=True)
+    assert fw(f"delete PLAIN {option}").status == 0
+    assert ("PLAIN" in MANIFEST.read_text()) == stays_declared
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("answer", "team_value"), [("mine", b"example"), ("team", b"")])
+def test_the_teams_value_is_deleted_only_if_the_user_says_so(store, monkeypatch, answer, team_value):
+    MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
+    for line in ("team init alice", "team push PLAIN --yes"):
+        assert fw(line).status == 0
+
+    answer_at_terminal(monkeypatch, agrees=False)  # a second question would cancel
+    monkeypatch.setattr("factorywager.cli.secrets.team_offer.ask_team_question", Mock(return_value=answer))
+    assert fw("delete PLAIN").status == 0
+    assert not run(Operations(store).exists(PLAIN))
+    assert fw(f"get fw://{PLAIN} --store team").out.strip() == team_value
+
+
+def test_a_rename_onto_a_variable_with_a_value_leaves_other_profiles_alone(store, monkeypatch):
+    MANIFEST.write_text('[project]\nname = "shop"\n[secrets.OLD]\n[secrets.NEW]\n[profiles.production]\n')
+    values = {"OLD": "test", "OLD --profile production": "live", "NEW --profile production": "another"}
+    for name, value in values.items():
+        assert fw(f"set {name}", value).status == 0
+
+    assert fw("rename OLD NEW --yes").status == 0
+    assert fw("get NEW --profile production").out.strip() == b"another"
+
+    assert fw("set OLD", "again").status == 0
+    answer_at_terminal(monkeypatch, agrees=True)
+    assert fw("rename OLD NEW").status == 0
+    assert fw("get NEW").out.strip() == b"again"
+    assert fw("get NEW --profile production").out.strip() == b"another"
