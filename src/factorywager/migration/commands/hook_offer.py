@@ -34,7 +34,7 @@ from ..hook_fit import (
 from ..hook_problems import format_python_command
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from ...cli.session import Session
     from ...project.project import Project
@@ -54,24 +54,31 @@ class HookOffer:
     def examine_project(self, folder: str) -> None:
         """Find the hooks that would give this folder's programs their secrets."""
         session = self._session
-        has_options = session.store_override or session.options.profile or session.has_named_service
-        if has_options or is_behind_broker() or not _can_integrate():  # a hook would not have those options
+        # A hook would not get this command's --store, --profile or --service.
+        if session.store_override or session.options.profile or session.has_named_service:
             return
+        if is_behind_broker() or not _can_integrate():
+            return
+
         with suppress(FactoryWagerError):  # `check` and `run` report it
             project = current.load_project(session, session.settings.profiles)
             with closing(current.create_resolver(session, project)) as resolver:
                 folders = map_runtimes(resolver)
                 fits_node = NODE in folders and shutil.which(NODE) is not None
-                found = [find_environment(each) for each in folders.get(PYTHON, ())]
-                usable = [each for each in found if each is not None and each != identify_path(sys.prefix)]
-                if not (fits_node or usable) or not is_within(folder, project.root) or not is_own_project(project):
+                environments = _list_environments(folders.get(PYTHON, ()))
+                if not fits_node and not environments:
+                    return
+
+                # The hooks serve only the folders of a checkout that the user has imported or set up.
+                if not is_within(folder, project.root) or not is_own_project(project):
                     return
                 if session.run(find_unloadable(resolver)):
                     return
+
             list_python_hooks(project.root)  # raises if a record is damaged
             self._project = project
             self._fits_node = fits_node
-            self._environments = list(dict.fromkeys(usable))
+            self._environments = environments
 
     @property
     def has_question(self) -> bool:
@@ -119,6 +126,12 @@ class HookOffer:
         return [each for each in self._environments if each not in hooked]
 
 
+def _list_environments(folders: Iterable[str]) -> list[str]:
+    """The virtual environments of these folders, except for the one in which `fw` itself runs."""
+    environments = dict.fromkeys(map(find_environment, folders))
+    return [path for path in environments if path is not None and path != identify_path(sys.prefix)]
+
+
 def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str | tuple[()]:
     """The last step of `setup`: put the Python hook back, or offer the hooks. Returns the note to end with.
 
@@ -127,9 +140,10 @@ def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str |
     """
     if os.path.isdir(start_hooks_directory()) and not is_behind_broker():
         with _warn_of_failure(session, "cannot put the Python hook back"):
-            for hook in list_python_hooks(project.root) if _can_integrate() else ():
-                if is_environment(hook.environment) and not hook.has_files:
-                    integrate_runtime(session, PYTHON, hook.environment)
+            if _can_integrate():
+                for hook in list_python_hooks(project.root):
+                    if is_environment(hook.environment) and not hook.has_files:
+                        integrate_runtime(session, PYTHON, hook.environment)
     if session.dry_run or session.options.json or not is_first:
         return ()
     offer = HookOffer(session)

@@ -33,33 +33,52 @@ if TYPE_CHECKING:
 def fill_worktree(session: Session, resolver: Resolver) -> dict[str, bytes]:
     """Copy the main worktree's ignored dotenv files if an imported one is missing, and return the copies by path."""
     top = find_worktree_root(resolver.project.root)
-    if top is None or is_sandboxed() or (main := find_main_worktree(top)) is None:
+    if top is None or is_sandboxed():
         return {}
-    missing = [make_relative_path(path, top) for path in _list_missing_paths(resolver)]
-    missing = [name for name in missing if is_imported_file(os.path.join(main, name))]  # a manifest may name any file
+    main = find_main_worktree(top)
+    if main is None:
+        return {}
+
+    missing = []
+    for path in _list_missing_paths(resolver):
+        name = make_relative_path(path, top)
+        # A manifest may name any file, so only one that was imported in the main worktree counts.
+        if is_imported_file(os.path.join(main, name)):
+            missing.append(name)
     if not missing:
         return {}
-    # The manifest lists no file that has only settings. Its own come last, so that starts warn until all are there.
-    others = [name for name in _list_ignored_files(session, main) if name not in missing]
-    names_by_folder: dict[str, list[str]] = {}
-    for name in dict.fromkeys([*others, *missing]):
-        folder = os.path.dirname(os.path.join(top, name))
-        if name in missing or os.path.isdir(folder):
-            names_by_folder.setdefault(folder, []).append(name)
+
+    names_by_folder = _list_files_by_folder(session, main, top, missing)
     copies: dict[str, bytes] = {}
     with session.run(lock_project_files(session.start_deadline(), dry_run=session.dry_run)):
         for names in names_by_folder.values():
+            # A folder gets all files or none: a copy of .env.local would override a .env that was written here.
             present = [name for name in names if os.path.lexists(os.path.join(top, name))]
             if not present:
                 copies |= _copy_folder(session, main, top, names)
             elif needed := [name for name in names if name in missing and parse_mode(os.path.basename(name)) is None]:
                 session.output.warning(f"did not copy {needed[0]} from the main worktree, because {present[0]} exists")
+
     if copies:
-        del resolver.dotenv
+        del resolver.dotenv  # it was cached before the files existed
         verb = "Would copy" if session.dry_run else "Copied"
         files = join_first(sorted(map(format_path, copies)))
         session.output.note(f"{verb} {files} from the main worktree ({format_path(main)}).")
     return copies
+
+
+def _list_files_by_folder(session: Session, main: str, top: str, missing: Sequence[str]) -> dict[str, list[str]]:
+    """Return the main worktree's files that each folder of this one should have, in the order of copying."""
+    # The manifest does not list a file that has only settings, so git has to find those.
+    others = [name for name in _list_ignored_files(session, main) if name not in missing]
+
+    # The manifest's files come last. If copying is interrupted, one of them is still missing, and `fw run` warns.
+    names_by_folder: dict[str, list[str]] = {}
+    for name in dict.fromkeys([*others, *missing]):
+        folder = os.path.dirname(os.path.join(top, name))
+        if name in missing or os.path.isdir(folder):
+            names_by_folder.setdefault(folder, []).append(name)
+    return names_by_folder
 
 
 def _list_missing_paths(resolver: Resolver) -> list[str]:
@@ -68,9 +87,13 @@ def _list_missing_paths(resolver: Resolver) -> list[str]:
         with closing(member):
             layouts += member.dotenv.layouts
     paths = [layout.resolve_path(name) for layout in layouts for name in layout.table.files]
-    for layout in layouts if resolver.manifest.reads_team else ():  # the member may have the other name
-        if not all(os.path.lexists(layout.resolve_path(name)) for name in USUAL_NAMES if name in layout.table.files):
-            paths += [layout.resolve_path(name) for name in USUAL_NAMES]
+
+    # A member may have .env.local where the manifest lists the founder's .env, or the other way round.
+    if resolver.manifest.reads_team:
+        for layout in layouts:
+            listed = (layout.resolve_path(name) for name in USUAL_NAMES if name in layout.table.files)
+            if not all(map(os.path.lexists, listed)):
+                paths += map(layout.resolve_path, USUAL_NAMES)
     return [path for path in paths if not os.path.lexists(path)]
 
 
@@ -105,9 +128,10 @@ def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) ->
                 "then delete the new dotenv files here and run `fw setup` again"
             )
             return {}
-    for path, (raw, mode) in () if session.dry_run else copies.items():
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        write_atomically(path, raw, mode)
+    if not session.dry_run:
+        for path, (raw, mode) in copies.items():
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            write_atomically(path, raw, mode)
     return {path: raw for path, (raw, _) in copies.items()}
 
 
