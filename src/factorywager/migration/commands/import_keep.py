@@ -65,6 +65,7 @@ def keep_in_files(session: Session, options: ImportOptions) -> Result[Any]:
         raise NotFoundError(
             "no import to undo in this project", hint="run `fw import --except NAME` to keep a variable"
         )
+
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         journals = session.run(migrations.list_journals() if session.dry_run else migrations.acquire_lock())
         files = _find_files(checkout, names)
@@ -73,35 +74,53 @@ def keep_in_files(session: Session, options: ImportOptions) -> Result[Any]:
         with closing(open_resolver(session.operations, target.project)) as resolver:
             _check_not_shared(session, resolver, names)
             entries = _find_entries(session, resolver, names)
-        writes = _plan_writes(session, files, entries)
-        changes = [write for write in writes if write.written]
-        manifest_changes = list(filter(None, [declare_settings(target, names)]))
-        for write in changes:
+
+        # Check that every file can be written before changing any.
+        writes = [write for write in _plan_writes(session, files, entries) if write.written]
+        manifest_change = declare_settings(target, names)
+        for write in writes:
             write.check_writable()
-        for change in manifest_changes:
-            change.write(dry_run=True)
-        warn_of_committable(session, {write.file.path: write.after for write in changes})
+        if manifest_change:
+            manifest_change.write(dry_run=True)
+        warn_of_committable(session, {write.file.path: write.after for write in writes})
+
+        # The files of other git worktrees may still refer to the stored values.
         has_worktrees = any(list_worktrees(find_worktree_root(target.folder) or target.folder))
         removed = [] if has_worktrees else list(entries)
+
+        # The entries are deleted last, so that an interruption loses no value.
         if not session.dry_run:
-            for write in changes:
+            for write in writes:
                 write.remove_draft()
                 write.write()
-            for change in manifest_changes:
-                change.write()
+            if manifest_change:
+                manifest_change.write()
             for ref in removed:
                 session.run(session.operations.delete(ref))
-    paths = [format_path(write.file.path) for write in changes]
-    lines = [_describe_outcome(names, sorted(paths))]
+
+    lines = [_describe_outcome(names, sorted(_format_paths(writes)))]
     if len(removed) < len(entries):
         lines.append("The stored values stay, because other git worktrees may use them.")
+    earlier = len(select_project_journals(journals, checkout, checkout.folder))
+    document = _build_document(session, target, writes, removed, earlier=earlier)
+    return Result(lambda: document, text=format_summary(session, lines))
+
+
+def _format_paths(writes: Sequence[WriteBack]) -> list[str]:
+    return [format_path(write.file.path) for write in writes]
+
+
+def _build_document(
+    session: Session, target: ImportTarget, writes: Sequence[WriteBack], removed: Sequence[Ref], *, earlier: int
+) -> UndoneImport:
+    paths = _format_paths(writes)
     undone: list[RevertedPart] = [
         {"what": "file", "name": path, "outcome": "restored", "reason": None, "needed_by": None} for path in paths
     ]
     undone += [
         {"what": "entry", "name": ref.name, "outcome": "removed", "reason": None, "needed_by": None} for ref in removed
     ]
-    document: UndoneImport = {
+    return {
         "service": target.service,
         "store": session.store,
         "run": "",
@@ -110,11 +129,10 @@ def keep_in_files(session: Session, options: ImportOptions) -> Result[Any]:
         "outcome": "would-be-undone" if session.dry_run else "undone",
         "files": [*paths],
         "undone": undone,
-        "written": list(dict.fromkeys(name for write in changes for name in write.written)),
-        "earlier": len(select_project_journals(journals, checkout, checkout.folder)),
+        "written": list(dict.fromkeys(name for write in writes for name in write.written)),
+        "earlier": earlier,
         "remaining": [],
     }
-    return Result(lambda: document, text=format_summary(session, lines))
 
 
 def _describe_outcome(names: Sequence[str], paths: Sequence[str]) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...cli.results import Result, Table
@@ -91,16 +91,27 @@ def build_undo_result(
         "files": [file.given for file in journal.items],
         "undone": [item._asdict() for item in undone],
     }
-    files = ", ".join(file.title for file in journal.items)
-    began = format_iso_seconds(journal.begun)
+
     notes = [DRY_RUN_HEADING] if dry_run else []
-    notes.append(f"{'Finished' if resumed else 'Undid'} migration {format_short_id(journal)} of {files} from {began}.")
-    notes += [_explain_kept(item) for item in undone if item.reason is not None]
-    if journal.items[0].moved and any(item.what == "entry" and item.outcome == "removed" for item in undone):
-        notes.append("Other checkouts of this project share these secrets and lose access to them too.")
+    notes += _describe_undo(journal, undone, resumed=resumed)
+
     rows = [("secret" if item.what == "entry" else item.what, item.name, item.outcome) for item in undone]
-    table = Table(("WHAT", "NAME", "OUTCOME"), rows)
-    return Result(lambda: cast("Reverted", document), table=table if undone else None, note=notes)
+    table = Table(("WHAT", "NAME", "OUTCOME"), rows) if rows else None
+    return Result(lambda: cast("Reverted", document), table=table, note=notes)
+
+
+def _describe_undo(journal: Journal[FileRecord], undone: Sequence[UndoneItem], *, resumed: bool) -> Iterator[str]:
+    verb = "Finished" if resumed else "Undid"
+    files = ", ".join(file.title for file in journal.items)
+    yield f"{verb} migration {format_short_id(journal)} of {files} from {format_iso_seconds(journal.begun)}."
+
+    for item in undone:
+        if item.reason is not None:
+            yield _explain_kept(item)
+
+    has_removed_secret = any(item.what == "entry" and item.outcome == "removed" for item in undone)
+    if journal.items[0].moved and has_removed_secret:
+        yield "Other checkouts of this project share these secrets and lose access to them too."
 
 
 def _explain_kept(item: UndoneItem) -> str:

@@ -46,40 +46,74 @@ def undo_all(
     report = UndoReport(session, scope.chosen, dry_run=options.dry_run, is_all=True)
     try:
         scope = _undo_interrupted(session, options, scope, dry_run_state, report)
-        imports = [
-            each for journal in scope.chosen for each in session.run(scope.migrations.read_imported_files(journal))
-        ]
-        planner = LeavingPlanner(
-            session.operations, scope.checkout, imports, values, service=options.service, force=options.force
-        )
-        session.run(planner.plan(options.files, dry_run_state.files))
-        for write in () if options.dry_run else planner.writes:
-            write.remove_draft()
+        planner = _plan_files(session, options, scope, dry_run_state, values)
+        if not options.dry_run:
+            for write in planner.writes:
+                write.remove_draft()  # a killed attempt may have left one
+
         writes = [write for write in planner.writes if write.after != write.file.raw]
-        has_problems = any(write.problems for write in planner.writes)
-        is_unfinished = has_problems or (not options.files and _has_python_hook(scope.checkout))
+        is_unfinished = _has_problems(planner) or (not options.files and _has_python_hook(scope.checkout))
         warn_of_old_lines(session, [write.file._replace(raw=write.after) for write in planner.writes])
         if not (report.undone or scope.chosen or writes or is_unfinished):
             return None
         for write in writes:
             write.check_writable()
-        others = [] if options.files else _list_entries(session, scope.checkout)
-        only_copies = session.run(planner.list_only_copies(ref for ref in others if ref not in dry_run_state.entries))
-        cleanup = session.run(
-            scope.migrations.plan_cleanup(scope.selector, scope.chosen, set(only_copies), needs_manifests=has_problems)
-        )
+
+        # With FILES, the project's other entries are not looked at.
+        entries = [] if options.files else _list_entries(session, scope.checkout)
+        only_copies, cleanup = _plan_cleanup(session, scope, planner, entries, dry_run_state)
         _add_remaining(session, scope, planner, only_copies, cleanup, values, report)
-        report.stored = [ref for ref in others if ref not in cleanup.removed and ref not in dry_run_state.entries]
-        tracked = warn_of_committable(session, {write.file.path: write.after for write in writes})
-        writes = [_make_private(write) if write.file.path in tracked else write for write in writes]
-        if not options.dry_run:  # the report says how to delete the rest
-            record_released(session.store, others)
+        report.stored = _list_kept_entries(entries, cleanup, dry_run_state)
+
+        writes = _protect_committable(session, writes)
+        if not options.dry_run:  # the report says how to delete the entries that stay
+            record_released(session.store, entries)
         _carry_out(session, scope, writes, cleanup, report, dry_run=options.dry_run)
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
         if options.dry_run or not (report.undone or report.writes):
             raise
         return report.result(error)
     return report.result()
+
+
+def _plan_files(
+    session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, values: PlaceholderValues
+) -> LeavingPlanner:
+    """Return a planner that has the new content of each file. Nothing is written yet."""
+    imports = [file for journal in scope.chosen for file in session.run(scope.migrations.read_imported_files(journal))]
+    planner = LeavingPlanner(
+        session.operations, scope.checkout, imports, values, service=options.service, force=options.force
+    )
+    session.run(planner.plan(options.files, dry_run_state.files))
+    return planner
+
+
+def _has_problems(planner: LeavingPlanner) -> bool:
+    """Whether a value cannot be written into its file."""
+    return any(write.problems for write in planner.writes)
+
+
+def _plan_cleanup(
+    session: Session, scope: UndoScope, planner: LeavingPlanner, entries: Sequence[Ref], dry_run_state: DryRunState
+) -> tuple[Sequence[Ref], Cleanup]:
+    """Return the entries whose values no file will have, and a cleanup that spares them."""
+    only_copies = session.run(planner.list_only_copies(ref for ref in entries if ref not in dry_run_state.entries))
+
+    # A line that cannot get its value back still depends on the manifest.
+    planning = scope.migrations.plan_cleanup(
+        scope.selector, scope.chosen, set(only_copies), needs_manifests=_has_problems(planner)
+    )
+    return only_copies, session.run(planning)
+
+
+def _list_kept_entries(entries: Sequence[Ref], cleanup: Cleanup, dry_run_state: DryRunState) -> list[Ref]:
+    return [ref for ref in entries if ref not in cleanup.removed and ref not in dry_run_state.entries]
+
+
+def _protect_committable(session: Session, writes: Sequence[WriteBack]) -> list[WriteBack]:
+    """Warn of secrets that git could commit, and return the writes with tracked files made private."""
+    tracked = warn_of_committable(session, {write.file.path: write.after for write in writes})
+    return [_make_private(write) if write.file.path in tracked else write for write in writes]
 
 
 def _has_python_hook(checkout: Checkout) -> bool:
@@ -164,21 +198,32 @@ def _add_remaining(
     planned = {write.file.path: write.after for write in planner.writes}
     others = [file for file in read_files(checkout, (), {}, scope.list_paths()) if file.path not in planned]
     report.add_remaining(others, planner.writes, cleanup.removed, values.absent, scope.list_others())
+
+    # An entry that a placeholder names, or that could not be written, has just been reported with its file.
     files = [*others, *(write.file for write in planner.writes)]
-    named = {place.ref for file in files for mark in file.placeholders for place in mark.entries[:1]}
-    unlisted = [ref for ref in only_copies if ref not in named and ref not in planner.failed]
-    outdated = find_outdated_copies(session, unlisted)
-    report.add_store_only_entries([ref for ref in unlisted if ref not in outdated])
+    reported = {mark.entries[0].ref for file in files for mark in file.placeholders if mark.entries}
+    unreported = [ref for ref in only_copies if ref not in reported and ref not in planner.failed]
+    outdated = find_outdated_copies(session, unreported)
+    report.add_store_only_entries([ref for ref in unreported if ref not in outdated])
+
     contents = [planned.get(file.path, file.raw) for file in files if file.is_dotenv]
     report_remote_entries(session, checkout, contents, report, excluded=planner.failed)
-    unloaded = [
-        os.path.join(folder, MANIFEST_NAME) for folder in checkout.own_folders if checkout.projects.get(folder) is None
-    ]
-    report.invalid_manifests = [path for path in unloaded if os.path.exists(path)]
+
+    report.invalid_manifests = _list_invalid_manifests(checkout)
     report.lost = planner.lost
     report.commented = planner.commented
     report.unshared = planner.unshared
     report.manifests = checkout.own_folders
+
+
+def _list_invalid_manifests(checkout: Checkout) -> list[str]:
+    """The manifests that exist but cannot be loaded."""
+    paths = []
+    for folder in checkout.own_folders:
+        path = os.path.join(folder, MANIFEST_NAME)
+        if checkout.projects.get(folder) is None and os.path.exists(path):
+            paths.append(path)
+    return paths
 
 
 def _make_private(write: WriteBack) -> WriteBack:

@@ -25,46 +25,71 @@ if TYPE_CHECKING:
 
     from ...cli.results import Result
     from ...cli.session import Session
+    from ...project.project import Project
 
 
 def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable[[], Result[Any]]) -> Result[Any]:
     """Run an undo, and return its result with a note for each hook that it has made unnecessary."""
     start = os.path.dirname(identify_path(files[0])) if files else get_current_directory()
     project = load_project(start)
-    is_in_shell = project is not None and Trust().is_shell_allowed(project)
-    if project is None or not (is_in_shell or os.path.isdir(start_hooks_directory())):
+    if project is None:
         return undo()
+    is_in_shell = Trust().is_shell_allowed(project)
+    if not is_in_shell and not os.path.isdir(start_hooks_directory()):
+        return undo()
+
+    # The undo may remove the manifest and the checkout's record, so look at them first.
     root = project.root
-    was_imported = _has_imported_file(root)
+    may_end_import = _may_end_import(session, project, files)
     was_set_up = _is_set_up(root)
     used_node_hook = was_set_up and is_node_hook_on() and has_node_package(project)
-    # An earlier attempt or the user may have restored the last file.
-    is_undoing_root = (
-        session.intent.is_undo_all and not files and project.directory == root and not session.has_named_service
-    )
-    may_end_import = was_imported or is_undoing_root
+
     result = undo()
-    has_lost_record = was_set_up and not _is_set_up(root)  # the hook would report that at every start
+
+    # Without the record, the hook would complain at every start. So it goes even if the undo is incomplete.
+    has_lost_record = was_set_up and not _is_set_up(root)
     is_complete = result.failure is None and not result.status
     try:
         if session.dry_run and may_end_import and is_complete:
-            places = [format_path(hook.environment) for hook in list_python_hooks(root)]
-            notes = [f"Would turn off the Python hook in {each}, if this ends the import." for each in places]
+            notes = _describe_dry_run(root)
         elif has_lost_record or (is_complete and _has_import_ended(root, may_end_import=may_end_import)):
-            places = [format_path(hook.environment) for hook in remove_python_hooks(root, dry_run=session.dry_run)]
-            notes = [f"Turned off the Python hook in {each}." for each in places]
-            if is_in_shell:
-                Trust().deny_shell(project)
-                notes.append("The shell hook no longer loads all of this project's variables.")
+            notes = _turn_off_hooks(session, project, is_in_shell=is_in_shell)
         else:
             return result
     except FactoryWagerError as error:
         session.output.warning(f"the Python hook is still on: {error.message}; run `fw integrate python --undo`")
         return result
+
     if used_node_hook and not session.dry_run:
         notes.append("The Node hook is still on. If no other project needs it, run `fw integrate node --undo`.")
     result.notes = [*result.notes, *notes]
     return result
+
+
+def _may_end_import(session: Session, project: Project, files: Sequence[str]) -> bool:
+    if _has_imported_file(project.root):
+        return True
+
+    # An earlier attempt or the user may have restored the last file. `--undo --all` at the root then finishes the job.
+    is_whole_project = not files and project.directory == project.root
+    return session.intent.is_undo_all and is_whole_project and not session.has_named_service
+
+
+def _describe_dry_run(root: str) -> list[str]:
+    return [
+        f"Would turn off the Python hook in {format_path(hook.environment)}, if this ends the import."
+        for hook in list_python_hooks(root)
+    ]
+
+
+def _turn_off_hooks(session: Session, project: Project, *, is_in_shell: bool) -> list[str]:
+    """Turn off the Python hooks and `fw allow --shell`, and return a note for each."""
+    removed = remove_python_hooks(project.root, dry_run=session.dry_run)
+    notes = [f"Turned off the Python hook in {format_path(hook.environment)}." for hook in removed]
+    if is_in_shell:
+        Trust().deny_shell(project)
+        notes.append("The shell hook no longer loads all of this project's variables.")
+    return notes
 
 
 def _is_set_up(root: str) -> bool:

@@ -33,6 +33,7 @@ from .undo_stored import list_stored_entries, report_remote_entries
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
+    from ...project.manifest.compiled import Manifest
     from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from .documents import UndoneImport
@@ -75,41 +76,15 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
 def _undo_latest(
     session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, values: PlaceholderValues
 ) -> Result[UndoneImport]:
-    checkout = scope.checkout._replace(profiles=session.settings.profiles)
-    chosen = scope.chosen
-    report = UndoReport(session, chosen, dry_run=options.dry_run)
-    for journal in chosen:
-        dry_run = scope.migrations.dry_run_undo(scope.select(journal), force=options.force, state=dry_run_state)
-        report.add_undone(*session.run(dry_run))
-    known = scope.list_paths()
-    files = read_files(checkout, (), dry_run_state.files, known)
-    named = read_files(checkout, options.files, dry_run_state.files) if options.files else files
-    named = [_distrust_interrupted_imports(filter_by_service(file, options.service), chosen) for file in named]
-    current_files = [
-        file for file in read_files(checkout, options.files, {}, known) if file.path in dry_run_state.files
-    ]
-    before = {file.path: _distrust_interrupted_imports(file, chosen) for file in current_files if file.statements}
-    session.run(values.resolve([*before.values(), *files]))
-    session.run(values.follow_references(files))
-    report.add_commented(current_files, dry_run_state.files)
-    report.lost = dry_run_state.lost
-    report.outdated = _list_outdated(named, before, values, report.list_changed())
-    absent = {place for place in values.absent if place.ref not in dry_run_state.entries}
-    removed = {ref for ref, value in dry_run_state.entries.items() if value is None}
-    report.add_remaining(files, [], removed, absent, scope.list_others())
-    report.add_store_only_entries(_find_store_only_entries(session, checkout, chosen, files, dry_run_state))
-    contents = [file.raw for file in files if file.is_dotenv]
-    report_remote_entries(session, checkout, contents, report)
-    imported = {identify_path(file.path) for journal, _ in report.undone for file in journal.items if file.path}
-    restored = {path: raw for path, raw in dry_run_state.files.items() if path in imported and raw is not None}
-    warn_of_committable(session, restored)
-    warn_of_old_lines(session, [file for file in files if file.path in restored])
+    report = _rehearse_undo(session, options, scope, dry_run_state, values)
     if options.dry_run:
         return report.result()
+
+    # From here on, the report lists only what was really undone.
     report.undone.clear()
     try:
         with line.make_step_progress(session.output) as progress:
-            for journal in chosen:
+            for journal in scope.chosen:
                 undo = scope.migrations.undo(scope.select(journal), force=options.force, progress=progress)
                 report.add_undone(*session.run(undo))
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
@@ -119,6 +94,52 @@ def _undo_latest(
     return report.result()
 
 
+def _rehearse_undo(
+    session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, values: PlaceholderValues
+) -> UndoReport:
+    """Undo the imports in memory, print the warnings, and return the report of what will come back or remain."""
+    checkout = scope.checkout._replace(profiles=session.settings.profiles)
+    chosen = scope.chosen
+    report = UndoReport(session, chosen, dry_run=options.dry_run)
+    for journal in chosen:
+        dry_run = scope.migrations.dry_run_undo(scope.select(journal), force=options.force, state=dry_run_state)
+        report.add_undone(*session.run(dry_run))
+
+    known = scope.list_paths()
+    planned = dry_run_state.files
+    files_after = read_files(checkout, (), planned, known)
+    named = read_files(checkout, options.files, planned) if options.files else files_after
+    named = [_distrust_interrupted_imports(filter_by_service(file, options.service), chosen) for file in named]
+    files_now = [file for file in read_files(checkout, options.files, {}, known) if file.path in planned]
+
+    # A line gets its imported value back. After `fw set STRIPE_KEY`, that is older than what `run` delivers now.
+    before = {file.path: _distrust_interrupted_imports(file, chosen) for file in files_now if file.statements}
+    session.run(values.resolve([*before.values(), *files_after]))
+    session.run(values.follow_references(files_after))
+    report.add_commented(files_now, planned)
+    report.lost = dry_run_state.lost
+    report.outdated = _list_outdated(named, before, values, report.list_changed())
+
+    # The report also names each secret that no file will have.
+    absent = {place for place in values.absent if place.ref not in dry_run_state.entries}
+    removed = {ref for ref, value in dry_run_state.entries.items() if value is None}
+    report.add_remaining(files_after, [], removed, absent, scope.list_others())
+    report.add_store_only_entries(_find_store_only_entries(session, checkout, chosen, files_after, dry_run_state))
+    report_remote_entries(session, checkout, [file.raw for file in files_after if file.is_dotenv], report)
+
+    _warn_of_restored_files(session, report, files_after, planned)
+    return report
+
+
+def _warn_of_restored_files(
+    session: Session, report: UndoReport, files: Sequence[FileWithPlaceholders], planned: Mapping[str, bytes | None]
+) -> None:
+    imported = {identify_path(file.path) for journal, _ in report.undone for file in journal.items if file.path}
+    restored = {path: raw for path, raw in planned.items() if path in imported and raw is not None}
+    warn_of_committable(session, restored)
+    warn_of_old_lines(session, [file for file in files if file.path in restored])
+
+
 def _choose_journals(
     options: UndoOptions,
     journals: Sequence[Journal[FileRecord]],
@@ -126,26 +147,41 @@ def _choose_journals(
     start: str,
 ) -> list[Journal[FileRecord]]:
     """The migrations to undo, the latest first."""
+    candidates: Sequence[Journal[FileRecord]]
     if options.files:
-        paths = {identify_path(file) for file in options.files}
-        own_journals = [journal for journal in journals if not paths.isdisjoint(list_known_paths(journal))]
-        if own_journals and not options.all:
-            MigrationSelector(files=options.files).select(journals)  # each file must have one
-    elif not options.all:
-        nearby = [journal for journal in journals if belongs_to_folder(journal, start)]
-        begun_here = [journal for journal in journals if journal.items[0].folder == start]
-        is_project = any(
-            os.path.dirname(path) == start for journal in own_journals for path in journal.items[0].manifests
-        )
-        own_journals = own_journals if own_journals and is_project else nearby or begun_here or own_journals
-    if options.all or not own_journals:
-        return [*reversed(own_journals)]
-    batch = own_journals[-1].items[0].batch
-    return [
-        journal
-        for journal in reversed(own_journals)
-        if journal is own_journals[-1] or (batch and journal.items[0].batch == batch)
-    ]
+        paths = set(map(identify_path, options.files))
+        candidates = [journal for journal in journals if not paths.isdisjoint(list_known_paths(journal))]
+        if candidates and not options.all:
+            MigrationSelector(files=options.files).select(journals)  # raises if one of the files has no migration
+    elif options.all:
+        candidates = own_journals
+    else:
+        candidates = _select_nearest_journals(journals, own_journals, start)
+
+    latest_first = list(reversed(candidates))
+    if options.all or not latest_first:
+        return latest_first
+
+    # One import can make several migrations, as for the apps of a monorepo. Such a batch is undone as a whole.
+    latest = latest_first[0]
+    batch = latest.items[0].batch
+    if not batch:
+        return [latest]
+    return [journal for journal in latest_first if journal.items[0].batch == batch]
+
+
+def _select_nearest_journals(
+    journals: Sequence[Journal[FileRecord]], own_journals: Sequence[Journal[FileRecord]], start: str
+) -> Sequence[Journal[FileRecord]]:
+    """The migrations that a bare `--undo` in the folder ``start`` can mean."""
+    of_files_here = [journal for journal in journals if belongs_to_folder(journal, start)]
+    begun_here = [journal for journal in journals if journal.items[0].folder == start]
+
+    # Beside a manifest that an import has written, it means the whole project. Elsewhere, the folder comes first.
+    manifest_folders = {os.path.dirname(path) for journal in own_journals for path in journal.items[0].manifests}
+    if start in manifest_folders:
+        return own_journals
+    return of_files_here or begun_here or own_journals
 
 
 def _ask_or_fail(
@@ -219,12 +255,37 @@ def _find_store_only_entries(
     dry_run_state: DryRunState,
 ) -> list[Ref]:
     """The project's entries for which no file has a line: nothing can put them back, so the store has the only copy."""
-    manifests = [one.manifest for folder in checkout.own_folders if (one := checkout.projects.get(folder)) is not None]
-    listed = {place.ref for file in files for mark in file.placeholders for place in mark.entries}
-    listed |= {Ref(file.service, each.name) for one in undone for file in one.items for each in file.entries}
-    assigned = {one.line.name for file in files for one in file.statements if one.line and one.has_value}
-    entries = {variable_to_entry_name(name) for name in assigned} | assigned
-    entries |= {one.entry for each in manifests for name, one in each.declarations.items() if name in assigned}
-    services = {each.services[0] for each in manifests} | {ref.service for ref in listed}
-    found = [ref for ref in list_stored_entries(session, services) if ref.name not in entries]
-    return [ref for ref in found if ref not in listed and ref not in dry_run_state.entries]
+    projects = map(checkout.projects.get, checkout.own_folders)
+    manifests = [project.manifest for project in projects if project is not None]
+
+    # The report has other sentences for an entry that a placeholder names, or that one of these imports stored.
+    reported = {place.ref for file in files for mark in file.placeholders for place in mark.entries}
+    for journal in undone:
+        for record in journal.items:
+            reported.update(Ref(record.service, entry.name) for entry in record.entries)
+
+    names_with_value = _list_assigned_entry_names(files, manifests)
+    services = {manifest.services[0] for manifest in manifests} | {ref.service for ref in reported}
+
+    store_only = []
+    for ref in list_stored_entries(session, services):
+        if ref in reported or ref in dry_run_state.entries:
+            continue
+        if ref.name not in names_with_value:
+            store_only.append(ref)
+    return store_only
+
+
+def _list_assigned_entry_names(files: Sequence[FileWithPlaceholders], manifests: Sequence[Manifest]) -> set[str]:
+    """Every name under which the store may have a variable to which one of these files gives a value."""
+    variables = set()
+    for file in files:
+        for statement in file.statements:
+            if statement.line and statement.has_value:
+                variables.add(statement.line.name)
+
+    # STRIPE_KEY may be stored as STRIPE_KEY, as stripe-key, or under the name that its declaration gives.
+    names = variables | set(map(variable_to_entry_name, variables))
+    for manifest in manifests:
+        names.update(declaration.entry for name, declaration in manifest.declarations.items() if name in variables)
+    return names

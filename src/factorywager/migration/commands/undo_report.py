@@ -100,30 +100,44 @@ class UndoReport:
         """Note the lines that still stand for stored values after these writes, and the imports that stay."""
         self._earlier = _count_imports(earlier)
         planned = {write.file.path: write for write in writes}
-        for file in {each.path: each for each in (*files, *(write.file for write in writes))}.values():
-            write, path = planned.get(file.path), format_path(file.path)
-            written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
-            for name, mark in {mark.variable: mark for mark in file.placeholders}.items():
-                service = mark.entries[0].ref.service if mark.entries else None
-                self._service = self._service or service
-                if name in written and name not in problems:
-                    continue
-                if name not in problems and mark.entries and all(place in absent for place in mark.entries):
-                    self._absent.setdefault(path, []).append(name)
-                    continue
-                is_removed = bool(mark.entries) and mark.entries[0].ref in removed
+        files_by_path = {file.path: file for file in files} | {write.file.path: write.file for write in writes}
+        for path, file in files_by_path.items():
+            self._add_remaining_lines(file, planned.get(path), removed, absent)
+
+    def _add_remaining_lines(
+        self,
+        file: FileWithPlaceholders,
+        write: WriteBack | None,
+        removed: Container[Ref],
+        absent: Container[StoredEntry],
+    ) -> None:
+        path = format_path(file.path)
+        written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
+        placeholders = {mark.variable: mark for mark in file.placeholders}
+
+        for name, mark in placeholders.items():
+            service = mark.entries[0].ref.service if mark.entries else None
+            self._service = self._service or service
+            is_removed = bool(mark.entries) and mark.entries[0].ref in removed
+
+            if name in problems:
+                # A value that could not be written is always listed, since that decides the exit status.
+                self._remaining.append({"file": path, "name": name, "service": service, "problem": problems[name]})
                 if is_removed:
                     self._dangling.setdefault(path, []).append(name)
-                if name in problems or not is_removed:
-                    self._remaining.append(
-                        {"file": path, "name": name, "service": service, "problem": problems.get(name)}
-                    )
-            marked = {mark.variable for mark in file.placeholders}
-            self._remaining += [
-                {"file": path, "name": name, "service": self._service, "problem": problem}
-                for name, problem in problems.items()
-                if name not in marked
-            ]
+            elif name in written:
+                continue
+            elif mark.entries and all(place in absent for place in mark.entries):
+                self._absent.setdefault(path, []).append(name)
+            elif is_removed:
+                self._dangling.setdefault(path, []).append(name)
+            else:
+                self._remaining.append({"file": path, "name": name, "service": service, "problem": None})
+
+        # Writing can also fail for a variable that has no placeholder in this file.
+        for name, problem in problems.items():
+            if name not in placeholders:
+                self._remaining.append({"file": path, "name": name, "service": self._service, "problem": problem})
 
     def add_store_only_entries(self, refs: Sequence[Ref], store: str | None = None) -> None:
         """Note the entries for which no file has a line, and their store if it is not the one in use."""
@@ -138,7 +152,8 @@ class UndoReport:
             failure: the error that stopped it halfway.
         """
         lines = ["Dry run: nothing was changed. A real run would report:"] if self._dry_run else []
-        lines += [*self._describe_done(), *self._describe_files(), *self._describe_kept()]
+        lines += [*self._describe_done(), *self._describe_files()]
+        lines += [*self._describe_kept_files(), *self._describe_kept_entries()]
         if failure is None:
             lines += [*self._describe_remaining(), *self._describe_store_only(), *self._describe_stored()]
         else:
@@ -183,20 +198,24 @@ class UndoReport:
                     last[key] = variables[item.name] if kind == "entry" else item.name, item
         return list(last.values())
 
+    def _list_names(self, kind: str, outcome: str) -> list[str]:
+        """The files or entries whose last outcome is this one."""
+        return [name for name, item in self._list_items(kind) if item.outcome == outcome]
+
     def _describe_done(self) -> Iterator[str]:
-        files, entries = self._list_items("file"), self._list_items("entry")
         if self.undone:
+            actions = []
+            for outcome in ("restored", "removed"):
+                if files := self._list_names("file", outcome):
+                    actions.append(f"{outcome} {_join(files)}")
             count = _count_imports(journal for journal, _ in self.undone)
-            actions = [
-                f"{outcome} {_join(names)}"
-                for outcome in ("restored", "removed")
-                if (names := [name for name, item in files if item.outcome == outcome])
-            ]
             subject = "the import" if count == 1 else f"{count} imports"
             yield f"Undid {subject}: {'; '.join(actions) or 'no file to restore'}."
-        if removed := sum(item.outcome == "removed" for _, item in entries):
-            yield f"Removed {format_count(removed, 'secret')} from the store (for every checkout of this project)."
-        if restored := [name for name, item in entries if item.outcome == "restored"]:
+
+        if removed := self._list_names("entry", "removed"):
+            secrets = format_count(len(removed), "secret")
+            yield f"Removed {secrets} from the store (for every checkout of this project)."
+        if restored := self._list_names("entry", "restored"):
             yield f"Restored the previous stored value of {_join(restored)}."
 
     def _describe_files(self) -> Iterator[str]:
@@ -217,12 +236,17 @@ class UndoReport:
             if lost:
                 yield f"Settings that are gone from {format_path(path)} since the import: {_join(lost)}."
 
-    def _describe_kept(self) -> Iterator[str]:
-        files, entries = self._list_items("file"), self._list_items("entry")
-        reported = {name for name, item in files if item.outcome != "kept" or item.reason is not None}
-        manifests = [format_path(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]
+    def _describe_kept_files(self) -> Iterator[str]:
+        files = self._list_items("file")
         kept = [name for name, item in files if item.reason == "changed"]
-        kept += [path for path in manifests if path not in reported and os.path.exists(path)]
+
+        # `--all` also names each manifest that stays, unless another sentence says what happened to it.
+        reported = {name for name, item in files if item.outcome != "kept" or item.reason is not None}
+        for folder in self.manifests:
+            path = format_path(os.path.join(folder, MANIFEST_NAME))
+            if path not in reported and os.path.exists(path):
+                kept.append(path)
+
         if kept:
             yield f"Kept {_join(kept)}, for anybody who still uses `fw run` here."
         if needed := [name for name, item in files if item.reason == "needed"]:
@@ -230,8 +254,13 @@ class UndoReport:
                 f"Kept {_join(needed)}: the rest of the import still needs it. "
                 "To undo that too, run the command in its folder."
             )
+
+    def _describe_kept_entries(self) -> Iterator[str]:
+        # Only a plain undo brings old values back; `--all` writes the current ones.
         if not self._is_all:
             yield from self._describe_old_values()
+
+        entries = self._list_items("entry")
         if needed := [name for name, item in entries if item.reason == "needed"]:
             users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
             yield f"Kept {_join(needed)} in the store: still needed by {_join(users)}."
