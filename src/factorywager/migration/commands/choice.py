@@ -84,21 +84,33 @@ def choose_values(
     )
     chosen = select_values(sources, selection, destination.service)
     is_temporary = warn_of_temporary_vault(session, [MigrationJob(destination.service, chosen, options.treatment)])
-    is_decided = options.all or options.secrets or options.map or options.only or options.from_env
-    if not is_decided and not options.dry_run and not options.json and session.can_prompt_at_terminal:
-        offered = [
-            value
-            for value in list_skipped_values(sources, [])
-            if not value.must_stay and value.found.key not in options.without
-        ]
-        preselected = {value.found.key for value in chosen if value.found.value and not is_reference(value.found.value)}
-        if offered and preselected:
+
+    if _should_ask(session, options):
+        offered = _list_offered(sources, options.without)
+        proposed = {value.found.key for value in chosen if value.found.value and not is_reference(value.found.value)}
+        if offered and proposed:
             before_prompt()
-            marked = set() if is_temporary else preselected
-            selected = _ask(session, offered, marked) | {value.found.key for value in chosen} - preselected
-            selection = selection._replace(only=tuple(selected))
+            # Pressing Enter must not move the only copy of a secret into a vault that does not last.
+            answer = _ask(session, offered, preselected=set() if is_temporary else proposed)
+
+            # Empty values and references stay chosen, whatever the answer.
+            unasked = {value.found.key for value in chosen} - proposed
+            selection = selection._replace(only=tuple(answer | unasked))
             return apply_selection(session, options, sources, destination, selection, is_confirmed=True)
     return apply_selection(session, options, sources, destination, selection, is_confirmed=False, chosen=chosen)
+
+
+def _should_ask(session: Session, options: Options) -> bool:
+    is_decided_by_options = options.all or options.secrets or options.map or options.only or options.from_env
+    if is_decided_by_options:
+        return False
+    return not options.dry_run and not options.json and session.can_prompt_at_terminal
+
+
+def _list_offered(sources: Sequence[ValueFile], excluded: Sequence[str]) -> list[SkippedValue]:
+    """The values among which the user can choose."""
+    values = list_skipped_values(sources, [])  # with nothing chosen, all values count as skipped
+    return [value for value in values if not value.must_stay and value.found.key not in excluded]
 
 
 def apply_selection(

@@ -70,84 +70,139 @@ def find_destination(
         ArgumentValueError: the manifest is not valid, or lacks the files' profile; or they have several services.
     """
     cwd = identify_path(os.curdir)
-    if not session.has_named_service and (named_service := find_tool_service(sources)) is not None:
-        return MigrationDestination(named_service, session.settings.service, cwd)
+    if not session.has_named_service and (tool_service := find_tool_service(sources)) is not None:
+        return MigrationDestination(tool_service, session.settings.service, cwd)
+
     folder = find_common_folder([source.path for source in sources if source.path is not None])
-    if folder is None and options.declare and (options.is_import or may_have_project(cwd)):
-        folder = cwd  # piped values are for this project
     if folder is None:
-        return MigrationDestination(session.service, session.service, cwd)
-    profile = _infer_profile(session, sources) if options.declare else None
-    project = _load_project(session, folder, profile)
-    if options.declare and project is None and not _has_task_files(folder):
+        # Piped values have no folder. If they are declared, as by `fw import -`, they are for the current one.
+        is_for_this_project = options.declare and (options.is_import or may_have_project(cwd))
+        if not is_for_this_project:
+            return MigrationDestination(session.service, session.service, cwd)
+        folder = cwd
+
+    if options.declare:
+        return _find_declared_destination(session, sources, journals, folder, cwd)
+    return _find_undeclared_destination(session, sources, journals, folder, cwd)
+
+
+def _find_declared_destination(
+    session: Session, sources: Sequence[ValueFile], journals: Sequence[Journal[FileRecord]], folder: str, cwd: str
+) -> MigrationDestination:
+    """With `--declare`, the values go to the project whose manifest will declare them, which may be a new one."""
+    profile = _infer_profile(session, sources)
+    enclosing = _load_project(session, folder, profile)
+
+    # A folder such as config/ has no programs of its own, so the new manifest belongs in the current one.
+    if enclosing is None and not _has_task_files(folder):
         folder = cwd
     services = ProjectServices.for_files([os.path.join(folder, ".env")], journals)
-    if not options.declare and is_settings_folder(folder):
-        services = services._replace(derived=None)
-    parent_manifest = None if project is None else project.manifest
-    is_member = project is not None and can_manifest_cover(project.directory, folder)
-    if (
-        options.declare
-        and project is not None
-        and (not is_member or _is_subproject(session, project, folder, services, sources))
-    ):
-        project = None
-    shared = session.settings.service
+
+    parent_manifest = None
+    if enclosing is not None and can_manifest_cover(enclosing.directory, folder):
+        if not _is_subproject(session, enclosing, folder, services, sources):
+            return _use_project(session, enclosing, services, folder, cwd)
+        parent_manifest = enclosing.manifest
+
     if session.has_named_service:
-        return MigrationDestination(
-            session.service,
-            session.service,
-            folder,
-            project,
-            separate_service=services.find_alternative(session.service),
-        )
+        return _use_named_service(session, None, services, folder)
+
+    shared = session.settings.service
+    referenced = _find_referenced_service(folder, sources)
+    if {referenced, services.previous} <= {None, shared}:
+        folder_services.find_folder_service(folder)  # raises if the record of the folder's service cannot be trusted
+
+    base = referenced or services.preferred or shared
+    # Teammates get the manifest too, and their shared service has other entries. So prefer one of the project's own.
+    if base in (services.derived, shared):
+        subproject_service = None if parent_manifest is None else derive_subproject_service(parent_manifest, folder)
+        base = subproject_service or services.derived or shared
+    return _use_folder_service(session, base, services, folder, cwd, profile=profile)
+
+
+def _find_undeclared_destination(
+    session: Session, sources: Sequence[ValueFile], journals: Sequence[Journal[FileRecord]], folder: str, cwd: str
+) -> MigrationDestination:
+    """Without `--declare`, the values go to the service that the folder already uses, or to the shared one."""
+    project = _load_project(session, folder, None)
+    services = ProjectServices.for_files([os.path.join(folder, ".env")], journals)
+    # A folder such as ~/.aws is no project, so no service is named after it.
+    if is_settings_folder(folder):
+        services = services._replace(derived=None)
+
     if project is not None:
-        manifest = project.manifest
-        former = None if services.previous in (None, shared, manifest.service) else services.previous
-        service, base = manifest.services[0], manifest.service
-    else:
-        drafts = DeclarationDrafts(folder)
-        for source in sources:
-            drafts.add_value_file(source, example=False)
-        # The service to which references in the files already lead; `init` chooses it too.
-        referenced_service = drafts.guess_service()
-        is_loose = {referenced_service, services.previous} <= {None, shared} and folder_services.find_folder_service(
-            folder
-        ) is None
-        if is_loose and not options.declare and services.derived is not None:
-            hint = _advise_on_conflict(folder, cwd, is_new=services.previous is None)
-            own_service = MigrationDestination(
-                service=services.derived,
-                base_service=services.derived,
-                folder=folder,
-                previous_service=referenced_service or services.previous,
-                conflict_hint=hint,
-            )
-            return MigrationDestination(
-                shared, shared, folder, conflict_hint=hint, separate_service=services.derived, fallback=own_service
-            )
-        base, former = referenced_service or services.preferred or shared, None
-        # the manifest is shared with teammates, whose shared service has other entries
-        if options.declare and base in (services.derived, shared):
-            subproject_service = (
-                derive_subproject_service(parent_manifest, folder)
-                if parent_manifest is not None and is_member
-                else None
-            )
-            base = subproject_service or services.derived or shared
-        service = f"{base}/{profile}" if profile else base
-    advice = (
-        None
-        if base == shared
-        else _advise_on_conflict(folder, cwd, is_new=project is None and services.previous is None)
+        return _use_project(session, project, services, folder, cwd)
+    if session.has_named_service:
+        return _use_named_service(session, None, services, folder)
+
+    shared = session.settings.service
+    referenced = _find_referenced_service(folder, sources)
+    has_own_service = (
+        referenced not in (None, shared)
+        or services.previous not in (None, shared)
+        or folder_services.find_folder_service(folder) is not None
     )
+    if has_own_service or services.derived is None:
+        return _use_folder_service(session, referenced or services.preferred or shared, services, folder, cwd)
+
+    # The folder gets its own service only if its values would overwrite another folder's in the shared one.
+    hint = _advise_on_conflict(folder, cwd, is_new=services.previous is None)
+    fallback = MigrationDestination(
+        service=services.derived,
+        base_service=services.derived,
+        folder=folder,
+        previous_service=referenced or services.previous,
+        conflict_hint=hint,
+    )
+    return MigrationDestination(
+        shared, shared, folder, conflict_hint=hint, separate_service=services.derived, fallback=fallback
+    )
+
+
+def _find_referenced_service(folder: str, sources: Sequence[ValueFile]) -> str | None:
+    """The service to which references in the files already lead; `init` chooses it too."""
+    drafts = DeclarationDrafts(folder)
+    for source in sources:
+        drafts.add_value_file(source, example=False)
+    return drafts.guess_service()
+
+
+def _use_named_service(
+    session: Session, project: Project | None, services: ProjectServices, folder: str
+) -> MigrationDestination:
+    service = session.service
+    return MigrationDestination(service, service, folder, project, separate_service=services.find_alternative(service))
+
+
+def _use_project(
+    session: Session, project: Project, services: ProjectServices, folder: str, cwd: str
+) -> MigrationDestination:
+    manifest = project.manifest
+    if session.has_named_service:
+        return _use_named_service(session, project, services, folder)
+
+    shared = session.settings.service
+    return MigrationDestination(
+        service=manifest.services[0],
+        base_service=manifest.service,
+        folder=folder,
+        project=project,
+        previous_service=None if services.previous in (shared, manifest.service) else services.previous,
+        conflict_hint=None if manifest.service == shared else _advise_on_conflict(folder, cwd, is_new=False),
+        separate_service=services.find_alternative(manifest.services[0]),
+    )
+
+
+def _use_folder_service(
+    session: Session, base: str, services: ProjectServices, folder: str, cwd: str, *, profile: str | None = None
+) -> MigrationDestination:
+    service = f"{base}/{profile}" if profile else base
+    is_shared = base == session.settings.service
     return MigrationDestination(
         service=service,
         base_service=base,
         folder=folder,
-        project=project,
-        previous_service=former,
-        conflict_hint=advice,
+        conflict_hint=None if is_shared else _advise_on_conflict(folder, cwd, is_new=services.previous is None),
         separate_service=services.find_alternative(service),
     )
 

@@ -144,27 +144,36 @@ class MigrateReport:
     def _describe_skipped(self) -> Iterator[str]:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""
         choice = self._choice
-        secrets = [skipped.found.key for skipped in self._left if _is_selectable(skipped)]
-        if secrets and choice.is_explicit:
-            yield f"Not selected, but probably secret: {join_names(secrets)}"
-        keys_by_reason: dict[str, list[str]] = {}
-        migrated = {skipped.found.key for skipped in choice.chosen}  # `warn` has reported these
-        for skipped in self._left:
-            if skipped.skip_reason in _UNREPORTED_SKIP_REASONS or (
-                skipped.skip_reason == DUPLICATES_STAY_REMARK and skipped.found.key in migrated
-            ):
-                continue
-            if (
-                not choice.is_explicit
-                or (skipped.must_stay and skipped.secret_reason)
-                or skipped.found.key in choice.named
-            ):
-                keys_by_reason.setdefault(skipped.skip_reason, []).append(skipped.found.key)
-        plain = [skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration"]
-        if plain and not (choice.is_explicit or choice.is_confirmed):
-            yield f"Skipped {join_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
-        for reason, keys in keys_by_reason.items():
+        if choice.is_explicit:
+            if secrets := [skipped.found.key for skipped in self._left if _is_selectable(skipped)]:
+                yield f"Not selected, but probably secret: {join_names(secrets)}"
+        elif not choice.is_confirmed:
+            # A user who chose at the prompt has seen the settings there.
+            if settings := [skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration"]:
+                yield f"Skipped {join_names(settings)}: not secret. Use --all or --only VARIABLE to migrate settings."
+
+        for reason, keys in self._group_skipped_by_reason().items():
             yield f"Skipped {join_names(keys)}: {describe_skip(reason)}."
+
+    def _group_skipped_by_reason(self) -> dict[str, list[str]]:
+        """The skipped variables that need an explanation."""
+        choice = self._choice
+        migrated = {value.found.key for value in choice.chosen}
+        keys_by_reason: dict[str, list[str]] = {}
+        for skipped in self._left:
+            key = skipped.found.key
+            if skipped.skip_reason in _UNREPORTED_SKIP_REASONS:
+                continue
+            # `warn` has already reported the repeated lines of a migrated variable.
+            if skipped.skip_reason == DUPLICATES_STAY_REMARK and key in migrated:
+                continue
+
+            # With `--only API_KEY`, the others stay on purpose. Among them, only a secret that cannot move is named.
+            stays_on_purpose = choice.is_explicit and key not in choice.named
+            is_unmovable_secret = skipped.must_stay and skipped.secret_reason
+            if is_unmovable_secret or not stays_on_purpose:
+                keys_by_reason.setdefault(skipped.skip_reason, []).append(key)
+        return keys_by_reason
 
     def _suggest_other_files(self) -> Iterator[str]:
         for file in self.other_files:
