@@ -44,34 +44,26 @@ _EXCLUDED: Final = "excluded by --only or --except"
 def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Result[Any]:
     """Move the tokens of each file, one migration for each.  All get a dry run before any file changes."""
     reject_resolve_op(options)
-    files = _read_files(session, options.files)
-    found = [find_tokens(config, None if options.all else options.only) for config, _ in files]
-    _check_names(session, options, [token for tokens in found for token in tokens])
-    plans, batch, used_references = [], os.urandom(8).hex(), set[str]()
-    for (config, raw), tokens in zip(files, found, strict=True):
-        service = session.settings.service if session.has_named_service else choose_mcp_service(config.project)
-        named = session.options.store and session.settings.named_store
-        store = named if config.project is None else session.store_override
-        launcher = choose_launcher(config, locate_program(), store)
-        wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
-        plans.append(plan_mcp_import(config, raw, wanted, service, launcher, batch, used_references))
-    active = [plan for plan in plans if plan.job is not None]
-    if any(plan.config.project is not None for plan in active):
+    plans = _plan_files(session, options)
+    jobs = [plan.job for plan in plans if plan.job is not None]
+
+    # A project's file is often committed, so it starts the program by name instead of by a personal path.
+    if any(plan.config.project is not None for plan in _select_active(plans)):
         require_program()
-    job_progresses, failure = [MigrationProgress() for _ in active], None
+
+    job_progresses = [MigrationProgress() for _ in jobs]
+    failure = None
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         paths = {identify_path(plan.config.given_path) for plan in plans}
         migrate.check_interrupted(session, paths, session.run(migrations.list_journals()))
         for plan in plans:
             _print_findings(session, plan)
-        jobs = [plan.job for plan in active if plan.job is not None]
+
         question = f"Move to {describe_current_store(session)}, and start these servers through `fw run`?"
-        if (
-            active
-            and may_ask
-            and not (options.all or options.only or confirm_step(session, adapt_program_name(question), jobs))
-        ):
+        should_ask = bool(jobs) and may_ask and not (options.all or options.only)
+        if should_ask and not confirm_step(session, adapt_program_name(question), jobs):
             return Result(text="Nothing was moved.")
+
         force = options.force or confirm_overwriting(session, migrations, jobs, may_ask=may_ask)
         try:
             run_jobs(session, migrations, [job._replace(force=force) for job in jobs], job_progresses)
@@ -79,13 +71,53 @@ def import_mcp(session: Session, options: ImportOptions, *, may_ask: bool) -> Re
             if all(job_progress.plan is None for job_progress in job_progresses):
                 raise
             failure = error
+    return _build_result(session, plans, job_progresses, failure)
+
+
+def _plan_files(session: Session, options: ImportOptions) -> list[McpPlan]:
+    files = _read_files(session, options.files)
+    tokens_by_file = [find_tokens(config, None if options.all else options.only) for config, _ in files]
+    _check_names(session, options, [token for tokens in tokens_by_file for token in tokens])
+
+    batch = os.urandom(8).hex()  # one `--undo` takes back all migrations of a batch
+    used_references: set[str] = set()
+    plans = []
+    for (config, raw), tokens in zip(files, tokens_by_file, strict=True):
+        service = session.settings.service if session.has_named_service else choose_mcp_service(config.project)
+
+        # A user-level file always repeats `--store`. A project's file does so only for a non-default store.
+        named_store = session.options.store and session.settings.named_store
+        store = named_store if config.project is None else session.store_override
+        launcher = choose_launcher(config, locate_program(), store)
+
+        marked = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
+        plans.append(plan_mcp_import(config, raw, marked, service, launcher, batch, used_references))
+    return plans
+
+
+def _select_active(plans: Sequence[McpPlan]) -> list[McpPlan]:
+    """The plans that move something, in the order of their jobs."""
+    return [plan for plan in plans if plan.job is not None]
+
+
+def _build_result(
+    session: Session,
+    plans: Sequence[McpPlan],
+    job_progresses: Sequence[MigrationProgress],
+    failure: BaseException | None,
+) -> Result[Any]:
+    active = _select_active(plans)
     done = [plan for plan, job_progress in zip(active, job_progresses, strict=True) if job_progress.journal is not None]
-    lines = _summarize(session, plans, active if session.dry_run else done) if failure is None or done else ()
+
+    # If the first file has failed, there is only the error to show.
+    lines: list[str] = []
+    if failure is None or done:
+        lines += _summarize(session, plans, active if session.dry_run else done)
     return Result(
         lambda: _make_document(session, plans, job_progresses),
         text=format_summary(session, lines),
         failure=failure,
-        status=EXIT_FOUND if any(_list_unmovable(plan) for plan in plans) else 0,
+        status=EXIT_FOUND if any(map(_list_unmovable, plans)) else 0,
     )
 
 
@@ -188,7 +220,7 @@ def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: S
         ],
         entries=[
             describe_step(job_progress, step, token.reason, dry_run=session.dry_run)
-            for plan, job_progress in zip((plan for plan in plans if plan.job is not None), job_progresses, strict=True)
+            for plan, job_progress in zip(_select_active(plans), job_progresses, strict=True)
             if job_progress.plan is not None
             for token, step in zip(plan.moved, job_progress.plan.steps, strict=True)
         ],
