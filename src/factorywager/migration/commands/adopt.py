@@ -48,7 +48,8 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
     session.allow_protected(entry.ref for entry in chosen if entry.name)  # to compare; adopting never overwrites
     with line.make_step_progress(session.output) as progress:
         adoptions = session.run(adopt.plan_adoptions(operations, chosen, progress=progress))
-    done: dict[str, bool] = {}
+
+    done: dict[str, bool] = {}  # for each entry that was copied, whether its original was removed
     failure: BaseException | None = None
     try:
         with line.make_step_progress(session.output) as progress:
@@ -57,28 +58,43 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
         failure = error
     if options.dry_run:  # it raises the same errors as a real run, but has written nothing
         done.clear()
-    entries = [
-        _describe_adoption(adoption, done, dry_run=options.dry_run) for adoption in adoptions if adoption.entry.name
-    ]
-    notes = ["The original entries were kept. To delete them, run again with --remove."]
-    if not done or options.remove or failure is not None:
-        notes.clear()
-    nameless = [adoption.entry for adoption in adoptions if not adoption.entry.name]
+
+    entries = []
+    nameless = []
+    for adoption in adoptions:
+        if adoption.entry.name:
+            entries.append(_describe_adoption(adoption, done, dry_run=options.dry_run))
+        else:
+            nameless.append(adoption)
+
+    notes = []
+    if done and not options.remove and failure is None:
+        notes.append("The original entries were kept. To delete them, run again with --remove.")
     if nameless:
-        services = ", ".join(dict.fromkeys(entry.service for entry in nameless))
-        # python-keyring finds the other libraries' entries only in the Secret Service
-        is_readable = all(entry.writer == "python-keyring" or entry.store == "secret-service" for entry in nameless)
-        source = 'keyring get SERVICE ""' if is_readable else "COMMAND-THAT-PRINTS-IT"
-        notes.append(f"Skipped a password in {services}: {_NAMELESS}. To copy it, run: {source} | {_SET}")
-    skipped = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
+        notes.append(_advise_on_nameless(nameless))
+
+    left = [
+        {"service": adoption.entry.service, "writer": adoption.entry.writer, "why": _NAMELESS} for adoption in nameless
+    ]
     return Result(
         lambda: cast(
-            "Adoptions", {"store": session.store, "dry_run": options.dry_run, "entries": entries, "left": skipped}
+            "Adoptions", {"store": session.store, "dry_run": options.dry_run, "entries": entries, "left": left}
         ),
         table=Table(_COLUMNS, [_format_row(entry) for entry in entries]) if entries else None,
         note=notes,
         failure=failure,
     )
+
+
+def _advise_on_nameless(adoptions: Sequence[Adoption]) -> str:
+    """Say how to copy by hand the entries that have no user name."""
+    entries = [adoption.entry for adoption in adoptions]
+    services = ", ".join(dict.fromkeys(entry.service for entry in entries))
+
+    # python-keyring finds the other libraries' entries only in the Secret Service.
+    is_readable = all(entry.writer == "python-keyring" or entry.store == "secret-service" for entry in entries)
+    source = 'keyring get SERVICE ""' if is_readable else "COMMAND-THAT-PRINTS-IT"
+    return f"Skipped a password in {services}: {_NAMELESS}. To copy it, run: {source} | {_SET}"
 
 
 def _describe_adoption(adoption: Adoption, done: Mapping[str, bool], *, dry_run: bool) -> Adopted:

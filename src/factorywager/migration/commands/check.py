@@ -67,6 +67,30 @@ class Options(ScopedOptions):
     verbose: bool = flag("--verbose", help="list every variable with its status and source")
 
 
+class _Findings:
+    """What the checks have found so far; `_CheckReport` describes the first five attributes.
+
+    Attributes:
+        failure: a problem with the variables, which the report lists line by line.
+        delivery_error: anything else that stops `fw run`, here or in an app. Only its message describes it.
+        app_count: how many apps of a monorepo were checked.
+    """
+
+    def __init__(self, outcomes: Mapping[str, ValueOutcome] | None) -> None:
+        self.outcomes = outcomes
+        self.due: Mapping[str, str] = {}
+        self.groups: list[str] = []
+        self.usage: UsageComparison | None = None
+        self.warnings: list[str] = []
+        self.failure: FactoryWagerError | None = None
+        self.delivery_error: FactoryWagerError | None = None
+        self.app_count = 0
+
+    @property
+    def error(self) -> FactoryWagerError | None:
+        return self.failure or self.delivery_error
+
+
 def run(session: Session, options: Options) -> Result[Checked]:
     try:
         manifest = current.project(session).manifest
@@ -76,57 +100,82 @@ def run(session: Session, options: Options) -> Result[Checked]:
         return Result(text=lines or None, failure=error)
     if branch := current.project(session).branch:
         session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
+
     names = _list_names_to_check(session, options)
-    outcomes: Mapping[str, ValueOutcome] | None = None
-    due: Mapping[str, str] = {}
-    groups: list[str] = []
-    warnings: list[str] = []
-    failure: FactoryWagerError | None = None
-    delivery_error: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
-    if not options.offline:
-        from ...project.outcome import wipe_outcomes
+    findings = _Findings(outcomes=None) if options.offline else _check_values(session, manifest, names)
+    if options.code:
+        findings.usage = _compare_with_code(session)
+        if findings.usage.undeclared and findings.failure is None:
+            hint = _advise_declaring(manifest)
+            findings.failure = ArgumentValueError("the source code reads undeclared variables", hint=hint)
 
-        outcomes = session.run(current.resolver(session).predict_run(names))
-        try:
-            due = describe_due_dates(session, outcomes)
-            warnings += _list_empty_secrets(outcomes)
-            groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
-            failure = _find_failure(session, outcomes)
-            if failure is None and manifest.dotenvs:
-                from ...project.dotenv.dry_run import try_delivery
+    # The command ends with one error, so the apps of a monorepo are checked only if its root has none.
+    if findings.error is None and manifest.members and options.scope is None:
+        findings.app_count, findings.delivery_error = _check_members(
+            session, findings.warnings, offline=options.offline
+        )
 
-                delivery_error = session.run(try_delivery(current.resolver(session), outcomes, warnings))
-        finally:
-            wipe_outcomes(outcomes)
-    usage = _compare_with_code(session) if options.code else None
-    if usage is not None and usage.undeclared and failure is None:
-        failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
-    count = 0
-    if failure is None and delivery_error is None and manifest.members and options.scope is None:
-        count, delivery_error = _check_members(session, warnings, offline=options.offline)
     if manifest.dotenvs or manifest.members:
         from .check_files import collect_warnings
 
-        warnings = collect_warnings(session, warnings, offline=options.offline)
-    warnings += _check_start_hooks(session, offline=options.offline)
-    warnings = _report_warnings(session, warnings, has_resolved=outcomes is not None)
+        findings.warnings = collect_warnings(session, findings.warnings, offline=options.offline)
+    findings.warnings += _check_start_hooks(session, offline=options.offline)
+    findings.warnings = _report_warnings(session, findings.warnings, has_resolved=not options.offline)
+    return _build_result(session, manifest, findings, checked=len(names), verbose=options.verbose)
+
+
+def _check_values(session: Session, manifest: Manifest, names: Sequence[str]) -> _Findings:
+    """Read the values as `fw run` would, check them, and wipe them."""
+    from ...project.outcome import wipe_outcomes
+
+    outcomes = session.run(current.resolver(session).predict_run(names))
+    try:
+        findings = _Findings(outcomes)
+        findings.due = describe_due_dates(session, outcomes)
+        findings.warnings = _list_empty_secrets(outcomes)
+        findings.groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
+        findings.failure = _find_failure(session, outcomes)
+        if findings.failure is None and manifest.dotenvs:
+            from ...project.dotenv.dry_run import try_delivery
+
+            findings.delivery_error = session.run(try_delivery(current.resolver(session), outcomes, findings.warnings))
+        return findings
+    finally:
+        wipe_outcomes(outcomes)
+
+
+def _build_result(
+    session: Session, manifest: Manifest, findings: _Findings, *, checked: int, verbose: bool
+) -> Result[Checked]:
+    outcomes = findings.outcomes
     differing = {} if outcomes is None else dict(current.resolver(session).differing_from_team)
     base = format_path(current.project(session).directory)
-    is_restricted = any(each.is_restricted for each in (outcomes or {}).values())
+    is_restricted = outcomes is not None and any(outcome.is_restricted for outcome in outcomes.values())
     inherited = {} if outcomes is None or is_restricted else _find_inherited(session, _list_present(outcomes))
-    report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing=differing, warnings=warnings)
-    summary = report.summarize(len(names), failed=failure is not None)
-    summary += f"; also checked {format_count(count, 'app')}" if count else ""
-    findings = [] if is_restricted else report.lines(verbose=options.verbose)  # then the error says it all
-    if failure is not None and not is_restricted:
-        failure.message = summary  # the lines above it have the details
-    failure = failure or delivery_error
+    report = _CheckReport(
+        manifest, outcomes, findings.due, findings.groups, findings.usage, base, differing, findings.warnings
+    )
+
+    summary = report.summarize(checked, failed=findings.failure is not None)
+    if findings.app_count:
+        summary += f"; also checked {format_count(findings.app_count, 'app')}"
+
+    # The lines have the details, and the error only sums them up. But the error of a restriction says it all by itself.
+    lines: list[str] = []
+    if not is_restricted:
+        lines = report.lines(verbose=verbose)
+        if findings.failure is not None:
+            findings.failure.message = summary
+
+    notes = list(_describe_inherited(inherited))
+    if findings.error is None:
+        notes.append(f"{summary}.")
     return Result(
         lambda: report.document(inherited),
-        table=report.table() if options.verbose else None,
-        text=adapt_program_name("\n".join(map(escape_text, findings))) or None,
-        note=[*_describe_inherited(inherited), *(() if failure is not None else (f"{summary}.",))],
-        failure=failure,
+        table=report.table() if verbose else None,
+        text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
+        note=notes,
+        failure=findings.error,
     )
 
 
@@ -257,7 +306,7 @@ def _compare_with_code(session: Session) -> UsageComparison:
 def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> list[UndeclaredUse]:
     """Return the undeclared variables that are not settings; an imported project declares only secrets.
 
-    A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
+    A setting has a value in a dotenv file or an example.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
     """
     from ...detection.names import classify_name
@@ -265,13 +314,24 @@ def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> lis
     from ...system.repositories import find_worktree_root
 
     layouts = [DotenvLayout(table, find_worktree_root(root) or root) for table in manifest.dotenvs]
-    files = [file for layout in layouts for file in (*layout.files, *layout.examples)]
-    lines = [line for file in files for line in file.lines.values()]
-    settings = {line.name for line in lines} - {line.name for line in lines if line.form != "value"}
-    is_complete = all(len(layout.imported) == len(layout.table.files) for layout in layouts)
-    return [
-        each for each in usage.undeclared if each.name not in settings and (is_complete or classify_name(each.name, ""))
-    ]
+    with_value = set()
+    with_placeholder = set()
+    for layout in layouts:
+        for file in (*layout.files, *layout.examples):
+            for line in file.lines.values():
+                if line.form == "value":
+                    with_value.add(line.name)
+                else:
+                    with_placeholder.add(line.name)
+    settings = with_value - with_placeholder
+    undeclared = [use for use in usage.undeclared if use.name not in settings]
+
+    has_all_files = all(len(layout.imported) == len(layout.table.files) for layout in layouts)
+    if has_all_files:
+        return undeclared
+
+    # In CI, PORT may be a setting of the missing .env. Only a name that suggests a secret, like API_KEY, is reported.
+    return [use for use in undeclared if classify_name(use.name, "")]
 
 
 def _advise_declaring(manifest: Manifest) -> str:
@@ -336,10 +396,11 @@ class _CheckReport:
 
     def lines(self, *, verbose: bool) -> list[str]:
         """The findings; with ``verbose``, those that the table does not have."""
+        due = self._due if verbose else self._find_overdue()
         return [
             *(() if verbose else (describe_problem(each, with_places=False) for each in self._find_problems())),
             *self._groups,
-            *(f"{name} {when}" for name, when in (self._due if verbose else self._find_overdue()).items()),
+            *(f"{name} {when}" for name, when in due.items()),
             *(
                 f"{name} is used but not declared: {join_first(places, 3)}"
                 for name, places in (self._undeclared or {}).items()
