@@ -169,13 +169,16 @@ def decide_verdicts(
 
     verdicts: list[EntryVerdict] = []
     for name, record in entries.items():
-        is_unreadable = name in stored_values.unreadable
-        current_value = None if is_unreadable else stored_values.get(name)
+        if name in stored_values.unreadable:
+            verdicts.append(EntryVerdict(name, "kept", reason="needed"))
+            continue
+
+        current_value = stored_values.get(name)
         if dry_run_state is not None:
             current_value = dry_run_state.entries.get(Ref(service, name), current_value)
         is_changed = current_value is not None and not fingerprints.matches_value(record.hash, current_value)
 
-        if is_unreadable or (name in only_copies and current_value is not None):
+        if name in only_copies and current_value is not None:
             verdicts.append(EntryVerdict(name, "kept", reason="needed"))
             continue
         if record.state == "unchanged" or name in only_copies:
@@ -184,33 +187,65 @@ def decide_verdicts(
 
         referring = [claim for claim in claims.get(name, ()) if claim.is_referring]
         relying = [claim for claim in referring if _have_same_value(fingerprints, claim.record, record, current_value)]
-        has_previous_value = name in previous_values
-        if has_previous_value:
-            relying = [claim for claim in relying if claim.journal.identity > journal.identity]
-        successors = _select_successors(relying, is_shared=not has_previous_value) or overwriting_claims.get(name, [])
-
-        outcome: _Outcome
-        reason: _Reason | None = None
-        needed_by = None
-        if current_value is None:
-            outcome = "restored" if has_previous_value and not successors else "untouched"
-        elif is_changed:
-            outcome = "kept"
-            # The previous value is no change by the user: the migration or its undo was interrupted.
-            if previous_values.get(name) != current_value:
-                reason = "changed"
-        elif relying or (referring and not has_previous_value):
-            outcome = "kept"
-            reason = "needed"
-            claim = relying[0] if relying else referring[0]
-            needed_by = claim.journal.items[claim.file_number].path
+        previous_value = previous_values.get(name)
+        if previous_value is None:
+            # The entry would be removed, which breaks every file that refers to it.
+            needing = relying or referring
+            successors = _select_successors(relying, is_shared=True)
         else:
-            outcome = "restored" if has_previous_value else "removed"
-        verdicts.append(EntryVerdict(name, outcome, successors=successors, reason=reason, needed_by=needed_by))
+            # The file of an earlier migration got the previous value until this one, so it can have that again.
+            needing = [claim for claim in relying if claim.journal.identity > journal.identity]
+            successors = _select_successors(needing, is_shared=False)
+
+        verdict = _decide_written_entry(
+            name,
+            current_value,
+            previous_value,
+            is_changed=is_changed,
+            needing=needing,
+            successors=successors or overwriting_claims.get(name, []),
+        )
+        verdicts.append(verdict)
 
     for value in (*stored_values.values(), *previous_values.values()):
         value.wipe()
     return verdicts
+
+
+def _decide_written_entry(
+    name: str,
+    current_value: Secret | None,
+    previous_value: Secret | None,
+    *,
+    is_changed: bool,
+    needing: Sequence[_EntryClaim],
+    successors: Sequence[_EntryClaim],
+) -> EntryVerdict:
+    """Apply rules 3 to 6 of `decide_verdicts` to an entry that the migration wrote.
+
+    Args:
+        is_changed: whether the entry has another value than the one that the migration wrote.
+        needing: the claims whose files need the entry as it is.
+    """
+    if current_value is None:
+        if previous_value is None or successors:
+            return EntryVerdict(name, "untouched", successors)
+        return EntryVerdict(name, "restored", successors)
+
+    if is_changed:
+        # The previous value is no change by the user: the migration or its undo was interrupted.
+        if previous_value == current_value:
+            return EntryVerdict(name, "kept", successors)
+        return EntryVerdict(name, "kept", successors, reason="changed")
+
+    if needing:
+        claim = needing[0]
+        file = claim.journal.items[claim.file_number]
+        return EntryVerdict(name, "kept", successors, reason="needed", needed_by=file.path)
+
+    if previous_value is None:
+        return EntryVerdict(name, "removed", successors)
+    return EntryVerdict(name, "restored", successors)
 
 
 def _select_successors(relying: Sequence[_EntryClaim], *, is_shared: bool) -> list[_EntryClaim]:
