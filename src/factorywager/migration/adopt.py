@@ -18,6 +18,8 @@ from ..model.utf8 import is_utf8
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_within_limits
 
+_LISTING_HINT = "run `fw list --all --all-writers` to see which program wrote each entry"
+
 
 class Adoption(NamedTuple):
     """The outcome for one entry of another program.
@@ -42,22 +44,35 @@ def choose_entries(
         NotFoundError: there is none, or none of one of the names or writers.
     """
     available = yield from operations.list_foreign(service, nameless=True)
-    chosen = [
-        entry for entry in available if (not names or entry.name in names) and (not writers or entry.writer in writers)
-    ]
-    found = {entry.name for entry in chosen} | {entry.writer for entry in chosen}
-    absent = [name for name in (*names, *writers) if name not in found]
-    if absent or not chosen:
-        known = sorted({entry.name for entry in available} | {entry.writer for entry in available})
-        suggestion = suggest_name(absent[0], known) if absent and absent[0] not in known else None
-        listing = "run `fw list --all --all-writers` to see which program wrote each entry"
-        raise operations.error(
-            NotFoundError,
-            f"no entries from other programs {'match ' if absent else 'found'}{', '.join(absent)}; nothing was adopted",
-            service,
-            hint=f"did you mean {suggestion}?" if suggestion else listing,
-        )
+    chosen = []
+    for entry in available:
+        if names and entry.name not in names:
+            continue
+        if writers and entry.writer not in writers:
+            continue
+        chosen.append(entry)
+
+    matched = _list_names_and_writers(chosen)
+    absent = [name for name in (*names, *writers) if name not in matched]
+    if absent:
+        message = f"no entries from other programs match {', '.join(absent)}; nothing was adopted"
+        raise operations.error(NotFoundError, message, service, hint=_build_absent_hint(absent[0], available))
+    if not chosen:
+        message = "no entries from other programs found; nothing was adopted"
+        raise operations.error(NotFoundError, message, service, hint=_LISTING_HINT)
     return chosen
+
+
+def _list_names_and_writers(entries: Sequence[Foreign]) -> set[str]:
+    return {entry.name for entry in entries} | {entry.writer for entry in entries}
+
+
+def _build_absent_hint(name: str, available: Sequence[Foreign]) -> str:
+    # A name that exists, but only with another writer, is not misspelled.
+    known = sorted(_list_names_and_writers(available))
+    if name not in known and (suggestion := suggest_name(name, known)):
+        return f"did you mean {suggestion}?"
+    return _LISTING_HINT
 
 
 def plan_adoptions(

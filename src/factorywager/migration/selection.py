@@ -131,38 +131,57 @@ def reuse_earlier_entries(
 
     .. versionadded:: 1.4
     """
-    variables = [
-        value.found.key
-        for value in chosen
-        if value.found.key not in named and not (value.found.owner or value.found.title)
-    ]
-    names = yield from legacy_names.find_legacy_names(operations, service, variables)
-    titled = {value.name: value.found for value in chosen if value.found.title and value.found.key not in named}
-    earlier = yield from find_earlier_entries(operations, service, titled, {value.name for value in chosen})
-    chosen = [value._replace(name=earlier.get(value.name, value.name)) for value in chosen]
-    taken = {value.name for value in chosen}
-    names = {variable: name for variable, name in names.items() if name not in taken}
-    return [value._replace(name=names.get(value.found.key, value.name)) for value in chosen]
+    variables = []
+    titled = {}
+    for value in chosen:
+        if value.found.key in named:
+            continue
+        if value.found.title:
+            titled[value.name] = value.found
+        elif not value.found.owner:  # a value with an owner must stay where its tool looks it up
+            variables.append(value.found.key)
+
+    legacy_by_variable = yield from legacy_names.find_legacy_names(operations, service, variables)
+    earlier_by_entry = yield from find_earlier_entries(operations, service, titled, {value.name for value in chosen})
+    renamed = [value._replace(name=earlier_by_entry.get(value.name, value.name)) for value in chosen]
+
+    # A variable does not get its legacy entry if another value goes there, because one of the two would be lost.
+    taken = {value.name for value in renamed}
+    free_by_variable = {variable: name for variable, name in legacy_by_variable.items() if name not in taken}
+    return [value._replace(name=free_by_variable.get(value.found.key, value.name)) for value in renamed]
 
 
 def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenValue]) -> list[SkippedValue]:
     """Return the values that are not migrated, and why some look like secrets, so that the user can decide."""
     taken = {(id(value.source), value.found.key) for value in chosen}
-    results: list[SkippedValue] = []
     distinct = _list_distinctive_values(chosen)
+
+    skipped: list[SkippedValue] = []
     for source in sources:
         for found in source.values:
-            is_selected, refers = (id(source), found.key) in taken, is_reference(found.value)
-            if found.value and not is_selected and not refers:
-                results.append(_describe_skipped(source, found, distinct))
-            reasons = [find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values]
-            reason = next(filter(None, reasons), None)
-            if reason is not None or (reasons and refers and not is_selected):
-                results.append(SkippedValue(source, found, reason, DUPLICATES_STAY_REMARK, must_stay=True))
+            is_selected = (id(source), found.key) in taken
+            if found.value and not is_selected and not is_reference(found.value):
+                skipped.append(_describe_skipped(source, found, distinct))
+            if found.overridden_values:
+                skipped += _describe_duplicates(source, found, is_selected=is_selected)
+
         if not is_example(source.given_path or ""):
-            lines = ((FoundValue(f"line {line}", "", line), reason) for line, reason in find_unparsed_secrets(source))
-            results += [SkippedValue(source, found, reason, STRAY_SECRET, must_stay=True) for found, reason in lines]
-    return results
+            for line, reason in find_unparsed_secrets(source):
+                place = FoundValue(f"line {line}", "", line)
+                skipped.append(SkippedValue(source, place, reason, STRAY_SECRET, must_stay=True))
+    return skipped
+
+
+def _describe_duplicates(source: ValueFile, found: FoundValue, *, is_selected: bool) -> list[SkippedValue]:
+    """Return at most one report of the lines that a variable's value overrides, which stay in the file."""
+    for text in found.overridden_values:
+        if reason := find_secret_reason(source, found._replace(value=text)):
+            return [SkippedValue(source, found, reason, DUPLICATES_STAY_REMARK, must_stay=True)]
+
+    # `KEY=old` above `KEY=fw://shop/key` is reported even if `old` does not look like a secret.
+    if is_reference(found.value) and not is_selected:
+        return [SkippedValue(source, found, None, DUPLICATES_STAY_REMARK, must_stay=True)]
+    return []
 
 
 def find_secret_reason(source: ValueFile, found: FoundValue) -> str | None:
@@ -216,27 +235,51 @@ def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) ->
 
 
 def _list_selected(source: ValueFile, selection: MigrationSelection, service: str) -> Iterator[tuple[FoundValue, str]]:
-    known = standard_names.NAME_OF_VARIABLE.keys()
+    """Yield each value of a file that is to be migrated, with the name of its entry."""
     labels = _find_list_labels(source) if selection.by_label else {}
     for key, found in source.by_key().items():
-        variable = labels.get(key, key)
+        # A list element such as `[0].value` can also be excluded by the name beside it.
         if key in selection.without or (labels and found.label in selection.without):
             continue
-        if selection.only is not None:
-            wanted = key in selection.only or variable in selection.only or key in selection.names
-        else:
-            wanted = selection.include_all or key in selection.names
+
         judgement = classify_value(source, found)
-        if not wanted and selection.only is None:
-            is_secret = selection.secrets and judgement.suspicion is not None
-            refers = is_reference(found.value)
-            is_empty = judgement.exclusion_reason == PLACEHOLDER and not refers
-            wanted = is_secret or (key in known and not is_empty) or (refers and selection.references)
-        if wanted and not judgement.must_stay:
-            name = selection.names.get(key) or selection.entries.get(variable)
-            name = name or _find_referred_entry(found.value, service)
-            name = name or (found.owner.name if found.owner else None)
-            yield found, name or standard_names.name_for_variable(service, found.title or variable)
+        if judgement.must_stay:
+            continue
+
+        variable = labels.get(key, key)
+        if _is_selected(selection, found, variable, judgement):
+            yield found, _choose_entry_name(selection, found, variable, service)
+
+
+def _is_selected(selection: MigrationSelection, found: FoundValue, variable: str, judgement: Judgement) -> bool:
+    """Return whether the user's options ask for a value."""
+    if found.key in selection.names:
+        return True
+    if selection.only is not None:
+        return found.key in selection.only or variable in selection.only
+    if selection.include_all:
+        return True
+    if selection.secrets and judgement.suspicion is not None:
+        return True
+
+    # A standard variable needs no option, unless it only has a placeholder for a value.
+    is_standard = found.key in standard_names.NAME_OF_VARIABLE
+    if is_reference(found.value):
+        return is_standard or selection.references
+    return is_standard and judgement.exclusion_reason != PLACEHOLDER
+
+
+def _choose_entry_name(selection: MigrationSelection, found: FoundValue, variable: str, service: str) -> str:
+    """Return the entry that the user, the manifest, a reference or the file's tool names, or else a derived one."""
+    if given_name := selection.names.get(found.key):
+        return given_name
+    if declared_name := selection.entries.get(variable):
+        return declared_name
+    if referred_name := _find_referred_entry(found.value, service):
+        return referred_name
+    if found.owner and found.owner.name:
+        return found.owner.name
+    return standard_names.name_for_variable(service, found.title or variable)
 
 
 def _find_list_labels(source: ValueFile) -> dict[str, str]:

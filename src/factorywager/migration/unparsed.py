@@ -36,24 +36,39 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
 
     .. versionadded:: 1.4
     """
-    if source.format is None or source.format.name in _OPAQUE_FORMATS or len(source.raw) > _MAX_BYTES:
+    if source.format is None or source.format.name in _OPAQUE_FORMATS:
         return []
-    if source.is_encrypted:
+    if len(source.raw) > _MAX_BYTES or source.is_encrypted:
         return []
-    rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
-    for line in map(str.encode, KNOWN_LINES):  # the header would make the detector compile most of its patterns
-        rest = rest.replace(line, b" " * len(line))
-    for found in source.values:
-        if found.origin is None and describe_indirect_value(found.value.strip()) is not None:
-            continue  # it stays, with the secret that may be a part of it
-        for place in found.slots:
-            rest[place.begin : place.end] = b" " * (place.end - place.begin)
-    known_values = {text for found in source.values for text in (found.value, *found.overridden_values)}
-    lines: dict[int, str] = {}
-    for begin, end, reason in _find_hits(bytes(rest)):
+
+    known_values: set[str] = set()
+    for variable in source.values:
+        known_values.add(variable.value)
+        known_values.update(variable.overridden_values)
+
+    reason_by_line: dict[int, str] = {}
+    for begin, end, reason in _find_hits(_blank_parsed_text(source)):
         if source.raw[begin:end].decode(errors="replace") not in known_values:
-            lines.setdefault(source.raw.count(b"\n", 0, begin) + 1, reason)
-    return [UnparsedSecret(line, reason) for line, reason in sorted(lines.items())]
+            line = source.raw.count(b"\n", 0, begin) + 1
+            reason_by_line.setdefault(line, reason)
+    return [UnparsedSecret(line, reason) for line, reason in sorted(reason_by_line.items())]
+
+
+def _blank_parsed_text(source: ValueFile) -> bytes:
+    """Return a file with spaces in place of its values and of the lines that `import` wrote. No offset changes."""
+    rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
+
+    # The header would make the detector compile most of its patterns.
+    for line in map(str.encode, KNOWN_LINES):
+        rest = rest.replace(line, b" " * len(line))
+
+    for variable in source.values:
+        # A value such as `${DB_PASSWORD:-secret}` is not migrated, so a secret in it must still be found.
+        if variable.origin is None and describe_indirect_value(variable.value.strip()) is not None:
+            continue
+        for place in variable.slots:
+            rest[place.begin : place.end] = b" " * (place.end - place.begin)
+    return bytes(rest)
 
 
 def redact_secrets(text: str) -> str:
