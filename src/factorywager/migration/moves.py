@@ -49,29 +49,54 @@ def select_project_journals(
     journals: Sequence[Journal[FileRecord]], checkout: Checkout, start: str
 ) -> list[Journal[FileRecord]]:
     """The migrations of the project around a folder and of its apps, the earliest first."""
-    folders = checkout.own_folders
-    if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
-        written = {os.path.dirname(path) for candidate in journals for path in candidate.items[0].manifests}
-        folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
+    folders = _list_project_folders(journals, checkout, start)
+    batch_by_own_identity = {
+        journal.identity: journal.items[0].batch for journal in journals if _is_own(journal, checkout, folders)
+    }
+    own_batches = set(batch_by_own_identity.values()) - {None}
 
-    def is_inside(journal: Journal[FileRecord]) -> bool:
-        return any(is_within(path, folders[0]) for path in file_records.list_paths(journal))
+    selected = []
+    for journal in journals:
+        if journal.identity in batch_by_own_identity:
+            selected.append(journal)
+        elif journal.items[0].batch in own_batches and _has_file_within(journal, folders[0]):
+            # One import makes a batch of several migrations, which are undone together.
+            selected.append(journal)
+    return selected
 
-    def is_own(journal: Journal[FileRecord]) -> bool:
-        first = journal.items[0]
-        is_here = any(os.path.dirname(path) in folders for path in file_records.list_paths(journal))  # the quick way
-        if is_here or any(belongs_to_folder(journal, folder) for folder in folders):
-            return True
-        declared = any(os.path.dirname(path) in folders for path in first.manifests)
-        return is_inside(journal) and (declared or checkout.find_service_folder(first.service) in folders)
 
-    own_batches = {candidate.identity: candidate.items[0].batch for candidate in journals if is_own(candidate)}
-    batches = set(own_batches.values()) - {None}
-    return [
-        candidate
-        for candidate in journals
-        if candidate.identity in own_batches or (candidate.items[0].batch in batches and is_inside(candidate))
-    ]
+def _list_project_folders(journals: Sequence[Journal[FileRecord]], checkout: Checkout, start: str) -> Sequence[str]:
+    """Return the project's folder, followed by those of its apps."""
+    if checkout.folder in checkout.projects:
+        return checkout.own_folders
+
+    # The manifest was deleted, or is not written yet, but the journals tell where it belongs.
+    manifest_folders = {os.path.dirname(path) for journal in journals for path in journal.items[0].manifests}
+    for folder in list_search_path(start):
+        if folder in manifest_folders:
+            return [folder]
+    return [start]
+
+
+def _is_own(journal: Journal[FileRecord], checkout: Checkout, folders: Sequence[str]) -> bool:
+    """Return whether a migration belongs to the project that has these folders."""
+    # Comparing the paths is quicker than `belongs_to_folder`, which follows links.
+    if any(os.path.dirname(path) in folders for path in file_records.list_paths(journal)):
+        return True
+    if any(belongs_to_folder(journal, folder) for folder in folders):
+        return True
+    if not _has_file_within(journal, folders[0]):
+        return False
+
+    # A file further down, such as `config/.env`, counts if its migration used the project's manifest or service.
+    first = journal.items[0]
+    if any(os.path.dirname(path) in folders for path in first.manifests):
+        return True
+    return checkout.find_service_folder(first.service) in folders
+
+
+def _has_file_within(journal: Journal[FileRecord], folder: str) -> bool:
+    return any(is_within(path, folder) for path in file_records.list_paths(journal))
 
 
 def _list_origins(journal: Journal[FileRecord]) -> Iterator[str]:

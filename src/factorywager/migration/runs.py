@@ -49,27 +49,16 @@ class MigrationSelector(NamedTuple):
             NotFoundError: there is no migration with this id, or of a file that was named.
             ArgumentValueError: the id fits several.
         """
-        found = [
+        candidates = [
             journal for journal in self.update_moved_paths(journals) if self.service in (None, journal.items[0].service)
         ]
         if self.run is not None:
-            return [self._by_id(self.run, found)]
-        if not self.files:
-            if self.folder is None:
-                return found
-            matching = [journal for journal in found if belongs_to_folder(journal, self.folder)]
-            matching = matching or [journal for journal in found if journal.items[0].folder == self.folder]
-            return matching or [journal for journal in found if journal.identity in self.project_runs]
-        paths = {identify_path(file): file for file in self.files}
-        absent = [
-            file for path, file in paths.items() if not any(path in list_known_paths(journal) for journal in found)
-        ]
-        if absent:
-            raise NotFoundError(
-                f"no migration found for {', '.join(absent)}",
-                hint="run `fw secret migrate --list` to see all migrations",
-            )
-        return [journal for journal in found if not list_known_paths(journal).isdisjoint(paths)]
+            return [self._by_id(self.run, candidates)]
+        if self.files:
+            return self._select_by_files(candidates)
+        if self.folder is not None:
+            return self._select_by_folder(self.folder, candidates)
+        return candidates
 
     def require(self, journals: Sequence[Journal[FileRecord]], message: str) -> list[Journal[FileRecord]]:
         """Like `select`, but raise `NotFoundError` if none matches.
@@ -92,6 +81,32 @@ class MigrationSelector(NamedTuple):
             f"{message}{in_folder}{for_service}",
             hint="run `fw secret migrate --list` to see migrations in other folders, then select one (run=ID)",
         )
+
+    def _select_by_files(self, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
+        """Return the migrations that one of the named files took part in. Each file must have one."""
+        files_by_path = {identify_path(file): file for file in self.files}
+        absent = []
+        for path, file in files_by_path.items():
+            if not any(path in list_known_paths(journal) for journal in journals):
+                absent.append(file)
+        if absent:
+            raise NotFoundError(
+                f"no migration found for {', '.join(absent)}",
+                hint="run `fw secret migrate --list` to see all migrations",
+            )
+        return [journal for journal in journals if not list_known_paths(journal).isdisjoint(files_by_path)]
+
+    def _select_by_folder(self, folder: str, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
+        """Return the migrations of a folder's files, or else those begun in it, or else those of its project."""
+        of_own_files = [journal for journal in journals if belongs_to_folder(journal, folder)]
+        if of_own_files:
+            return of_own_files
+
+        begun_here = [journal for journal in journals if journal.items[0].folder == folder]
+        if begun_here:
+            return begun_here
+
+        return [journal for journal in journals if journal.identity in self.project_runs]
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileRecord]]) -> Journal[FileRecord]:
         found = [journal for journal in journals if run == journal.identity]
