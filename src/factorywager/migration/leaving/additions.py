@@ -91,25 +91,35 @@ class AdditionFinder:
         project = resolver.project
         manifest = project.manifest
         paths = self._list_paths(resolver, profile)
-        linked = {name for path in paths for name in self._line_values.get(path, ())}
-        tracked: list[str] | None = None
+        with_placeholder = {name for path in paths for name in self._line_values.get(path, ())}
+        delivered = yield from self._read_delivered(resolver, profile)
+
+        tracked: list[str] | None = None  # git is asked only once a variable needs a line
         additions = []
-        for name, value in (yield from self._read_delivered(resolver, profile)).items():
+        for name, value in delivered.items():
             declaration = manifest.declarations[name]
-            if name in linked or Ref(manifest.find_home_service(name), declaration.entry) in self._elsewhere:
+
+            # The value already has a place: its own placeholder, or another file such as `config.json`.
+            if name in with_placeholder:
                 continue
-            if value == (yield from self._read_inherited(resolver, profile, name)):
+            if Ref(manifest.find_home_service(name), declaration.entry) in self._elsewhere:
+                continue
+
+            # `.env.staging` does not repeat a value of `.env`, nor does an app repeat one of the project above it.
+            inherited_value = yield from self._read_inherited(resolver, profile, name)
+            if value == inherited_value:
                 if profile == DEFAULT_PROFILE:
                     self.inherited.setdefault(name, []).append(format_path(project.directory))
                 continue
+
+            # A secret that the app does not get, for example because of a committed default, stays in the store.
             layout = resolver.dotenv.layout_by_variable.get(name)
             if layout is not None and isinstance(value, Secret) and _is_left_to_other_file(layout, profile, name):
                 continue
+
             if tracked is None:
                 tracked = yield from self._list_tracked(paths)
-            usable = [path for path in paths if path not in tracked] or paths
-            with_line = [path for path in usable if name in self._list_variables(path)]
-            path = (with_line or [path for path in usable if path in self._files] or usable)[0]
+            path = self._choose_path(name, paths, tracked)
             may_replace = layout is not None and _has_sample(resolver.dotenv.layouts[-1], name)
             obstacle = _find_obstacle(project, profile, path, tracked)
             additions.append(
@@ -123,6 +133,20 @@ class AdditionFinder:
                 )
             )
         return additions
+
+    def _choose_path(self, name: str, paths: Sequence[str], tracked: Container[str]) -> str:
+        """Return the first file that has a line for a variable, or else the first that exists, or else the first."""
+        # If git tracks them all, one is chosen anyway, so that `_find_obstacle` can say why it gets no secret.
+        untracked = [path for path in paths if path not in tracked]
+        candidates = untracked or paths
+
+        for path in candidates:
+            if name in self._list_variables(path):
+                return path
+        for path in candidates:
+            if path in self._files:
+                return path
+        return candidates[0]
 
     def _read_delivered(self, resolver: Resolver, profile: str) -> Flow[dict[str, Secret | str]]:
         """The values that `run` takes from a source and not from a file."""
@@ -152,17 +176,29 @@ class AdditionFinder:
 
     def _list_paths(self, resolver: Resolver, profile: str) -> list[str]:
         """A folder's dotenv files for one profile, the strongest first; the usual name if it has none."""
-        folder = resolver.project.directory
         mode = None if profile == DEFAULT_PROFILE else profile
-        tables = [layout.table for layout in resolver.dotenv.layouts if layout.table.directory == folder]
-        known = [os.path.join(folder, name) for table in tables for name in table.files if not is_example(name)]
-        known = known or [path for path in self._line_values if os.path.dirname(path) == folder]
+        known = self._list_known_files(resolver)
         paths = [path for path in known if parse_mode(os.path.basename(path)) == mode]
-        if not paths:
-            usual_name = ".env" if mode is None else f".env.{mode}"
-            paths = [os.path.join(os.path.dirname(known[0]) if known else folder, usual_name)]
-        paths.sort(key=lambda path: not path.endswith(LOCAL_SUFFIX))
-        return [identify_path(path) for path in paths]
+        if paths:
+            # `.env.local` overrides `.env`, so it comes first.
+            paths.sort(key=lambda path: not path.endswith(LOCAL_SUFFIX))
+            return [identify_path(path) for path in paths]
+
+        # A new file goes beside those of the other profiles: `conf/.env` beside `conf/.env.production`.
+        folder = os.path.dirname(known[0]) if known else resolver.project.directory
+        usual_name = ".env" if mode is None else f".env.{mode}"
+        return [identify_path(os.path.join(folder, usual_name))]
+
+    def _list_known_files(self, resolver: Resolver) -> list[str]:
+        """Return the dotenv files that a folder's manifest lists, or else those in it that have placeholders."""
+        folder = resolver.project.directory
+        listed = []
+        for layout in resolver.dotenv.layouts:
+            if layout.table.directory == folder:
+                listed += [os.path.join(folder, name) for name in layout.table.files if not is_example(name)]
+        if listed:
+            return listed
+        return [path for path in self._line_values if os.path.dirname(path) == folder]
 
     def _list_variables(self, path: str) -> set[str]:
         statements = self._files[path].statements if path in self._files else ()

@@ -14,7 +14,7 @@ from ...project.migrated import file_records
 from ...project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
 from ..mcp.undoing import revert_import
 from ..merging import merge_original_lines, recompute_rewrite
-from ..merging_edits import revert_edit, split_statements
+from ..merging_edits import DotenvStatement, revert_edit, split_statements
 from ..undo import read_backup
 from ..write_back import has_value
 
@@ -111,24 +111,46 @@ def restore_dotenv_lines(
     """
     if imported.original is None:
         return raw
+
     entries = imported.record.entries
-    names = {entry.key for entry in entries if imported.has_imported(entry, values.get(entry.key))}
     changed = {entry.key for entry in entries}
+    restorable = {entry.key for entry in entries if imported.has_imported(entry, values.get(entry.key))}
+
+    # An import also changes lines without recording an entry: the team has the value, or a comment became a reference.
     if imported.edited is not None:
-        edited_lines = index_lines(imported.edited.decode("utf-8-sig", "surrogateescape"))
-        statements = {each.line.name: each for each in split_statements(imported.original) if each.line is not None}
-        for name, statement in statements.items():
-            assert statement.line is not None
-            if name in changed or name not in edited_lines or edited_lines[name].text == statement.line.text:
+        for name, statement in _find_rewritten_lines(imported.original, imported.edited).items():
+            if name in changed:
                 continue
-            changed.add(name)  # it has no entry of its own: the team has the value, or its comment became a reference
-            if name in values and (not statement.has_value or has_value(statement, values[name], loaders)):
-                names.add(name)
-    if names == changed and imported.is_unedited(raw):
+            changed.add(name)
+            if name not in values:
+                continue
+            was_placeholder = not statement.has_value
+            if was_placeholder or has_value(statement, values[name], loaders):
+                restorable.add(name)
+
+    # If neither a value nor the file has changed since the import, every byte comes back.
+    if restorable == changed and imported.is_unedited(raw):
         return imported.original
+
+    # `migrate` does not record the bytes that it wrote, so its lines cannot be reverted one by one.
     if imported.edited is None:
         return raw
-    return revert_edit(imported.original, imported.edited, raw, only=names)
+    return revert_edit(imported.original, imported.edited, raw, only=restorable)
+
+
+def _find_rewritten_lines(original: bytes, edited: bytes) -> dict[str, DotenvStatement]:
+    """Return the last original statement of each variable to which an import gave another text."""
+    edited_lines = index_lines(edited.decode("utf-8-sig", "surrogateescape"))
+    last_statements = {
+        statement.line.name: statement for statement in split_statements(original) if statement.line is not None
+    }
+
+    rewritten = {}
+    for name, statement in last_statements.items():
+        assert statement.line is not None
+        if name in edited_lines and edited_lines[name].text != statement.line.text:
+            rewritten[name] = statement
+    return rewritten
 
 
 def restore_config(imported: ImportedFile, raw: bytes, stored: Mapping[Ref, Secret]) -> bytes:

@@ -14,7 +14,7 @@ from .. import drafts
 from ..config_write_back import plan_config_write_back
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back
-from ..merging_edits import add_as_comments, is_overwritten, list_lost_settings
+from ..merging_edits import DotenvStatement, add_as_comments, is_overwritten, list_lost_settings
 from ..undo import build_missing_error, list_removed_entries
 from ..undo_files import LoaderFinder, filter_by_service, read_files
 from ..write_back import (
@@ -113,21 +113,35 @@ class LeavingPlanner:
 
     def list_only_copies(self, others: Iterable[Ref]) -> Flow[list[Ref]]:
         """Return the entries of the imports, and those of these others, whose values will be in no file."""
-        recorded = {ref for imported in self._imports for ref in imported.entries}
-        in_doubt = [ref for ref in others if ref not in self._filled_entries and ref not in recorded]
-        for imported in self._imports:
-            settled = self._list_settled(imported)
-            in_doubt += [ref for ref in imported.entries if ref not in settled]
+        in_doubt = self._list_unsettled(others)
         stored = yield from self._values.read_entries(in_doubt)
-        texts = {text for write in self.writes if write.file.is_dotenv for text in list_written_values(write.after)}
-        in_files = {
-            ref for ref, value in stored.items() if value in self._added or os.fsdecode(bytes(value.bytes)) in texts
-        }
+
+        written_texts: set[str] = set()
+        for write in self.writes:
+            if write.file.is_dotenv:
+                written_texts |= list_written_values(write.after)
+
+        # A value is safe in any line, even in one of another variable or another file.
+        in_files = set()
+        for ref, value in stored.items():
+            if value in self._added or os.fsdecode(bytes(value.bytes)) in written_texts:
+                in_files.add(ref)
+
+        # A deleted entry has no value to lose. One that only cannot be read may have one, so it is listed.
         return [
             ref
             for ref in dict.fromkeys(in_doubt)
             if ref not in in_files and StoredEntry(None, ref) not in self._values.absent
         ]
+
+    def _list_unsettled(self, others: Iterable[Ref]) -> list[Ref]:
+        """Return the entries of the imports, and those of these others, that do not go back to their own lines."""
+        recorded = {ref for imported in self._imports for ref in imported.entries}
+        unsettled = [ref for ref in others if ref not in self._filled_entries and ref not in recorded]
+        for imported in self._imports:
+            settled = self._list_settled(imported)
+            unsettled += [ref for ref in imported.entries if ref not in settled]
+        return unsettled
 
     def _rebuild_files(self) -> dict[str, bytes]:
         """With ``force``, the recorded files as their latest imports left them."""
@@ -144,16 +158,29 @@ class LeavingPlanner:
     def _read_files(
         self, named: Sequence[str], contents: Mapping[str, bytes | None]
     ) -> dict[str, FileWithPlaceholders]:
-        recorded = [each.path for each in self._imports if each.path in contents or os.path.isfile(each.path)]
-        found = [] if named else read_files(self._checkout, (), contents)
-        if named or recorded:
-            found += read_files(self._checkout, [*named, *recorded], contents)
-        files = {file.path: file for file in found}
-        for imported in self._imports:  # no parser accepts it: it is encrypted, or damaged
+        """Read the recorded files that exist, and the named files or else all of the project's, by path."""
+        existing = [
+            imported for imported in self._imports if imported.path in contents or os.path.isfile(imported.path)
+        ]
+        paths = [*named, *(imported.path for imported in existing)]
+
+        parsed = []
+        if not named:
+            parsed += read_files(self._checkout, (), contents)
+        if paths:
+            parsed += read_files(self._checkout, paths, contents)
+        files = {file.path: file for file in parsed}
+
+        for imported in existing:
+            if imported.is_dotenv:
+                continue
+            # No parser accepts a configuration file that is encrypted or damaged, so it was skipped or taken for a
+            # dotenv file. Only its bytes are kept.
             file = files.get(imported.path)
-            if imported.path in recorded and not imported.is_dotenv and (file is None or file.is_dotenv):
+            if file is None or file.is_dotenv:
                 raw = contents.get(imported.path) or drafts.read(imported.path) or b""
                 files[imported.path] = FileWithPlaceholders(imported.path, raw, (), (), None)
+
         return {path: self._add_recorded_marks(filter_by_service(file, self._service)) for path, file in files.items()}
 
     def _list_imports(self, path: str) -> list[ImportedFile]:
@@ -161,62 +188,73 @@ class LeavingPlanner:
 
     def _add_recorded_marks(self, file: FileWithPlaceholders) -> FileWithPlaceholders:
         """Add what only a record can tell: the entry of a blanked line, or of a reference whose manifest is gone."""
-        marks = {mark.statement_index: mark for mark in file.placeholders}
         imports = self._list_imports(file.path)
-        recorded = {
-            entry.key: (ref, imported.record.treatment)
-            for imported in reversed(imports)
-            for ref, entry in imported.entries.items()
-        }
+        marks = _complete_line_marks(file, imports) if file.is_dotenv else file.placeholders
+
+        # A value that came from this file may go back to it, even after `migrate --service other`.
         own_entries = {ref for imported in imports for ref in imported.entries}
-        for number, statement in enumerate(file.statements):
-            if statement.line is None or statement.line.name not in recorded:
-                continue
-            ref, treatment = recorded[statement.line.name]
-            is_blanked = treatment is FileTreatment.BLANK and not statement.line.text.strip("'\"")
-            if is_blanked or (number in marks and not marks[number].entries):
-                marks[number] = Placeholder(number, statement.line.name, [StoredEntry(None, ref)])
-        placeholders = [
-            mark._replace(is_foreign=False) if mark.entries and mark.entries[0].ref in own_entries else mark
-            for mark in (marks.values() if file.is_dotenv else file.placeholders)
-        ]
+        placeholders = []
+        for mark in marks:
+            if mark.entries and mark.entries[0].ref in own_entries:
+                placeholders.append(mark._replace(is_foreign=False))
+            else:
+                placeholders.append(mark)
         return file._replace(placeholders=placeholders)
 
     def _restore(self, file: FileWithPlaceholders) -> bytes:
         """Return a file with the original text of the values that are still the same."""
-        raw = file.raw
         imports = self._list_imports(file.path)
-        if not file.is_dotenv:
-            for imported in imports:
-                raw = restore_config(imported, raw, self._stored)
-            return raw
+        if file.is_dotenv:
+            return self._restore_dotenv(file, imports)
+
+        raw = file.raw
+        for imported in imports:
+            raw = restore_config(imported, raw, self._stored)
+        return raw
+
+    def _restore_dotenv(self, file: FileWithPlaceholders, imports: Sequence[ImportedFile]) -> bytes:
+        """Return a dotenv file with its original lines, and record its values, `commented` and `lost`."""
         delivered = self._values.delivered.get(file.path, {})
         values = {
             mark.variable: find_value(mark, delivered, self._values.reference_values) for mark in file.placeholders
         }
+        switched_off = self._find_switched_off(file, imports)
         if values:
             self._line_values[file.path] = values
-        assigned = {each.line.name for each in file.statements if each.line is not None}
-        disabled = list_disabled(raw.decode("utf-8-sig", "replace")).keys() - assigned
-        switched_off = {
-            entry.key: self._stored[ref]
-            for imported in reversed(imports)
-            for ref, entry in imported.entries.items()
-            if entry.key in disabled and ref in self._stored
-        }
         loaders = self._loaders.find_loaders(file) if values else []
+
+        raw = file.raw
         for imported in imports:
             raw = restore_dotenv_lines(imported, raw, values | switched_off, loaders)
+
+        # Where a commented-out placeholder is gone, the original line has taken its place, also as a comment.
         still_disabled = list_disabled(raw.decode("utf-8-sig", "replace"))
-        if commented := [name for name in switched_off if name not in still_disabled]:
+        commented = [name for name in switched_off if name not in still_disabled]
+        if commented:
             self.commented[format_path(file.path)] = commented
             self._filled |= {(file.path, name) for name in commented}
-        edited = imports[0].edited if imports else None
-        if edited is not None and (lost := list_lost_settings(edited, file.raw)):
+
+        # A setting that the user has removed, such as `PORT=80`, is only reported. If the whole file was
+        # overwritten, as by `> .env`, its settings also come back as comments.
+        after_import = imports[0].edited if imports else None
+        if after_import is not None and (lost := list_lost_settings(after_import, file.raw)):
             self.lost[file.path] = list(lost)
-            if is_overwritten(edited, file.raw):
-                raw = add_as_comments(raw, lost.values())
+            if is_overwritten(after_import, file.raw):
+                return add_as_comments(raw, lost.values())
         return raw
+
+    def _find_switched_off(self, file: FileWithPlaceholders, imports: Sequence[ImportedFile]) -> dict[str, Secret]:
+        """Return the stored value of each variable whose placeholder is commented out, and that has no other line."""
+        assigned = {statement.line.name for statement in file.statements if statement.line is not None}
+        disabled = list_disabled(file.raw.decode("utf-8-sig", "replace")).keys() - assigned
+
+        # If a variable was imported twice, the later import decides.
+        values = {}
+        for imported in reversed(imports):
+            for ref, entry in imported.entries.items():
+                if entry.key in disabled and ref in self._stored:
+                    values[entry.key] = self._stored[ref]
+        return values
 
     def _fill(self, before: FileWithPlaceholders, file: FileWithPlaceholders) -> WriteBack:
         """Plan to write the values of the placeholders that `_restore` has left."""
@@ -241,22 +279,29 @@ class LeavingPlanner:
 
     def _drop_obsolete_lines(self, file: FileWithPlaceholders) -> FileWithPlaceholders:
         """Return a file without the placeholders of secrets that are neither declared nor stored any more."""
-        if file.project is None or file.loaders is None:
+        if file.project is None or file.loaders is None:  # no manifest lists the file
             return file
-        obsolete = {
-            mark.statement_index
-            for mark in file.placeholders
-            if mark.variable not in file.project.manifest.declarations
-            if mark.entries and self._values.absent.issuperset(mark.entries)
-        }
-        kept = [number for number in range(len(file.statements)) if number not in obsolete]
-        new_numbers = {old: new for new, old in enumerate(kept)}
+
+        obsolete = set()
+        for mark in file.placeholders:
+            if mark.variable in file.project.manifest.declarations:
+                continue
+            if mark.entries and self._values.absent.issuperset(mark.entries):
+                obsolete.add(mark.statement_index)
+
+        # A placeholder finds its statement by index, which shifts when an earlier one is dropped.
+        statements: list[DotenvStatement] = []
+        new_indexes = {}
+        for index, statement in enumerate(file.statements):
+            if index not in obsolete:
+                new_indexes[index] = len(statements)
+                statements.append(statement)
         marks = [
-            mark._replace(statement_index=new_numbers[mark.statement_index])
+            mark._replace(statement_index=new_indexes[mark.statement_index])
             for mark in file.placeholders
             if mark.statement_index not in obsolete
         ]
-        return file._replace(statements=[file.statements[number] for number in kept], placeholders=marks)
+        return file._replace(statements=statements, placeholders=marks)
 
     def _list_unrestored_blanks(self, file: FileWithPlaceholders) -> dict[str, str]:
         problems: dict[str, str] = {}
@@ -270,21 +315,32 @@ class LeavingPlanner:
         return problems
 
     def _find_additions(self, files: Sequence[FileWithPlaceholders]) -> Flow[list[Addition]]:
+        """Return the lines to add for the secrets that have none, and fill `unshared`."""
         dotenvs = {file.path: file for file in files if file.is_dotenv}
-        elsewhere = {
-            place.ref for file in files if not file.is_dotenv for mark in file.placeholders for place in mark.entries
-        }
-        elsewhere |= {
-            ref for each in self._imports if not each.is_dotenv or each.original is None for ref in each.entries
-        }
+        elsewhere = self._list_entries_elsewhere(files)
         finder = AdditionFinder(self._operations, self._values, dotenvs, self._line_values, elsewhere)
+
         additions = []
         for project in self._list_projects():
             if self._service is None or self._service in project.manifest.services:
                 additions += yield from finder.find_additions(project)
-        imported = {entry.key for each in self._imports for entry in each.entries.values()}
-        self.unshared = {name: apps for name, apps in finder.inherited.items() if name not in imported}
+
+        imported_names = {entry.key for imported in self._imports for entry in imported.entries.values()}
+        self.unshared = {name: apps for name, apps in finder.inherited.items() if name not in imported_names}
         return additions
+
+    def _list_entries_elsewhere(self, files: Sequence[FileWithPlaceholders]) -> set[Ref]:
+        """Return the entries that belong to another file, such as `config.json`, and are not copied into `.env`."""
+        entries: set[Ref] = set()
+        for file in files:
+            if not file.is_dotenv:
+                entries.update(place.ref for mark in file.placeholders for place in mark.entries)
+
+        for imported in self._imports:
+            has_kept_its_values = imported.original is None
+            if not imported.is_dotenv or has_kept_its_values:
+                entries.update(imported.entries)
+        return entries
 
     def _list_projects(self) -> list[Project]:
         """The projects that have dotenv files; if none has, the nearest one, provided that it has imported a file."""
@@ -336,6 +392,28 @@ class LeavingPlanner:
             removed = list_removed_entries(imported.fingerprints, imported.record, write.after)
         unchanged = {ref for ref, entry in entries.items() if imported.has_imported(entry, self._stored.get(ref))}
         return self._filled_entries | {ref for ref in unchanged if ref.name not in removed}
+
+
+def _complete_line_marks(file: FileWithPlaceholders, imports: Sequence[ImportedFile]) -> list[Placeholder]:
+    """Return a dotenv file's placeholders, with the recorded entry for each line that does not name its own."""
+    # If a variable was imported twice, the later import decides.
+    recorded = {}
+    for imported in reversed(imports):
+        for ref, entry in imported.entries.items():
+            recorded[entry.key] = (ref, imported.record.treatment)
+
+    marks = {mark.statement_index: mark for mark in file.placeholders}
+    for number, statement in enumerate(file.statements):
+        if statement.line is None or statement.line.name not in recorded:
+            continue
+        ref, treatment = recorded[statement.line.name]
+
+        # `migrate --blank` leaves only `KEY=`, and `KEY=${FW_KEY_7F3A9C1E}` names no entry without its manifest.
+        is_blanked = treatment is FileTreatment.BLANK and not statement.line.text.strip("'\"")
+        lacks_entry = number in marks and not marks[number].entries
+        if is_blanked or lacks_entry:
+            marks[number] = Placeholder(number, statement.line.name, [StoredEntry(None, ref)])
+    return list(marks.values())
 
 
 def _begin_write(addition: Addition) -> WriteBack:
