@@ -122,7 +122,9 @@ class McpConfig(NamedTuple):
     def servers(self) -> list[McpServerEntry]:
         servers = list(_list_servers(self.root, (), ""))
         projects = self.root.get("projects")
-        for folder, table in projects.items() if isinstance(projects, dict) else ():
+        if not isinstance(projects, dict):
+            return servers
+        for folder, table in projects.items():
             name = re.split(r"[/\\]", folder.rstrip("/\\"))[-1]
             servers += _list_servers(table, ("projects", folder), f"{name}/")
         return servers
@@ -194,6 +196,8 @@ def _list_servers(root: object, parent_path: KeyPath, prefix: str) -> Iterator[M
         table = root
         for key in keys:
             table = table.get(key) if isinstance(table, dict) else None
-        for name, entry in table.items() if isinstance(table, dict) else ():
+        if not isinstance(table, dict):
+            continue
+        for name, entry in table.items():
             if isinstance(entry, dict) and (*keys, name) not in _TABLES:
                 yield McpServerEntry(make_display_key(prefix + name), (*parent_path, *keys, name), entry)

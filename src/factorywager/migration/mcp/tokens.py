@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
-from collections.abc import Collection, Container, Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ...detection.names import classify_name
@@ -96,11 +96,12 @@ def find_movable_tokens(path: str) -> list[McpToken]:
 
 def list_files_with_tokens(paths: Iterable[str]) -> list[str]:
     """Those of these files, and of the agents' files in these folders, that have movable tokens."""
-    files = [
-        each
-        for path in dict.fromkeys(paths)
-        for each in (list_project_configs(path) if os.path.isdir(path) else [path])
-    ]
+    files: list[str] = []
+    for path in dict.fromkeys(paths):
+        if os.path.isdir(path):
+            files += list_project_configs(path)
+        else:
+            files.append(path)
     return [file for file in {identify_path(file): file for file in files}.values() if find_movable_tokens(file)]
 
 
@@ -135,28 +136,53 @@ def find_server_path(servers: Container[KeyPath], path: KeyPath) -> KeyPath:
 
 
 def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collection[str] | None) -> Iterator[McpToken]:
+    """Yield the secrets in a server's variables and arguments, and the settings that the user has asked for."""
     obstacle = _find_obstacle(config, server)
-    for name, key, path, value in _list_env_and_arguments(server):
-        is_variable, problem = path[-2] == server.env_key and path[-1] == name, obstacle
-        is_ours = is_variable and (name.startswith(PREFIX) or name in STORE_LOCATION_VARIABLES or name == "PATH")
-        reason = _find_secret_reason(config, key, value)
-        if reason is None:
-            is_wanted = is_variable and not is_ours and (settings is None or name in settings)
-            if not (is_wanted and is_literal_value(name, value) and not _has_variable(config, value)):
-                continue
-        elif is_ours:
-            if name.endswith("_FILE"):
+    for name, judged_name, path, value in _list_env_and_arguments(server):
+        is_variable = path[-2:] == (server.env_key, name)
+        reason = _find_secret_reason(config, judged_name, value)
+
+        problem: str | None
+        if is_variable and _is_read_by_fw(name):
+            # Such a variable never moves. It is reported if it holds a secret, and not just the path of one.
+            if reason is None or name.endswith("_FILE"):
                 continue
             problem = "fw itself reads this variable; remove it from the file"
-        elif _has_variable(config, value):
-            problem = "the agent expands a variable in this value; write the value out in full, then import again"
-        elif "\0" in value or re.search("[\ud800-\udfff]", value):
-            problem = "the value is not valid text; fix it, then import again"
-        elif path == server.get_argv_path(0):
-            problem = obstacle or "it is part of the command's name; pass it in a variable, then import again"
+        elif reason is not None:
+            problem = _find_secret_problem(config, value, obstacle, is_program=path == server.get_argv_path(0))
+        elif is_variable and _should_move_setting(config, name, value, settings):
+            problem = obstacle
+        else:
+            continue
+
         yield McpToken(
             server=server.name, name=make_display_key(name), path=path, value=value, reason=reason, problem=problem
         )
+
+
+def _is_read_by_fw(variable: str) -> bool:
+    return variable.startswith(PREFIX) or variable in (*STORE_LOCATION_VARIABLES, "PATH")
+
+
+def _should_move_setting(config: McpConfig, name: str, value: str, settings: Collection[str] | None) -> bool:
+    """Return whether a variable moves although it does not look like a secret; see `find_tokens` for ``settings``."""
+    if settings is not None and name not in settings:
+        return False
+    # The agent expands `${HOME}/data` only as long as it is in the file.
+    return is_literal_value(name, value) and not _has_variable(config, value)
+
+
+def _find_secret_problem(config: McpConfig, value: str, server_obstacle: str | None, *, is_program: bool) -> str | None:
+    """Return why a secret in a server's command cannot move, and what to do; ``None`` if it can."""
+    if _has_variable(config, value):
+        return "the agent expands a variable in this value; write the value out in full, then import again"
+    if "\0" in value or re.search("[\ud800-\udfff]", value):
+        return "the value is not valid text; fix it, then import again"
+    if server_obstacle is not None:
+        return server_obstacle
+    if is_program:
+        return "it is part of the command's name; pass it in a variable, then import again"
+    return None
 
 
 def _list_env_and_arguments(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
@@ -167,39 +193,87 @@ def _list_env_and_arguments(server: McpServerEntry) -> list[tuple[str, str, KeyP
         for name, value in server.env.items()
         if type(value) is str
     ]
-    option = ""
+
+    option = ""  # the previous word, if this one may be its value
     for index, word in enumerate(words):
+        if re.fullmatch(_OPTION, str(word)):
+            option = _name_next_argument(word, words)
+            continue
+
         if isinstance(word, str):
-            name, value = option or (f"argument {index}" if index else "command"), word
-            label = None if option in ("-c", "-lc") else _LABEL.match(word)  # a shell's script moves as a whole
-            if label and not may_be_secret(label[0].rstrip("=: ")) and not classify_name(option.lstrip("-"), word):
-                name, value = label["variable"] or label["header"] or label["option"], word[label.end() :]
-            if not re.fullmatch(_OPTION, word):
-                candidates.append((name, "" if " " in name else name, server.get_argv_path(index), value))
-        option = word if re.fullmatch(_OPTION, str(word)) and not word.startswith(("--no-", "--disable-")) else ""
-        if option == "-p" and any(each in ("-u", "--user", "--username") for each in words) and "run" not in words:
-            option = "--password"
+            name, value = _split_argument(word, option, index)
+            # A name such as "argument 3" says nothing about the value.
+            judged_name = "" if " " in name else name
+            candidates.append((name, judged_name, server.get_argv_path(index), value))
+        option = ""
     return candidates
+
+
+def _name_next_argument(option: str, words: Sequence[object]) -> str:
+    """Return the name that an option gives to the word after it; empty if it takes no value, like ``--no-auth``."""
+    if option.startswith(("--no-", "--disable-")):
+        return ""
+
+    # `-p` is a password in `--user root -p secret`, but not in `docker run --user root -p 80:80`.
+    if option == "-p" and "run" not in words:
+        if any(word in ("-u", "--user", "--username") for word in words):
+            return "--password"
+    return option
+
+
+def _split_argument(word: str, option: str, index: int) -> tuple[str, str]:
+    """Return an argument's name and its value: ``--api-key`` and ``abc`` for ``--api-key=abc``."""
+    # A shell's script moves as a whole, even if it starts with `MODE=dev`.
+    if option in ("-c", "-lc"):
+        return option, word
+
+    # What looks like a label can belong to the secret, as in `--password PART=of-it`.
+    label = _LABEL.match(word)
+    if label and not may_be_secret(label[0].rstrip("=: ")) and not classify_name(option.lstrip("-"), word):
+        name = label["variable"] or label["header"] or label["option"]
+        return name, word[label.end() :]
+
+    if option:
+        return option, word
+    if index == 0:
+        return "command", word
+    return f"argument {index}", word
 
 
 def _find_obstacle(config: McpConfig, server: McpServerEntry) -> str | None:
     """Why the server would not start through `fw run`."""
     program = server.argv[0]
-    first, _, rest = program.partition(" ")
-    if rest and (re.search(r" [-@]|=|://", program) or not re.search(r"[/\\]", first)):
+    if _includes_arguments(program):
         return "`command` includes arguments; move them to `args`, then import again"
     if program.startswith("~"):
         return "`command` starts with ~, which `fw run` does not expand; write the full path, then import again"
     if read_wrapper(server) is None and any(SCHEME in str(word) for word in server.argv):
         return "the arguments have a reference that `fw run` would resolve; remove it, then import again"
+
+    # A project's file starts fw by its bare name. A PATH such as `/opt/bin:${PATH}` still has the user's folders.
     path = str(server.env.get("PATH", "$PATH"))
     if config.project is not None and "PATH" not in path and shutil.which(PROGRAM, path=path) is None:
         return f"the server sets a PATH without {PROGRAM}; add its folder, then import again"
+
     for name in (*STORE_LOCATION_VARIABLES, "PYTHONHOME"):
-        value = server.env.get(name, os.environ.get(name))
-        if value != os.environ.get(name) and not re.fullmatch(rf"\$?\{{?(?:env:)?{name}(?::-)?\}}?", str(value)):
+        user_value = os.environ.get(name)
+        server_value = server.env.get(name, user_value)
+        if server_value == user_value:
+            continue
+        # `"HOME": "${env:HOME}"` only passes the user's value on.
+        if not re.fullmatch(rf"\$?\{{?(?:env:)?{name}(?::-)?\}}?", str(server_value)):
             return f"the server sets {name}, so `fw run` may not reach your store; remove it, then import again"
     return None
+
+
+def _includes_arguments(command: str) -> bool:
+    """Tell a command line such as ``npx -y server`` from a path with a space, such as ``/opt/My Tools/server``."""
+    first_word, _, rest = command.partition(" ")
+    if not rest:
+        return False
+    has_argument_syntax = re.search(r" [-@]|=|://", command) is not None
+    starts_with_path = re.search(r"[/\\]", first_word) is not None
+    return has_argument_syntax or not starts_with_path
 
 
 def _find_outside_command(
@@ -208,23 +282,38 @@ def _find_outside_command(
     """A value that is not passed to a command, so `fw run` cannot supply it."""
     name = next((key for key in reversed(inner) if isinstance(key, str)), "")
     reason = _find_secret_reason(config, name, value)
-    # Agents keep IDs, counters and option names in these files too.
-    is_vague = reason == "random" or (reason == "name" and (len(value) < 12 or not re.search(r"\d", value)))
-    is_passed = not {*_REMOTE_KEYS, "env", "environment"}.isdisjoint(inner) and bool(server)
-    if reason is None or (is_vague and not is_passed):
+    if reason is None:
         return
-    problem = f"it is not passed to a server's command; {_ADVICE.get(config.agent, 'remove it by hand')}"
-    if not server and config.agent != "opencode":
-        problem = "it does not belong to an MCP server; remove it by hand if the agent does not need it"
-    elif server and inner[0] in _REMOTE_KEYS:
-        must_stay = config.agent == "codex" and inner[0] == "url"  # Codex expands nothing
-        problem = (
-            "a remote server has no command to wrap; "
-            f"{_BRIDGE_ADVICE if must_stay else _ADVICE.get(config.agent, _BRIDGE_ADVICE)}"
-        )
-    elif server and inner[0] in ("env", "environment"):
-        problem = "it must be a string, and the server needs a `command`; fix the entry, then import again"
+
+    # Agents keep IDs, counters and option names in these files too, so a weak sign counts only if a server gets it.
+    reaches_server = bool(server) and not {*_REMOTE_KEYS, "env", "environment"}.isdisjoint(inner)
+    if _is_weak_sign(reason, value) and not reaches_server:
+        return
+
+    problem = _describe_outside_problem(config, server, inner)
     yield McpToken(server=server, name=make_display_key(name), path=path, value=value, reason=reason, problem=problem)
+
+
+def _is_weak_sign(reason: str, value: str) -> bool:
+    """Return whether a value only looks random, or only has a secret's name and is short or without a digit."""
+    if reason == "name":
+        return len(value) < 12 or not re.search(r"\d", value)
+    return reason == "random"
+
+
+def _describe_outside_problem(config: McpConfig, server: str, inner: KeyPath) -> str:
+    """Return why a secret outside of a command cannot move, and what to do. ``inner`` is its path in the server."""
+    if server:
+        # Codex expands no variable in a URL, so its usual advice would not work.
+        if inner[0] == "url" and config.agent == "codex":
+            return f"a remote server has no command to wrap; {_BRIDGE_ADVICE}"
+        if inner[0] in _REMOTE_KEYS:
+            return f"a remote server has no command to wrap; {_ADVICE.get(config.agent, _BRIDGE_ADVICE)}"
+        if inner[0] in ("env", "environment"):
+            return "it must be a string, and the server needs a `command`; fix the entry, then import again"
+    elif config.agent != "opencode":
+        return "it does not belong to an MCP server; remove it by hand if the agent does not need it"
+    return f"it is not passed to a server's command; {_ADVICE.get(config.agent, 'remove it by hand')}"
 
 
 def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
@@ -261,27 +350,49 @@ def _remove_variables(config: McpConfig, value: str) -> str:
 
 def _find_secret_reason(config: McpConfig, name: str, value: str) -> str | None:
     """Why a value looks like a secret.  Of one with variables, only the literal parts count."""
+    # The default in `${TOKEN:-secret}` is plaintext too.
     for variable, default in _DEFAULT.findall(value):
-        if found := find_suspicion(variable, default):
-            return found.reason
+        if suspicion := find_suspicion(variable, default):
+            return suspicion.reason
+
+    # The character \1 takes the place of each variable, and of each sample such as `<YOUR_TOKEN>`.
     text = _SAMPLE.sub("\1", _remove_variables(config, value).strip().strip("\"'"))
     if SCHEME in text:
         return None
     if "\1" in text:
-        if config.agent == "gemini" and re.search(r"\w\$[a-z0-9]", value):  # a password with a dollar sign
-            found = find_suspicion(name, value)
-        else:
-            found = find_suspicion("", re.sub(r"(?<=://)\x01|(?<=@)\x01|(?<=/)\x01", "host", text).replace("\1", "xxx"))
-        return None if found is None or found.reason == "random" else found.reason
-    if found := find_suspicion("api-key" if name == "--key" else name.lstrip("-"), text):
-        return found.reason
-    reason = "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
-    return reason if reason and is_literal_value(name, text) else None
+        return _find_template_reason(config, name, value, text)
+
+    # `--key` is how `@smithery/cli` takes its API key.
+    judged_name = "api-key" if name == "--key" else name.lstrip("-")
+    if suspicion := find_suspicion(judged_name, text):
+        return suspicion.reason
+
+    if _BEARER.fullmatch(text) and is_literal_value(name, text):
+        return "header"
+    if _URL_KEY.match(text) and is_literal_value(name, text):
+        return "URL with a key"
+    return None
+
+
+def _find_template_reason(config: McpConfig, name: str, value: str, marked_text: str) -> str | None:
+    """Return why a value looks like a secret although it has variables or samples, which ``marked_text`` marks."""
+    if config.agent == "gemini" and re.search(r"\w\$[a-z0-9]", value):
+        # `pa$word91` is a password with a dollar sign, although Gemini CLI sees a variable in it.
+        suspicion = find_suspicion(name, value)
+    else:
+        # Harmless words fill the gaps, so that `postgres://app:secret@${HOST}/shop` is still a URL with a password.
+        with_host = re.sub(r"(?<=://)\x01|(?<=@)\x01|(?<=/)\x01", "host", marked_text)
+        suspicion = find_suspicion("", with_host.replace("\1", "xxx"))
+
+    if suspicion is None or suspicion.reason == "random":
+        return None
+    return suspicion.reason
 
 
 def _list_scalars(value: object, path: KeyPath) -> Iterator[tuple[KeyPath, str]]:
     if isinstance(value, dict | list):
-        for key, each in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _list_scalars(each, (*path, key))
+        children = value.items() if isinstance(value, dict) else enumerate(value)
+        for key, child in children:
+            yield from _list_scalars(child, (*path, key))
     elif type(value) in (str, int):
         yield path, str(value)

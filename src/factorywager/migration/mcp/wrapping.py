@@ -90,21 +90,43 @@ def wrap_server(config: McpConfig, path: KeyPath, changed: Sequence[KeyPath], la
     """Start a server through `fw run`, which resolves the references at the `changed` paths.  A wrapper is extended."""
     server = _get_server(config, path)
     wrapper = read_wrapper(server) or []
-    names = [name for name in server.env if (*path, server.env_key, name) in changed and name not in wrapper]
-    options = [word for name in names for word in ("--only", name)]
-    if "--resolve-args" not in wrapper and any(isinstance(each[-1], int) for each in changed):
-        options.append("--resolve-args")
-    if wrapper:
-        config = _insert_words(config, server, len(wrapper) - 1, options) if options else config
-    else:
+    options = _list_missing_options(server, wrapper, changed)
+
+    if not wrapper:
+        # `npx server` becomes `fw run --no-project --only TOKEN -- npx server`.
         config = _insert_words(config, server, 1, [*_RUN_ARGUMENTS, *launcher.options, *options, "--", server.argv[0]])
         config = _set_string(config, server.get_argv_path(0), launcher.program)
+    elif options:
+        # New options go before the `--` that ends the wrapper.
+        config = _insert_words(config, server, len(wrapper) - 1, options)
+
+    return _add_launcher_variables(config, server, launcher)
+
+
+def _list_missing_options(server: McpServerEntry, wrapper: Sequence[str], changed: Sequence[KeyPath]) -> list[str]:
+    """Return the options that `fw run` still needs to resolve the references at the `changed` paths."""
+    options = []
+    for name in server.env:
+        if (*server.path, server.env_key, name) in changed and name not in wrapper:
+            options += ["--only", name]
+
+    # The path of an argument ends with its index, and that of a variable with its name.
+    if "--resolve-args" not in wrapper and any(isinstance(path[-1], int) for path in changed):
+        options.append("--resolve-args")
+    return options
+
+
+def _add_launcher_variables(config: McpConfig, server: McpServerEntry, launcher: McpLauncher) -> McpConfig:
+    """Make an agent that filters its environment pass on what `fw run` needs. The server's own values stay."""
     forwarded = server.entry.get("env_vars", [])
-    if missing := [name for name in launcher.forwarded if name not in forwarded and name not in server.env]:
-        config = _insert_strings(config, (*path, "env_vars"), 0, missing)
-    for name, value in (launcher.env or {}).items():
-        if name not in server.env:
-            config = _set_string(config, (*path, server.env_key, name), value)
+    missing = [name for name in launcher.forwarded if name not in forwarded and name not in server.env]
+    if missing:
+        config = _insert_strings(config, (*server.path, "env_vars"), 0, missing)
+
+    if launcher.env:
+        for name, value in launcher.env.items():
+            if name not in server.env:
+                config = _set_string(config, (*server.path, server.env_key, name), value)
     return config
 
 
@@ -127,8 +149,9 @@ def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig)
     array, text = server.get_argv_path(1)[:-1], config.text
     if config.is_toml:
         text = toml_editing.delete_strings(text, array, count)
-    for _ in range(0 if config.is_toml else count):
-        text = json_editing.delete_value(text, (*array, 0))
+    else:
+        for _ in range(count):
+            text = json_editing.delete_value(text, (*array, 0))
     return config.reparse(text)
 
 
