@@ -119,28 +119,35 @@ class PlaceholderValues:
         self,
         resolver: Resolver,
         marks: Sequence[Placeholder],
-        found: dict[str, Secret | str],
+        values: dict[str, Secret | str],
         *,
         files_first: bool = False,
     ) -> Flow[None]:
-        """A file gets the stored text if `run` would expand it, reject it, or prefer that of ``.env.local``."""
-        raw = {mark.variable: mark.is_shadowed for mark in marks if mark.is_shadowed or mark.is_template}
-        names = [mark.variable for mark in marks if mark.variable not in raw]
-        outcomes = yield from resolver.resolve_all(names, files_first=files_first)
+        """Add each variable's value, or why it has none, to ``values``. After an error, the caller wipes those too."""
+        # A line gets the stored text if `run` would expand it, or would prefer the value of `.env.local`.
+        read_as_stored = {mark.variable: mark for mark in marks if mark.is_shadowed or mark.is_template}
+        shadowed = [name for name, mark in read_as_stored.items() if mark.is_shadowed]
+        names_to_resolve = [mark.variable for mark in marks if mark.variable not in read_as_stored]
+
+        invalid = []
+        outcomes = yield from resolver.resolve_all(names_to_resolve, files_first=files_first)
         try:
             for name, outcome in outcomes.items():
                 if outcome.error is not None:
-                    found[name] = self._describe(outcome.error)
+                    values[name] = self._describe(outcome.error)
                 elif outcome.status in (ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE):
-                    found[name] = "each run gets a new value"
+                    values[name] = "each run gets a new value"
                 elif outcome.status is ValueStatus.INVALID:
-                    raw[name] = False
+                    invalid.append(name)
                 elif outcome.value is not None and not resolver.dotenv.is_from_file(outcome):
-                    found[name] = Secret(outcome.value.bytes)
+                    values[name] = Secret(outcome.value.bytes)  # a copy, because the outcome is wiped
         finally:
             wipe_outcomes(outcomes)
-        if raw:
-            yield from _read_stored(resolver, raw, [name for name in raw if raw[name]], found)
+
+        # A value that `run` would reject also goes back as it is stored.
+        names_to_read = [*read_as_stored, *invalid]
+        if names_to_read:
+            yield from _read_stored(resolver, names_to_read, shadowed, values)
 
     def _describe(self, error: FactoryWagerError) -> str:
         """The error as a clause; one that only needs the user's consent is raised before any file is changed."""

@@ -49,7 +49,8 @@ def read_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
 ) -> list[FileWithPlaceholders]:
     """The dotenv files and the configuration files with their references; see `read_dotenvs`."""
-    configs = read_config_files([path for path in named or known if not is_mcp_file(path)], contents)
+    candidates = named or known
+    configs = read_config_files([path for path in candidates if not is_mcp_file(path)], contents)
     taken = {file.path for file in configs}
     others = [path for path in named if not is_mcp_file(path) and identify_path(path) not in taken]
     imported = [path for path in known if is_dotenv_name(os.path.basename(path))]
