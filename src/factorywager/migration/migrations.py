@@ -459,20 +459,27 @@ def _absorb_superseded(
     plan: MigrationPlan, superseded: Sequence[Journal[FileRecord]], writer: JournalWriter[FileRecord]
 ) -> Flow[MigrationPlan]:
     """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
-    created = {
-        each.name for journal in superseded for file in journal.items for each in file.entries if each.state == "new"
-    }
+    created: set[str] = set()
+    for journal in superseded:
+        for file in journal.items:
+            created.update(entry.name for entry in file.entries if entry.state == "new")
+
+    # An entry that an interrupted migration created looks unchanged to this one, whose undo would then leave it.
     steps = [
         step._replace(state="new") if step.state == "unchanged" and step.name in created else step
         for step in plan.steps
     ]
-    files = list(plan.manifest_changes)
+
+    changes = list(plan.manifest_changes)
     for journal in reversed(superseded):
-        for file in reversed((yield from file_records.read_side_files(writer.reader, journal))):
-            following = next((each for each in files if each.path == file.path), None)
-            if following is None or following.before == file.after:
-                files.insert(0, file)
-    return plan._replace(steps=steps, manifest_changes=files)
+        earlier_changes = yield from file_records.read_side_files(writer.reader, journal)
+        for earlier in reversed(earlier_changes):
+            # A change is left out if the next change of the same file did not start from its result.
+            following = next((change for change in changes if change.path == earlier.path), None)
+            if following is None or following.before == earlier.after:
+                changes.insert(0, earlier)
+
+    return plan._replace(steps=steps, manifest_changes=changes)
 
 
 def is_replaceable(journal: Journal[FileRecord]) -> bool:

@@ -186,8 +186,9 @@ def make_plan(
         if not isinstance(error, LostValueError):  # any other damage may be repairable
             raise error
     protected = {name for name, stored in stored.items() if is_protected(stored)}
-    for name in protected if operations.unlocker.keys else ():
-        stored[name] = yield from operations.decrypt(Ref(service, name), stored[name])
+    if operations.unlocker.keys:
+        for name in protected:
+            stored[name] = yield from operations.decrypt(Ref(service, name), stored[name])
     steps = []
     for chosen_value in chosen:
         if (chosen_value.source.path, chosen_value.found.key) in relinked:
@@ -286,9 +287,15 @@ def _build_rewrites(plan: MigrationPlan) -> list[FileRewrite]:
     """The files that change, with their new content."""
     if plan.treatment is FileTreatment.KEEP:
         return []
+
+    # A value may leave its file only if the store will have it.
+    steps_by_path: dict[str | None, list[MigrationStep]] = {}
+    for step in plan.steps:
+        if step.ends_up_stored:
+            steps_by_path.setdefault(step.source.path, []).append(step)
+
     results: list[FileRewrite] = []
-    for path in dict.fromkeys(step.source.path for step in plan.steps if step.ends_up_stored):
-        file_steps = [step for step in plan.steps if step.ends_up_stored and step.source.path == path]
+    for path, file_steps in steps_by_path.items():
         source = file_steps[0].source
         if path is None:
             raise ArgumentValueError(

@@ -373,14 +373,18 @@ def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flo
     New entries come first: one may be the copy of an entry that is about to be overwritten.
     """
     store = yield from operations.serving(operations.terms())
-    if not isinstance(store, CreatesMany | WritesEach):
-        return [[step] for step in sorted(steps, key=lambda step: step.state != "new")]
     new = [step for step in steps if step.state == "new"]
+    overwriting = [step for step in steps if step.state != "new"]
+
+    if not isinstance(store, CreatesMany | WritesEach):
+        return [[step] for step in new + overwriting]
+
+    # Such a store rewrites a whole file for each change, so it gets as few changes as possible.
     if isinstance(store, RevisesMany):
-        return [batch for batch in (new, [step for step in steps if step.state != "new"]) if batch]
-    return [new[at : at + _BATCH_SIZE] for at in range(0, len(new), _BATCH_SIZE)] + [
-        [s] for s in steps if s.state != "new"
-    ]
+        return [batch for batch in (new, overwriting) if batch]
+
+    new_batches = [new[start : start + _BATCH_SIZE] for start in range(0, len(new), _BATCH_SIZE)]
+    return new_batches + [[step] for step in overwriting]
 
 
 def _write(context: MigrationContext, service: str, batch: Sequence[MigrationStep]) -> Flow[None]:
