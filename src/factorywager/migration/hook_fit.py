@@ -38,7 +38,8 @@ def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
     folders: dict[str | None, list[str]] = {}
     for table in tables:
         loaders = [LOADERS.get(name) for name in table.loaders if name not in RUNNERS]
-        for runtime in {None if loader is None else loader.runtime for loader in loaders}:
+        runtimes = {None if loader is None else loader.runtime for loader in loaders}
+        for runtime in runtimes:
             folders.setdefault(runtime, []).append(table.directory)
     return folders
 

@@ -120,19 +120,28 @@ def _list_program_commands(folder: ProjectFolder) -> Iterator[str]:
 
 def _list_compiler_commands(folder: ProjectFolder) -> Iterator[str]:
     if folder.has_any("go.mod"):
-        if _GO_MAIN.search(folder.read_text("main.go")):
-            yield "go run ."
-        packages = ["cmd", *(f"cmd/{name}" for name in folder.list_names("cmd") if re.fullmatch(r"[\w.-]+", name))]
-        programs = [each for each in packages if folder.has_any(f"{each}/main.go")]
-        servers = [each for each in programs if os.path.basename(each) in ("server", "api", "web", "app")]
-        if len(programs) == 1 or servers:
-            yield f"go run ./{(servers or programs)[0]}"
+        yield from _list_go_commands(folder)
     if folder.has_any("Cargo.toml") and folder.has_any("src/main.rs"):
         yield "cargo run"
     if folder.has_any("mvnw") and "spring-boot" in folder.read_text("pom.xml"):
         yield "./mvnw spring-boot:run"
     if folder.has_any("gradlew") and "springframework.boot" in "".join(map(folder.read_text, _GRADLE_FILES)):
         yield "./gradlew bootRun"
+
+
+def _list_go_commands(folder: ProjectFolder) -> Iterator[str]:
+    if _GO_MAIN.search(folder.read_text("main.go")):
+        yield "go run ."
+
+    subfolders = [f"cmd/{name}" for name in folder.list_names("cmd") if re.fullmatch(r"[\w.-]+", name)]
+    programs = [package for package in ("cmd", *subfolders) if folder.has_any(f"{package}/main.go")]
+
+    # Of several programs, such as `cmd/api` and `cmd/migrate`, only one that is named like a server is suggested.
+    servers = [program for program in programs if os.path.basename(program) in ("server", "api", "web", "app")]
+    if servers:
+        yield f"go run ./{servers[0]}"
+    elif len(programs) == 1:
+        yield f"go run ./{programs[0]}"
 
 
 def _find_package_manager(folder: ProjectFolder) -> str:

@@ -30,7 +30,9 @@ def list_launch_edits(document: Mapping[str, Any], file: str, prefix: Sequence[s
         prefix: the words to put before a program.
     """
     configurations = document.get("configurations")
-    for config in configurations if isinstance(configurations, list) else ():
+    if not isinstance(configurations, list):
+        return
+    for config in configurations:
         if isinstance(config, dict) and config.get("request") == "launch" and _reads_env_file(config, file):
             name = str(config.get("name", ""))
             if config.get("type") in _NODE and config.get("runtimeExecutable") not in ("fw", "factorywager"):
@@ -62,13 +64,29 @@ def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Se
     Args:
         file: in the folder that is opened.
     """
-    config = {} if "dockerComposeFile" in document else document
-    run_args, container_env = config.get("runArgs"), config.get("containerEnv")
-    words = [part for each in (run_args if isinstance(run_args, list) else ()) for part in str(each).split("=", 1)]
-    paths = [path for option, path in pairwise(words) if option == "--env-file"]
-    passed = [name for option, name in pairwise(words) if option in ("-e", "--env")]
-    passed += container_env if isinstance(container_env, dict) else ()
-    missing = [name for name in variables if name not in passed]
-    if not missing or not any(path.removeprefix("${localWorkspaceFolder}/") in (file, f"./{file}") for path in paths):
+    if "dockerComposeFile" in document:
+        return None
+    run_args = document.get("runArgs")
+    if not isinstance(run_args, list):
+        return None
+
+    # `--env-file=.env` counts as two words, and so does the `NAME=value` after `-e`.
+    words = [part for argument in run_args for part in str(argument).split("=", 1)]
+    env_files = []
+    passed_names = []
+    for option, value in pairwise(words):
+        if option == "--env-file":
+            env_files.append(value.removeprefix("${localWorkspaceFolder}/"))
+        elif option in ("-e", "--env"):
+            passed_names.append(value)
+    if file not in env_files and f"./{file}" not in env_files:
+        return None
+
+    container_env = document.get("containerEnv")
+    if isinstance(container_env, dict):
+        passed_names.extend(container_env)
+
+    missing = [name for name in variables if name not in passed_names]
+    if not missing:
         return None
     return "under runArgs: " + ", ".join(f'"-e", "{name}"' for name in missing)
