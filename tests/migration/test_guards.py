@@ -1,0 +1,164 @@
+"""Both sides of the conditions that let a migration or its undo read, overwrite or write a value."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.formats.found import FoundValue
+from factorywager.migration.adopt import choose_entries
+from factorywager.migration.checkout import Checkout
+from factorywager.migration.earlier_entries import find_earlier_entries
+from factorywager.migration.leaving.originals import ImportedFile, restore_dotenv_lines
+from factorywager.migration.mcp.configs import parse_config
+from factorywager.migration.mcp.tokens import find_tokens
+from factorywager.migration.mcp.wrapping import McpLauncher, wrap_server
+from factorywager.migration.merging_edits import revert_edit
+from factorywager.migration.ownership import find_entries_of_other_folders
+from factorywager.migration.selection import MigrationSelection, select_values
+from factorywager.migration.write_back import read_dotenvs
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.project.value_files import parse_value_file
+from factorywager.stores.vault.store import VaultStore
+
+TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
+A, STORED_A = "A=made-up-a\n", "# A=fw://shop/a\n"
+B, STORED_B = "B=made-up-b\n", "# B=fw://shop/b\n"
+PORT = "PORT=80\n"
+
+
+@pytest.mark.parametrize(
+    ("now", "only", "expected"),
+    [
+        pytest.param(STORED_A + STORED_B, None, A + B, id="a deleted setting stays deleted"),
+        pytest.param(STORED_A + STORED_B, {"A"}, A + STORED_B, id="another variable stays stored"),
+        pytest.param("Z=1\n", None, f"{A}{B}{PORT}Z=1\n", id="an overwritten file gets its settings"),
+        pytest.param("Z=1\n", {"A"}, f"{A}Z=1\n", id="an overwritten file gets only the named line"),
+        pytest.param(f"A=typed\n{STORED_B}", None, f"A=typed\n# {A}{B}", id="a typed value still counts"),
+        pytest.param(f"# {STORED_A}{STORED_B}", None, f"# {A}{B}", id="a disabled line stays off"),
+    ],
+)
+def test_reverting_respects_the_selection_and_later_edits(now, only, expected):
+    before, after = A + B + PORT, STORED_A + STORED_B + PORT
+    assert revert_edit(before.encode(), after.encode(), now.encode(), only=only).decode() == expected
+
+
+@pytest.mark.parametrize(("typed", "expected"), [("", ["A"]), ("A=typed\n", [])])
+def test_a_comment_beside_a_typed_value_is_no_placeholder(tmp_path, typed, expected):
+    (tmp_path / ".env").write_text(STORED_A + typed)
+    [file] = read_dotenvs(Checkout(str(tmp_path), {}, []), [str(tmp_path / ".env")], {})
+    assert [mark.variable for mark in file.placeholders] == expected
+
+
+def test_reverting_keeps_the_placeholder_of_an_earlier_import():
+    earlier = "# A=fw://earlier/a\n"
+    before, after = (earlier + A).encode(), (earlier + STORED_A).encode()
+    assert revert_edit(before, after, after) == before
+
+
+@pytest.mark.parametrize(("value", "expected"), [("made-up-a", A), ("replaced", STORED_A), (None, STORED_A)])
+@pytest.mark.parametrize("added", ["", PORT])
+def test_a_line_without_an_entry_comes_back_only_with_the_present_value(value, expected, added):
+    fingerprints = Mock(matches=Mock(return_value=not added))
+    imported = ImportedFile("run", ".env", Mock(entries=()), fingerprints, A.encode(), STORED_A.encode(), frozenset())
+    values = {} if value is None else {"A": Secret(value)}
+    assert restore_dotenv_lines(imported, (STORED_A + added).encode(), values, []).decode() == expected + added
+
+
+@pytest.mark.parametrize(
+    ("values", "taken", "expected"),
+    [
+        pytest.param({"alice": "old"}, set(), {"alice": "gmail"}, id="the same value"),
+        pytest.param({"alice": "changed"}, set(), {"alice": "gmail"}, id="a changed value"),
+        pytest.param({"alice": "new", "bob": "old"}, set(), {"bob": "gmail"}, id="the same value comes first"),
+        pytest.param({"alice": "old", "bob": "old"}, set(), {"alice": "gmail"}, id="two equal values"),
+        pytest.param({"alice": "new", "bob": "newer"}, set(), {"alice": "gmail"}, id="two changed values"),
+        pytest.param({"alice": "old"}, {"gmail"}, {}, id="another value goes there"),
+        pytest.param({"carol": "old"}, set(), {}, id="it has its own entry"),
+        pytest.param({"alice": "fw://shop/other"}, set(), {}, id="a reference"),
+    ],
+)
+def test_an_earlier_entry_goes_to_one_item_at_most(tmp_path, values, taken, expected):
+    titled = {name: FoundValue(name, value, title=name, short_title="gmail") for name, value in values.items()}
+    with closing(Operations(VaultStore(str(tmp_path / "store")))) as operations:
+        for name in ("gmail", "carol"):
+            run(operations.set(Ref("shop", name), Secret("old")))
+        assert run(find_earlier_entries(operations, "shop", titled, {*titled, *taken})) == expected
+
+
+@pytest.mark.parametrize(
+    ("path", "service", "state", "expected"),
+    [
+        ("/blog/.env", "shared", "conflict", ["KEY"]),
+        ("/blog/.env", "shared", "unchanged", []),
+        ("/blog/.env", "blog", "conflict", []),
+        ("/shop/.env.local", "shared", "conflict", []),
+        (None, "shared", "conflict", []),
+    ],
+)
+def test_only_another_folders_value_is_kept_from_being_overwritten(path, service, state, expected):
+    step = SimpleNamespace(source=Mock(path="/shop/.env"), found=FoundValue("KEY", "made-up"), name="key", state=state)
+    journal = Mock(items=[Mock(path=path, service=service, entries=[SimpleNamespace(name="key")])])
+    assert find_entries_of_other_folders(Mock(service="shared", steps=[step]), [journal]) == expected
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ({}, []),
+        ({"secrets": True}, ["SHOP_TOKEN"]),
+        ({"references": True}, ["LINK"]),
+        ({"include_all": True, "only": ["PORT"]}, ["PORT"]),
+        ({"include_all": True, "without": ["LINK", "API_KEY"]}, ["SHOP_TOKEN", "PORT"]),
+    ],
+)
+def test_only_the_selected_values_leave_a_file(options, expected):
+    text = f"SHOP_TOKEN={TOKEN}\n{PORT}LINK=fw://shop/link\nAPI_KEY=your-api-key\nFOR_OP=op://dev/shop/key\n"
+    chosen = select_values([parse_value_file(text.encode(), ".env", {})], MigrationSelection(**options), "shop")
+    assert [value.found.key for value in chosen] == expected
+
+
+@pytest.mark.parametrize(("names", "writers", "expected"), [([], [], "ab"), (["a"], [], "a"), ([], ["keytar"], "b")])
+def test_only_the_selected_entries_are_adopted(names, writers, expected):
+    def list_foreign(*_, **__):
+        yield from ()
+        return [SimpleNamespace(name="a", writer="keyring"), SimpleNamespace(name="b", writer="keytar")]
+
+    chosen = run(choose_entries(Mock(list_foreign=list_foreign), None, names, writers))
+    assert [entry.name for entry in chosen] == list(expected)
+
+
+def parse_server(command="npx", **entry):
+    return parse_config(json.dumps({"mcpServers": {"s": {"command": command, **entry}}}).encode(), ".mcp.json")
+
+
+@pytest.mark.parametrize(
+    ("entry", "settings", "expected"),
+    [
+        ({"env": {"TOKEN": TOKEN, "MODE": "fast"}}, (), ["TOKEN"]),
+        ({"env": {"REGION": "west", "MODE": "fast"}}, ["MODE"], ["MODE"]),
+        ({"env": {"REGION": "west", "MODE": "very-{env:MODE}"}, "args": ["server"]}, None, ["REGION"]),
+        ({"env": {"FACTORYWAGER_TOKEN": TOKEN, "FACTORYWAGER_TIMEOUT": "5"}}, None, []),
+        ({"env": {"TOKEN": f"{TOKEN}\0"}}, (), []),
+        ({"command": TOKEN}, (), []),
+        ({"command": "~/server", "env": {"TOKEN": TOKEN, "MODE": "fast"}}, None, []),
+        ({"command": "/opt/My Tools/server", "env": {"TOKEN": TOKEN, "HOME": "${env:HOME}"}}, (), ["TOKEN"]),
+        ({"args": ["fw://shop/key"], "env": {"TOKEN": TOKEN}}, (), []),
+    ],
+)
+def test_a_value_leaves_an_mcp_file_only_if_the_server_still_gets_it(entry, settings, expected):
+    assert [token.name for token in find_tokens(parse_server(**entry), settings) if token.problem is None] == expected
+
+
+def test_a_wrapper_resolves_only_what_moved_and_keeps_the_servers_variables():
+    config = parse_server(env={"A": "fw://shop/a", "B": "fw://shop/b", "C": "own"})
+    path = config.servers[0].path
+    [server] = wrap_server(config, path, [(*path, "env", "A")], McpLauncher("fw", env={"C": "c", "D": "d"})).servers
+    assert server.argv == ["fw", "run", "--no-project", "--only", "A", "--", "npx"]
+    assert (server.env["C"], server.env["D"]) == ("own", "d")
