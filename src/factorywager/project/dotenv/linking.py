@@ -58,7 +58,9 @@ def list_example_only(layout: DotenvLayout) -> Iterator[tuple[str, str, list[str
 def plan_blanks(layout: DotenvLayout, names: Iterable[str], deadline: Deadline) -> Flow[ManifestChange | None]:
     """The change that gives skipped secrets an empty line, so that `run` does without them."""
     lacking = [name for name in names if name in layout.table.variables and layout.find_primary_file(name) is None]
-    for path in _list_paths(layout, None) if lacking else ():
+    if not lacking:
+        return None
+    for path in _list_paths(layout, None):
         if _is_own(layout, path) and (yield from read_committed_file(path, deadline)) is None:
             raw = _read_editable(identify_path(path))
             text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
@@ -110,34 +112,87 @@ def plan_links(
     if not editable:
         return []
     files = [file for file in layout.imported if file.mode == editable[0].mode and _is_own(layout, file.path)]
-    parts = {part for file in files for line in file.lines.values() for part in list_used_variables(line.text)}
-    is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
+
+    # A variable belongs to the strongest file that has its line, even if that is commented out.
     owners = {name: file for file in reversed(editable) for name in (*file.disabled, *file.lines)}
-    listed = [name for table in manifest.dotenvs if table.directory == layout.table.directory for name in table.files]
-    adopted_last = sorted(editable, key=lambda file: file.path not in map(layout.resolve_path, listed))
-    fallback = next((file for file in adopted_last if os.path.exists(file.path)), editable[0])
-    guarded = {file.path: find_names_to_guard(file.path, layout.table.loaders) for file in editable}
+    file_for_new_lines = _choose_file_for_new_lines(layout, manifest, editable)
+    formatter = _LinkFormatter(layout, manifest, files, editable)
+
+    def should_link(name: str) -> bool:
+        if name in replaced:
+            return True
+        # The user switches a secret off with a line such as `STRIPE_KEY=`, or by commenting its line out.
+        if name in owners:
+            is_commented_out = name not in owners[name].lines
+            if is_commented_out or not replaces_samples:
+                return False
+        return _has_only_samples(layout, name, files, editable)
+
     texts: dict[str, dict[str, str]] = {}
-    for name, value in stored.items():
-        is_off = name in owners and (not replaces_samples or name not in owners[name].lines)
-        if name not in replaced and (is_off or not _has_only_samples(layout, name, files, editable)):
-            continue
-        owner = owners.get(name, fallback)
-        copies = [file for file in editable if name in agreed and _has_overridden_copy(layout, file, owner, name)]
-        for file in (owner, *copies):
-            choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
-            if name in guarded[file.path]:
-                texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=False, guarded=True)
-            elif choice.form == "reference":
-                texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
-            elif os.path.exists(file.path) or any(name in other.lines for other in files):
-                ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
-                texts.setdefault(file.real_path, {})[name] = format_reference(ref, None)
+    for name in filter(should_link, stored):
+        owner = owners.get(name, file_for_new_lines)
+        targets = [owner]
+        if name in agreed:
+            targets += [file for file in editable if _has_overridden_copy(layout, file, owner, name)]
+
+        for file in targets:
+            link = formatter.format_link(file, name, stored[name])
+            if link is not None:
+                texts.setdefault(file.real_path, {})[name] = link
     return _plan_replacements(texts)
 
 
+def _choose_file_for_new_lines(layout: DotenvLayout, manifest: Manifest, editable: Sequence[DotenvFile]) -> DotenvFile:
+    """Return the strongest file that exists, preferring one that the manifest lists to one that `setup` has adopted."""
+    listed = [name for table in manifest.dotenvs if table.directory == layout.table.directory for name in table.files]
+    adopted_last = sorted(editable, key=lambda file: file.path not in map(layout.resolve_path, listed))
+    for file in adopted_last:
+        if os.path.exists(file.path):
+            return file
+    return editable[0]
+
+
+class _LinkFormatter:
+    """Makes the texts that stand for stored secrets in the ``editable`` ones of a mode's ``files``."""
+
+    def __init__(
+        self, layout: DotenvLayout, manifest: Manifest, files: Sequence[DotenvFile], editable: Sequence[DotenvFile]
+    ) -> None:
+        self._layout = layout
+        self._manifest = manifest
+        self._assigned: set[str] = set()
+        self._used_by_lines: set[str] = set()
+        for file in files:
+            for line in file.lines.values():
+                self._assigned.add(line.name)
+                self._used_by_lines.update(list_used_variables(line.text))
+        self._has_other_apps = len(manifest.members) > 1 and layout.table.directory in manifest.members
+        self._guarded = {file.path: find_names_to_guard(file.path, layout.table.loaders) for file in editable}
+
+    def format_link(self, file: DotenvFile, name: str, value: str) -> str | None:
+        """Return a ``${FW_…}`` reference, the ``fw://…`` of a comment, or ``None`` if no line is needed."""
+        layout = self._layout
+        prefers_reference = name in self._used_by_lines or self._has_other_apps
+        choice = choose_form(layout, file, name, value, is_wanted=prefers_reference, is_shared=self._has_other_apps)
+
+        # Without `fw run`, Compose would silently use the default in `${SESSION_SECRET:-changeme}`. A guard stops it.
+        if name in self._guarded[file.path]:
+            return make_reference(name, turbo=False, guarded=True)
+        if choice.form == "reference":
+            return make_reference(name, turbo=TURBO in layout.table.loaders)
+
+        # A file is not created just for a comment, unless that has to override the line of another file.
+        if not os.path.exists(file.path) and name not in self._assigned:
+            return None
+        ref = Ref(self._manifest.find_home_service(name), self._manifest.declarations[name].entry)
+        return format_reference(ref, None)
+
+
 def _has_overridden_copy(layout: DotenvLayout, file: DotenvFile, owner: DotenvFile, name: str) -> bool:
-    """Tests skip ``.env.local``, so such a line would keep them behind the team."""
+    """Whether the line in ``.env`` only repeats that of ``.env.local`` (the ``owner``), or the file is the example's.
+
+    Tests skip ``.env.local``, so they would keep that value when the team changes it.
+    """
     if not owner.overrides(file) or name not in file.lines or name not in owner.lines:
         return False
     return file.lines[name].text == owner.lines[name].text or layout.is_fresh_copy(file)
@@ -150,7 +205,9 @@ def require_unchanged(layout: DotenvLayout, file: DotenvFile, names: Collection[
         ConflictError: one of the lines has been edited since the file was read.
     """
     current = layout.read_file(file.path) if names else None
-    for name, line in current.lines.items() if current else ():
+    if current is None:
+        return
+    for name, line in current.lines.items():
         if (
             name in names
             and not line.refers_to_store
