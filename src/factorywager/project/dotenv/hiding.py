@@ -219,38 +219,53 @@ def _find_missing_reference(
     resolver: Resolver, layout: DotenvLayout, variable: str, argv: Sequence[str]
 ) -> HidingLine | None:
     """The file that lacks a reference, if a reader gets a value in no other way."""
-    if layout.is_set_by_profile(variable):  # see `profiles.report_undelivered`
+    # `profiles.report_undelivered` names the values of a profile that do not arrive.
+    if layout.is_set_by_profile(variable):
         return None
     files = [file for file in layout.imported if file.mode is None]
+    if not files:
+        return None
+
+    # A line such as `URL=db://app:${PASSWORD}@host` needs no reference of its own.
     lines = [file.lines[variable] for file in files if variable in file.lines]
-    if not files or any(line.form == "reference" or list_used_variables(line.text) for line in lines):
+    if any(line.form == "reference" or list_used_variables(line.text) for line in lines):
+        return None
+    if not _list_unserved_readers(layout, files, [variable], argv):
+        return None
+    if not resolver.manifest.declarations[variable].allows_delivery("run"):
         return None
 
-    def list_readers(names: Sequence[str]) -> list[str]:
-        """The readers that get none of these variables, so that all of them share one warning."""
-        samples = {
-            name for name in names for file in files if name in file.lines and not file.lines[name].refers_to_store
-        }
-        readers = [
-            loader.title
-            for loader in list_involved_loaders(layout, argv)
-            if loader.ignores_environment or (loader.overrides and samples.issuperset(names))
-            if loader.expands or loader.preloadable
-        ]
-        return [*readers, "Turborepo"] if TURBO in layout.table.loaders else readers
-
-    if not list_readers([variable]) or not resolver.manifest.declarations[variable].allows_delivery("run"):
-        return None
-    has_comment = any(line.refers_to_store for line in lines)  # the loader came after the comment
+    # A comment dates from before the project had this reader. Another `fw import` turns it into a reference.
+    has_comment = any(line.refers_to_store for line in lines)
     file = layout.find_primary_file(variable) or files[0]
 
     def describe(names: Sequence[str]) -> str:
-        readers = list_readers(names)
+        readers = _list_unserved_readers(layout, files, names, argv)
         subject = f"{join_with_and(readers)} {'does' if len(readers) == 1 else 'do'}"
         fix = _advise_command(resolver, layout, "import") if has_comment else _advise_setup(resolver, layout, names)
         return f"{subject} not get {join_first(names)} from {format_path(file.path)}; {fix}"
 
     return HidingLine(variable, "unlinked", file, VariableWarning(variable, describe))
+
+
+def _list_unserved_readers(
+    layout: DotenvLayout, files: Sequence[DotenvFile], names: Sequence[str], argv: Sequence[str]
+) -> list[str]:
+    """Return the titles of the readers that get none of these variables, but would through references."""
+    samples = {name for name in names for file in files if name in file.lines and not file.lines[name].refers_to_store}
+
+    readers = []
+    for loader in list_involved_loaders(layout, argv):
+        # Viper reads only the file. A shell that sources it replaces the plain variable by `API_KEY=changeme`.
+        misses_plain_variable = loader.ignores_environment or (loader.overrides and samples.issuperset(names))
+        can_use_reference = loader.expands or loader.preloadable
+        if misses_plain_variable and can_use_reference:
+            readers.append(loader.title)
+
+    # Turborepo filters plain variables out of the environment of its tasks.
+    if TURBO in layout.table.loaders:
+        readers.append("Turborepo")
+    return readers
 
 
 def _advise_setup(resolver: Resolver, layout: DotenvLayout, names: Sequence[str]) -> str:
