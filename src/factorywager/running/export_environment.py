@@ -29,18 +29,31 @@ def list_earlier_variables(resolver: Resolver, selection: VariableSelection, *, 
     """
     if not resolver.is_nested:
         return []
-    inheritance, manifest = resolver.inheritance, resolver.manifest
-    paths = {each.file.variable for each in manifest.declarations.values() if each.file}
+    inheritance = resolver.inheritance
+    manifest = resolver.manifest
     mentioned = inheritance.list_replaced(resolver)
     selected = {*selection.declared, *selection.settings}
+
+    # An export writes no files, so it leaves the variables that hold their paths.
+    path_variables = {declaration.file.variable for declaration in manifest.declarations.values() if declaration.file}
+
     earlier = []
-    for name in sorted(inheritance.replaceable - paths):
+    for name in sorted(inheritance.replaceable - path_variables):
+        # A value that the user has asked for, as with an fw:// reference, stays. So does another project's variable.
         kind, service, _, _ = inheritance.origins[name]
-        if kind == KIND_EXPLICIT or not (name in mentioned or service == manifest.service):
+        belongs_to_project = name in mentioned or service == manifest.service
+        if kind == KIND_EXPLICIT or not belongs_to_project:
             continue
+
         declaration = manifest.declarations.get(name)
-        is_setting = kind == KIND_SETTING if declaration is None else not declaration.secret
-        is_selected = name in selected or (declaration is None and selection.is_complete)
+        if declaration is None:
+            # A complete export also removes what only another profile has, such as a line of .env.staging.
+            is_selected = name in selected or selection.is_complete
+            is_setting = kind == KIND_SETTING
+        else:
+            is_selected = name in selected
+            is_setting = not declaration.secret
+
         if is_selected and (with_secrets or is_setting) and name in os.environ:
             earlier.append(name)
     return earlier

@@ -42,18 +42,27 @@ class VariableSelection:
     def __init__(
         self, resolver: Resolver, scope: str | None, only: Sequence[str], excluded_names: Sequence[str]
     ) -> None:
-        self.resolver, self._only = resolver, only
+        self.resolver = resolver
+        self._only = only
         self.is_complete = scope is None and not only
-        known = resolver.list_settings()
-        named, excluded = ([name for name in names if name not in known] for names in (only, excluded_names))
-        declared = list_deliverable(resolver.manifest, "run", scope, named, excluded)
-        self.declared = declared if named or not only else []
-        self.warnings = list(explain_withheld(resolver.manifest, named, "run", scope))
-        for layout in resolver.dotenv.layouts if resolver.manifest.dotenvs else ():
-            self.warnings += layout.describe_foreign_links()
+
+        # A scope lists only declared variables, so it has no settings unless `--only` names them.
+        all_settings = resolver.list_settings()
         self.settings = [
-            name for name in known if (name in only if only else scope is None) and name not in excluded_names
+            name for name in all_settings if (self.is_complete or name in only) and name not in excluded_names
         ]
+
+        # Every other name has to be declared. `list_deliverable` rejects an unknown name or scope.
+        named = [name for name in only if name not in all_settings]
+        excluded = [name for name in excluded_names if name not in all_settings]
+        deliverable = list_deliverable(resolver.manifest, "run", scope, named, excluded)
+        # It also takes an empty list for "all", whereas `--only PORT` asks for no declared variable.
+        self.declared = [] if only and not named else deliverable
+
+        self.warnings = list(explain_withheld(resolver.manifest, named, "run", scope))
+        if resolver.manifest.dotenvs:
+            for layout in resolver.dotenv.layouts:
+                self.warnings += layout.describe_foreign_links()
 
     def warn_of_doubts(self, names: Iterable[str], *, is_for_program: bool = False) -> None:
         """Add the warnings of `describe_doubts`."""
@@ -66,15 +75,8 @@ class VariableSelection:
         self, warn: Callable[[str], None], *, unlock: bool = True, callers_first: bool = False
     ) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of the settings, and warn of each one that has to be skipped."""
-        for layout in () if self._only else self.resolver.dotenv.layouts:
-            base, known = layout.resolve_path(".env"), {*self.resolver.list_settings(), *layout.table.variables}
-            file = None if ".env" in layout.table.files else layout.read_file(base)
-            if file is not None and (skipped := [name for name in file.lines if name not in known]):
-                relative_path = format_path(base)
-                warn(
-                    f"skipped {', '.join(skipped)} in {relative_path}; "
-                    "to include that file, add it to `files` under [dotenv]"
-                )
+        if not self._only:
+            self._warn_of_unlisted_files(warn)
         if not self.settings:
             return {}
         from ..project.dotenv.settings import is_restricted
@@ -93,3 +95,15 @@ class VariableSelection:
             else:
                 found[name] = each
         return found
+
+    def _warn_of_unlisted_files(self, warn: Callable[[str], None]) -> None:
+        """Name the variables that are only in a ``.env`` which the manifest does not list."""
+        for layout in self.resolver.dotenv.layouts:
+            base, known = layout.resolve_path(".env"), {*self.resolver.list_settings(), *layout.table.variables}
+            file = None if ".env" in layout.table.files else layout.read_file(base)
+            if file is not None and (skipped := [name for name in file.lines if name not in known]):
+                relative_path = format_path(base)
+                warn(
+                    f"skipped {', '.join(skipped)} in {relative_path}; "
+                    "to include that file, add it to `files` under [dotenv]"
+                )

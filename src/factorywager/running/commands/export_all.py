@@ -129,28 +129,39 @@ def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
 
 
 def _read_entries(session: Session) -> Iterator[_ExportCandidate]:
+    """Yield the store's entries, and then the secrets that the current project keeps in other places."""
     infos = session.run(session.operations.list())
-    stored, inventory = {Ref(info.service, info.name) for info in infos}, None
+    stored = [Ref(info.service, info.name) for info in infos]
+
     try:
         inventory = current.find_inventory(session)
     except (ArgumentValueError, AccessDeniedError) as error:
         session.output.warning(f"exporting only the store, not this project's other sources: {error}")
-    elsewhere = [place for place in (inventory.places if inventory else ()) if _is_elsewhere(place, session.store)]
+        inventory = None
+    places = inventory.places if inventory else ()
+    elsewhere = [place for place in places if _is_elsewhere(place, session.store)]
     if not infos and not elsewhere:
         raise NotFoundError(
             "the store has no secrets to export", hint="run `fw doctor` to see which other stores are available"
         )
-    session.allow_protected(Ref(info.service, info.name) for info in infos)
+
+    session.allow_protected(stored)
     for service in sorted({info.service for info in infos}):
         service_infos = {info.name: info for info in infos if info.service == service}
-        found = session.run(session.operations.get_readable(service, list(service_infos)))
+        values = session.run(session.operations.get_readable(service, list(service_infos)))
+        # An unreadable entry is reported with its reason. One that is gone since the listing is left out.
         for name, info in service_infos.items():
-            if name in found.unreadable:
-                yield _ExportCandidate(Ref(service, name), None, None, found.unreadable[name].message)
-            elif name in found:
-                yield _ExportCandidate(Ref(service, name), found[name], format_iso(info.expires))
+            if name in values.unreadable:
+                yield _ExportCandidate(Ref(service, name), None, None, values.unreadable[name].message)
+            elif name in values:
+                yield _ExportCandidate(Ref(service, name), values[name], format_iso(info.expires))
+
     if inventory is not None:
-        yield from filter(None, (_read_place(session, inventory, place, stored) for place in elsewhere))
+        taken = set(stored)
+        for place in elsewhere:
+            candidate = _read_place(session, inventory, place, taken)
+            if candidate is not None:
+                yield candidate
 
 
 def _is_elsewhere(place: ValueLocation, store: str) -> bool:
