@@ -50,20 +50,32 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     from ..model.agent_variables import FORWARDED_VARIABLES, is_store_variable
     from ..system.bus.address import find_user_runtime_dir
 
-    if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
-        agent = {}  # agents keep HOME, so the caller has chosen a separate environment
-    values, names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
-    found = {name: agent[name] for name in (*FORWARDED_VARIABLES, *names) if name in agent} | values
-    private = [name for name in agent if is_store_variable(name) and name not in found and name not in os.environ]
-    for name, value in found.items():
-        if not os.environ.get(name):  # Gemini expands a reference to a removed variable to an empty string
+    # Agents pass HOME on unchanged. If ours is another, the caller has chosen a separate environment.
+    if "HOME" in agent and "HOME" in os.environ and agent["HOME"] != os.environ["HOME"]:
+        agent = {}
+
+    broker_values, given_names = _unpack_variables(os.environ.get(BROKER_ENV) or agent.get(BROKER_ENV))
+    forwarded = {name: agent[name] for name in (*FORWARDED_VARIABLES, *given_names) if name in agent}
+    restorable = forwarded | broker_values
+    for_store = [
+        name for name in agent if is_store_variable(name) and name not in restorable and name not in os.environ
+    ]
+
+    # An empty variable counts as missing, because Gemini expands a reference to a removed one to nothing.
+    for name, value in restorable.items():
+        if not os.environ.get(name):
             os.environ[name] = value
-    if private and not values:  # behind the broker, only the broker needs the store
-        os.environ.update({name: agent[name] for name in private})
-        os.environ[WITHHELD_VARIABLE] = ",".join(private)
-    if (runtime := find_user_runtime_dir()) is not None:  # the server's own command may need the bus too
-        os.environ["XDG_RUNTIME_DIR"] = runtime
-    return [name for name in names if name not in os.environ]
+
+    # The store's variables are for `fw`, and are withheld from its command. Under a broker, only that needs them.
+    if for_store and not broker_values:
+        os.environ.update({name: agent[name] for name in for_store})
+        os.environ[WITHHELD_VARIABLE] = ",".join(for_store)
+
+    # The server's own command may need the session bus too.
+    runtime_directory = find_user_runtime_dir()
+    if runtime_directory is not None:
+        os.environ["XDG_RUNTIME_DIR"] = runtime_directory
+    return [name for name in given_names if name not in os.environ]
 
 
 def read_agent_environment(parent: int) -> dict[str, str]:

@@ -78,56 +78,86 @@ def prepare_environment(
         CorruptError: a file, or a reference, cannot be read, or a tool's own file wants a value that it cannot take.
         StoreError: the store failed.
     """
-    written = {} if project is None else dict(project.settings)
-    ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
-    spellings: list[str] = []
-    for path in request.files:
-        variables = yield from _read_env_file(path, ambient, Deadline(operations.timeout))
-        written.update(
-            {encode_name(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()}
-        )
-        spellings += variables
-    declared = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
-    if ignored := sorted(
-        name
-        for name in declared.keys() & written.keys()
-        if ambient is parent or (declared[name] != written[name] and not written[name].startswith(SCHEME.encode()))
-    ):
-        names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
-        warn(
-            f"ignoring {names} from --env-file: variables declared in factorywager.toml take precedence",
-            BestPracticeWarning,
-        )
-    written = {name: value for name, value in written.items() if name not in declared}
+    from_files, spellings = yield from _read_files(operations, parent, request.files, project)
+
+    # The manifest decides on its variables, also on those that it withholds.
+    declared: set[bytes] = set()
+    known_names: Collection[bytes] = ()
+    if project is not None:
+        _warn_of_ignored_lines(project, from_files)
+        declared = {*project.withheld, *project.values}
+        known_names = project.known_names
+
+    # It wins over the files, which win over the caller. A reference that loses is not followed.
+    written = {name: value for name, value in from_files.items() if name not in declared}
     outer = {name: value for name, value in parent.items() if name not in written and name not in declared}
-    wanted = find_references(outer, "the environment", whole=False)
-    wanted |= find_references(written, "the env file")
-    known = () if project is None else project.known_names
-    hidden = _list_withheld(request, {*wanted, *written, *declared, *known}, parent)
-    unresolved = []
-    if request.resolvable is not None:
-        admitted = {*map(encode_name, request.resolvable)}
-        unresolved = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
+    references = find_references(outer, "the environment", whole=False)
+    references |= find_references(written, "the env file")
+
+    # Nor is a secret read for a variable that the program may not see.
+    hidden = _list_withheld(request, {*references, *written, *declared, *known_names}, parent)
+    unresolved = _list_unresolvable(request, references.keys() - hidden)
     hidden |= {*unresolved}
-    found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
-    if any(name.lower().startswith(NPM_PREFIXES) for name in found):
-        reject_multiline_values(found)
-    variables_to_set = {name: value for name, value in {**written, **found}.items() if name not in hidden}
-    secret = dict(found)
+    visible_references = {name: reference for name, reference in references.items() if name not in hidden}
+    resolved = yield from resolve_references(operations, visible_references)
+    reject_multiline_values(resolved)
+
+    variables_to_set = {name: value for name, value in {**written, **resolved}.items() if name not in hidden}
+    secret_values = dict(resolved)
     if project is not None:
         variables_to_set.update(project.values)
-        secret.update(project.secret_values)
+        secret_values.update(project.secret_values)
+        spellings += project.spellings
+        # The project has applied `--only API_KEY` already, which must not hide the FW_… variable of its reference.
         hidden -= project.values.keys()
         hidden |= set(project.withheld)
-        spellings += project.spellings
-    child_variables = build_environment(parent, variables_to_set, hidden, inherit=request.inherit)
-    return ChildEnvironment(
-        child_variables,
-        secret,
-        {name: value for name, value in variables_to_set.items() if name in written},
-        unresolved,
-        spellings,
-    )
+
+    environment = build_environment(parent, variables_to_set, hidden, inherit=request.inherit)
+    file_literals = {name: value for name, value in variables_to_set.items() if name in written}
+    return ChildEnvironment(environment, secret_values, file_literals, unresolved, spellings)
+
+
+def _read_files(
+    operations: Operations, parent: Mapping[bytes, bytes], paths: Sequence[str], project: DeclaredValues | None
+) -> Flow[tuple[dict[bytes, bytes], list[str]]]:
+    """Return the project's settings, overridden by each ``--env-file``, and the names as those files spell them."""
+    values = {} if project is None else dict(project.settings)
+
+    # An imported file may have `API_KEY=${FW_API_KEY_7F3A9C1E}`, which is expanded with the project's values.
+    ambient = {**parent, **project.values} if project is not None and project.is_imported else parent
+    spellings: list[str] = []
+    for path in paths:
+        variables = yield from _read_env_file(path, ambient, Deadline(operations.timeout))
+        for name, value in variables.items():
+            values[encode_name(name)] = value.encode("utf-8", "surrogateescape")
+        spellings += variables
+    return values, spellings
+
+
+def _warn_of_ignored_lines(project: DeclaredValues, from_files: Mapping[bytes, bytes]) -> None:
+    """Name the variables of the files that lose to the manifest's."""
+    declared = {**dict.fromkeys(project.withheld, b""), **project.values}
+    ignored = []
+    for name in sorted(declared.keys() & from_files.keys()):
+        # An imported .env is expected to repeat the declared value, or to have an fw:// address in its place.
+        value = from_files[name]
+        if project.is_imported and (value == declared[name] or value.startswith(SCHEME.encode())):
+            continue
+        ignored.append(name.decode(errors="backslashreplace"))
+
+    if ignored:
+        warn(
+            f"ignoring {', '.join(ignored)} from --env-file: variables declared in factorywager.toml take precedence",
+            BestPracticeWarning,
+        )
+
+
+def _list_unresolvable(request: EnvironmentRequest, names: Collection[bytes]) -> list[bytes]:
+    """Return those of these variables whose references may not be followed."""
+    if request.resolvable is None:
+        return []
+    admitted = {*map(encode_name, request.resolvable)}
+    return sorted(name for name in names if encode_name(os.fsdecode(name)) not in admitted)
 
 
 def _read_env_file(path: str, parent: Mapping[bytes, bytes], deadline: Deadline) -> Flow[Mapping[str, str]]:

@@ -91,12 +91,23 @@ def select_declared(
         ArgumentValueError: there is no such scope.
     """
     declarations = manifest.declarations
-    by_path_variable = {each.file.variable: name for name, each in declarations.items() if each.file is not None}
-    only, excluded_names = ([by_path_variable.get(name, name) for name in names] for names in (only, excluded_names))
-    excluded = [name for name in excluded_names if name in declarations]
-    admitted = [name for name in only if name in declarations]
+    by_path_variable = {}
+    for name, declaration in declarations.items():
+        if declaration.file is not None:
+            by_path_variable[declaration.file.variable] = name
+
+    def select_declarations(typed_names: Iterable[str]) -> list[str]:
+        candidates = [by_path_variable.get(name, name) for name in typed_names]
+        return [name for name in candidates if name in declarations]
+
+    only = list(only)
+    admitted = select_declarations(only)
+    excluded = select_declarations(excluded_names)
+
+    # `--only PORT` may name just undeclared variables. `list_deliverable` would take the empty list for "all".
     if only and not admitted:
         return []
+
     names = list_deliverable(manifest, level, scope, admitted, excluded)
     if warn is not None:
         for reason in explain_withheld(manifest, admitted, level, scope):
@@ -124,63 +135,34 @@ def resolve_declared(
         NotFoundError, CorruptError, StoreError: a value is missing, wrong, or cannot be had; see `Resolver.require`.
     """
     manifest = resolver.manifest
-    delivery: DotenvDelivery | None = None
-    if imported is not None and is_for_hook:
-        from ..project.dotenv.hook_delivery import StartHookDelivery
-
-        delivery = StartHookDelivery(resolver, imported)
-    elif imported is not None:
-        from ..project.dotenv.delivery import DotenvDelivery
-
-        delivery = DotenvDelivery(resolver, imported)
+    delivery = None if imported is None else _begin_delivery(resolver, imported, is_for_hook=is_for_hook)
     callers_first = imported is not None and imported.callers_first
     outcomes = yield from resolver.resolve_for_program(names, mint=True, ask=ask, callers_first=callers_first)
     if resolver.is_nested:
         _warn_of_reuse(outcomes)
     outcomes = {name: shown(outcome) for name, outcome in outcomes.items()}
-    values: dict[bytes, bytes] = {}
-    files, secret, spellings = [], {}, list[str]()
-    known = {*map(encode_name, names)}
+
     try:
         if is_for_hook:
             _reject_supervised(outcomes.values())
         resolver.require(outcomes if delivery is None else delivery.relax_requirements(outcomes))
-        for name, outcome in outcomes.items():
-            if outcome.value is None:
-                continue
-            with outcome.value.bytes as view:
-                text = bytes(view)
-            variable, file = encode_name(name), outcome.declaration.file
-            if file is None:
-                if values.setdefault(variable, text) != text:
-                    other = next(each for each in spellings if encode_name(each) == variable)
-                    raise ConflictError(
-                        f"{other} and {name} have different values, but are the same variable on Windows",
-                        hint="rename one of them in factorywager.toml",
-                    )
-            else:
-                files.append((file, text + get_required_newline(text)))
-                known.add(encode_name(file.variable))
-            spellings += [name] if file is None else [name, file.variable]
-            if outcome.declaration.secret:
-                secret[variable] = text
+        copied = _copy_values(outcomes)
     finally:
         wipe_outcomes(outcomes)
+
+    values = copied.values
+    known = {*map(encode_name, names), *copied.known_names}
     hidden = [encode_name(name) for name in list_withheld(manifest, names)]
     replaced = resolver.inheritance.list_replaced(resolver) if resolver.is_nested else ()
+
+    # Without imported files, the program gets each value under its own name, whatever a .env file says.
     if delivery is None:
         choice = resolver.describe_choice()
-        return DeclaredValues(
-            values=values,
-            files=files,
-            secret_values=secret,
-            withheld=hidden,
-            known_names=known,
-            dotenv_overrides=values,
-            spellings=spellings,
-            choice=choice,
-            stale_names=replaced,
+        return copied._replace(
+            withheld=hidden, known_names=known, dotenv_overrides=values, choice=choice, stale_names=replaced
         )
+
+    # With them, the delivery decides whether a value arrives as API_KEY, through its reference, or not at all.
     texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(encode_name(name))) is not None}
     yield from delivery.compute_variables(texts)
     settings = delivery.read_settings(texts)
@@ -188,8 +170,8 @@ def resolve_declared(
     _report_ignored_variables(resolver, texts, imported.warn if is_for_hook else imported.mention)
     return DeclaredValues(
         values=_encode(delivery.variables),
-        files=files,
-        secret_values=secret | _encode(delivery.list_secrets_to_mask(taken=outcomes)),
+        files=copied.files,
+        secret_values={**copied.secret_values, **_encode(delivery.list_secrets_to_mask(taken=outcomes))},
         withheld=[*hidden, *map(encode_name, delivery.unset)],
         known_names={*known, *map(encode_name, delivery.declared_elsewhere)},
         dotenv_overrides={
@@ -199,13 +181,61 @@ def resolve_declared(
         },
         is_imported=bool(resolver.dotenv.layout_by_variable),
         settings=_encode(settings),
-        spellings=[*settings, *spellings, *delivery.variables],
+        spellings=[*settings, *copied.spellings, *delivery.variables],
         choice=resolver.describe_choice(delivery.modes),
         services=delivery.services,
         stale_names=replaced,
         loader_secrets=[*map(encode_name, delivery.loader_secrets)],
         loader_values=_encode(delivery.loader_values),
     )
+
+
+def _begin_delivery(resolver: Resolver, request: DeliveryRequest, *, is_for_hook: bool) -> DotenvDelivery:
+    if is_for_hook:
+        from ..project.dotenv.hook_delivery import StartHookDelivery
+
+        return StartHookDelivery(resolver, request)
+    from ..project.dotenv.delivery import DotenvDelivery
+
+    return DotenvDelivery(resolver, request)
+
+
+def _copy_values(outcomes: Mapping[str, ValueOutcome]) -> DeclaredValues:
+    """Copy the values out of outcomes that are about to be wiped, as variables and as files.
+
+    Raises:
+        ConflictError: two names such as ``api_key`` and ``API_KEY`` have different values on Windows.
+    """
+    values: dict[bytes, bytes] = {}
+    files = []
+    secret_values = {}
+    path_variables = set()
+    spellings: list[str] = []
+    for name, outcome in outcomes.items():
+        if outcome.value is None:
+            continue
+        with outcome.value.bytes as view:
+            text = bytes(view)
+        variable = encode_name(name)
+        if outcome.declaration.secret:
+            secret_values[variable] = text
+
+        file = outcome.declaration.file
+        if file is not None:
+            files.append((file, text + get_required_newline(text)))
+            path_variables.add(encode_name(file.variable))
+            spellings += [name, file.variable]
+            continue
+
+        if variable in values and values[variable] != text:
+            other = next(spelling for spelling in spellings if encode_name(spelling) == variable)
+            raise ConflictError(
+                f"{other} and {name} have different values, but are the same variable on Windows",
+                hint="rename one of them in factorywager.toml",
+            )
+        values[variable] = text
+        spellings.append(name)
+    return DeclaredValues(values, files, secret_values, withheld=(), known_names=path_variables, spellings=spellings)
 
 
 def _report_ignored_variables(resolver: Resolver, names: Iterable[str], show: Callable[[str], None] | None) -> None:

@@ -100,22 +100,26 @@ def build_environment(
         inherit: whether the program gets the caller's environment; without that, only what every program needs.
     """
     variables = {name: value for name, value in parent.items() if _is_passed_on(name) and (inherit or _is_basic(name))}
+
+    # `restore_variables` has taken these from an agent's environment, only so that `fw` can open the store.
     for name in parent.get(WITHHELD_VARIABLE.encode(), b"").split(b","):
         variables.pop(name, None)
+
     variables.update(given)
     for name in withheld:
         variables.pop(name, None)
+
+    # A tool such as direnv stashes copies of variables in one of its own, where the program could still read them.
     stashes = [name for name in _ENV_SNAPSHOT_VARIABLES if name in variables and name not in given]
-    if stashes:
-        names = {*given, *withheld}
-        values = {
-            value
-            for value in (*given.values(), *(parent.get(name, b"") for name in withheld))
-            if len(value) >= _MIN_VALUE_BYTES
-        }
-        for stash in stashes:
-            if _stash_mentions(variables[stash], names, values):
-                del variables[stash]
+    if not stashes:
+        return variables
+
+    names = {*given, *withheld}
+    withheld_values = [parent.get(name, b"") for name in withheld]
+    values = {value for value in (*given.values(), *withheld_values) if len(value) >= _MIN_VALUE_BYTES}
+    for stash in stashes:
+        if _stash_mentions(variables[stash], names, values):
+            del variables[stash]
     return variables
 
 

@@ -151,42 +151,53 @@ def build_plan(resources: RunResources) -> RunPlan:
     warnings += _check_op_references(child_env, command.argv, request.env_file, declared)
 
     origins = {}
+    overridden = {}
+    dotenv_overrides = {}
+    is_empty = False
     if broker is None:
         origins = tracker.find_origins(child_env, has_unlocked=bool(unlocker.keys))
+        if command.project is not None:
+            overridden = find_overridden_settings(
+                command.project.manifest, resources.session.settings, child_env.environment
+            )
+        dotenv_overrides = _select_dotenv_overrides(declared, parent)
+        # A warning, or an option such as `--only`, already explains why a command gets nothing.
+        is_explained = warnings or _has_chosen_variables(resources, command)
+        is_empty = not is_explained and not _gets_values(child_env, declared)
 
-    overridden = {}
-    if broker is None and command.project is not None:
-        overridden = find_overridden_settings(
-            command.project.manifest, resources.session.settings, child_env.environment
-        )
-
-    dotenv_overrides = {}
-    if broker is None and declared is not None:
-        for name, value in declared.dotenv_overrides.items():
-            if parent.get(name) != value:
-                dotenv_overrides[name] = value
-
-    gets_values = bool(child_env.secret_values)
-    files: Sequence[tuple[DeliveryFile, bytes]] = ()
-    if declared is not None:
-        gets_values = bool(gets_values or declared.values or declared.files or declared.is_imported)
-        files = declared.files
-
-    has_chosen_variables = request.env_file or request.only or request.excluded_names or command.scope
-    needs_no_explanation = gets_values or has_chosen_variables or warnings or broker is not None
+    files = () if declared is None else declared.files
     return RunPlan(
         command_input=CommandInput(
             command.argv, child_env, files=files, npmrc=npmrc, origins=origins, overridden=overridden
         ),
         masks_output=masks_output,
         project=command.project,
-        is_empty=not needs_no_explanation,
+        is_empty=is_empty,
         dotenv_overrides=dotenv_overrides,
         warnings=warnings,
         advice=advice,
         one_time_notices=notices,
         declared=declared,
     )
+
+
+def _select_dotenv_overrides(declared: DeclaredValues | None, parent: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+    """Return the values that override a ``.env`` file because of this run, and not because the caller has them."""
+    if declared is None:
+        return {}
+    return {name: value for name, value in declared.dotenv_overrides.items() if parent.get(name) != value}
+
+
+def _has_chosen_variables(resources: RunResources, command: _ResolvedCommand) -> bool:
+    request = resources.request
+    return bool(request.env_file or request.only or request.excluded_names or command.scope)
+
+
+def _gets_values(child_env: ChildEnvironment, declared: DeclaredValues | None) -> bool:
+    """Return whether the command gets anything. In an imported project, the dotenv files supply values too."""
+    if child_env.secret_values:
+        return True
+    return declared is not None and bool(declared.values or declared.files or declared.is_imported)
 
 
 def _find_kept_secrets(project: Project) -> list[tuple[str, str]]:

@@ -43,7 +43,8 @@ class OriginTracker:
             return parent
         settings = [name for name in inherited.replaceable if inherited.origins[name][0] == KIND_SETTING]
         environment = dict(parent)
-        for name in {*(inherited.origins if everything else ()), *settings, *self._declared.stale_names}:
+        other_delivered = inherited.origins if everything else ()
+        for name in {*other_delivered, *settings, *self._declared.stale_names}:
             if name not in kept or name in self._declared.stale_names:
                 environment.pop(encode_name(name), None)
                 # Restore its value from before the shell hook ran.

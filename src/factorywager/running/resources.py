@@ -164,24 +164,38 @@ class RunResources:
 
     def open_for_declarations(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
+        # On Unix, opening a place for files forks, which must happen before this process holds any value.
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
-        if self.value_files is None and variables and os.name != "nt":  # Unix forks, which must precede the values
-            needs_name = self.request.file_backing == "folder" or _may_be_windows_program(self.request.command[0])
-            if needs_name or self.request.is_sandboxed or not hasattr(os, "memfd_create"):
-                self.open_folder(variables)
-            else:
-                from ..system.supervision.files import FolderFiles, MemoryFiles
+        if self.value_files is None and variables and os.name != "nt":
+            self._open_value_files(variables)
 
-                try:  # a memory file's path does not survive realpath(3), which Google's Node client calls
-                    self.value_files = MemoryFiles() if self.request.file_backing == "memory" else FolderFiles()
-                except (PlatformError, OSError):
-                    self.value_files = MemoryFiles()
         if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
             from ..addons.leases.renewal import LeaseRenewal
 
+            # Only a watch or a broker can give a running command the value of a new lease.
             replan = None if self.broker is None else lambda: self._plan(self)
-            again = replan if self.watch is None else self.watch.request_check
-            self.leases = LeaseRenewal.open(self.session.operations, self.session.output.warning, again)
+            deliver_again = replan if self.watch is None else self.watch.request_check
+            self.leases = LeaseRenewal.open(self.session.operations, self.session.output.warning, deliver_again)
+
+    def _open_value_files(self, variables: Sequence[str]) -> None:
+        """Open a folder or memory files for the values of these variables, on Unix."""
+        request = self.request
+
+        # A memory file is /proc/PID/fd/N, which neither a Windows program in WSL nor a sandbox can open.
+        needs_folder = (
+            request.file_backing == "folder" or _may_be_windows_program(request.command[0]) or request.is_sandboxed
+        )
+        if needs_folder or not hasattr(os, "memfd_create"):
+            self.open_folder(variables)
+            return
+
+        from ..system.supervision.files import FolderFiles, MemoryFiles
+
+        # A folder is still preferred: a memory file's path does not survive realpath(3) in Google's Node client.
+        try:
+            self.value_files = MemoryFiles() if request.file_backing == "memory" else FolderFiles()
+        except (PlatformError, OSError):
+            self.value_files = MemoryFiles()
 
     def open_folder(self, variables: Sequence[str]) -> None:
         """Open a folder for the files of these variables, unless they have a place."""
