@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -39,35 +39,49 @@ class ReplacedValues:
 
         A value that is not the profile's own is never sent unasked, so it counts only for an ``expected`` variable.
         """
-        inputs = {name: each.places for name, each in values.items() if each.origin != "dotenv"}
-        located = {part: places for parts in inputs.values() for part, places in parts.items()}
-        places = {part: place for part in located for place in located[part] if place.is_used}
-        team = self._copies.team
-        shared = {place.ref for each in located.values() for place in each if place.ref and _is_in_store(place, team)}
-        replaced, absent = yield from self._compare_secrets(located, places, shared)
-        found = {}
-        for name, parts in inputs.items():
-            is_sent = name in expected or values[name].origin == "profile"
-            for part in sorted(parts):
-                if part in absent:
-                    found[name] = absent[part]
-                elif part in replaced and is_sent:
-                    found[name] = self._advise(part, places[part], replaced[part])
-        return found
+        deployable = {name: local for name, local in values.items() if local.origin != "dotenv"}
+        places_by_secret = _collect_places(deployable.values())
+        used = _select_used(places_by_secret)
+        shared = self._select_team_refs(places_by_secret)
+        replaced, absent = yield from self._compare_secrets(places_by_secret, used, shared)
+
+        advice = {}
+        for name, local in deployable.items():
+            would_be_sent = name in expected or local.origin == "profile"
+            for secret in sorted(local.places):
+                if secret in absent:  # only a newer checkout has it
+                    advice[name] = absent[secret]
+                elif secret in replaced and would_be_sent:
+                    advice[name] = self._advise(secret, used[secret], replaced[secret])
+        return advice
 
     def find_exposed(self, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
         """Return the variables that have, or are built from, a stored value that a removed member or outsider knows."""
-        located = {part: places for each in values.values() for part, places in each.places.items()}
-        places = {part: place for part in located for place in located[part] if place.is_used and place.ref}
+        used = _select_used(_collect_places(values.values()))
+        stored = {secret: place for secret, place in used.items() if place.ref}
+
         secrets: dict[str, Secret | None] = {}
         try:
-            yield from self._read_values(places, secrets)
-            compared = {ref: value for part, value in secrets.items() if value for ref in self._list_team_refs(part)}
-            refs = yield from find_exposed_values(self._copies.team, compared)
+            yield from self._read_values(stored, secrets)
+            compared: dict[Ref, Secret] = {}
+            for secret, value in secrets.items():
+                if value:
+                    compared |= dict.fromkeys(self._list_team_refs(secret), value)
+            exposed_refs = yield from find_exposed_values(self._copies.team, compared)
         finally:
             wipe_entries(secrets)
-        exposed = {part for part in places if refs.intersection(self._list_team_refs(part))}
-        return [name for name, each in values.items() if exposed.intersection(each.places)]
+
+        exposed = {secret for secret in stored if exposed_refs.intersection(self._list_team_refs(secret))}
+        return [name for name, local in values.items() if exposed.intersection(local.places)]
+
+    def _select_team_refs(self, places_by_secret: Mapping[str, Sequence[ValueLocation]]) -> set[Ref]:
+        """Return the entries that this checkout's team file has, whether or not they are used."""
+        refs = set()
+        for places in places_by_secret.values():
+            for place in places:
+                if place.ref and _is_in_store(place, self._copies.team):
+                    refs.add(place.ref)
+        return refs
 
     def _compare_secrets(
         self, names: Collection[str], places: Mapping[str, ValueLocation], shared: Collection[Ref]
@@ -106,45 +120,73 @@ class ReplacedValues:
 
         An inherited value does not stand for the profile's own entry, and a profile's value not for an inherited one.
         """
-        select_service = self._manifest.select_service
-        is_inherited = (
-            place is not None and place.ref is not None and select_service(place.ref.service) != place.ref.service
-        )
+        is_inherited = place is not None and place.ref is not None and not self._is_profile_entry(place.ref)
+        has_profile_value = place is not None and not is_inherited
+
         matched: dict[Ref, Secret | None] = {}
         for ref in refs:
-            is_profile_entry = select_service(ref.service) == ref.service
-            if place is None or (is_inherited and is_profile_entry):
-                if is_profile_entry and ref not in shared:
-                    matched[ref] = None
-            elif is_inherited or is_profile_entry:
-                if value is not None:
-                    matched[ref] = value
-                if ref in shared:
-                    break
+            if self._is_profile_entry(ref):
+                if not has_profile_value:
+                    # ``None`` asks whether a newer checkout has this entry, which the team file here lacks.
+                    if ref not in shared:
+                        matched[ref] = None
+                    continue
+            elif not is_inherited:
+                # A production value is not compared with the team's development entry.
+                continue
+
+            if value is not None:
+                matched[ref] = value
+            # The first entry that the team file here has hides the weaker ones.
+            if ref in shared:
+                break
         return matched
 
+    def _is_profile_entry(self, ref: Ref) -> bool:
+        """Whether an entry is the selected profile's own, and not one that it inherits."""
+        return self._manifest.select_service(ref.service) == ref.service
+
     def _read_values(self, places: Mapping[str, ValueLocation], values: dict[str, Secret | None]) -> Flow[None]:
-        """Add the secrets to ``values``. An entry is read as it is stored, which is how the team has it."""
+        """Add the secrets to ``values``, which the caller wipes even if a later read fails.
+
+        An entry is read as it is stored, which is how the team has it.
+        """
         copies = self._copies
-        refs = {name: place.ref for name, place in places.items() if place.ref is not None}
-        own = {name: ref for name, ref in refs.items() if _is_in_store(places[name], copies.own)}
-        shared = {
-            name: ref for name, ref in refs.items() if name not in own and _is_in_store(places[name], copies.team)
-        }
+        own: dict[str, Ref] = {}
+        shared: dict[str, Ref] = {}
+        others: dict[Resolver, list[str]] = {}  # by resolver, because only one of them may have the shell's values
+        for name, place in places.items():
+            if place.ref is not None and _is_in_store(place, copies.own):
+                own[name] = place.ref
+            elif place.ref is not None and _is_in_store(place, copies.team):
+                shared[name] = place.ref
+            elif place.kind not in ("prompt", "lease"):
+                others.setdefault(place.resolver, []).append(name)
+
         entries = yield from read_entries(copies.own, own.values())
         values |= {name: entries.get(ref) for name, ref in own.items()}
-        # A locked copy that has not changed since it was equal is no newer than the team's value here.
-        pairs = {copies.find_pair(ref, in_team=False): name for name, ref in own.items() if values[name] is None}
-        for pair, changed in (yield from copies.find_changes([pair for pair in pairs if pair is not None])).items():
-            if changed in ("neither", "team"):
-                shared[pairs[pair]] = pair.team
+
+        locked = {name: ref for name, ref in own.items() if values[name] is None}
+        shared |= yield from self._find_stand_ins(locked)
         entries = yield from read_entries(copies.team, shared.values())
         values |= {name: entries.get(ref) for name, ref in shared.items()}
-        rest = [name for name, place in places.items() if name not in values and place.kind not in ("prompt", "lease")]
-        for resolver in dict.fromkeys(places[name].resolver for name in rest):  # only one may have the shell's values
-            names = [name for name in rest if places[name].resolver is resolver]
+
+        for resolver, names in others.items():
             outcomes = yield from resolver.resolve_all(names, unlock=False, files_first=True)
             values |= {name: outcome.value for name, outcome in outcomes.items()}
+
+    def _find_stand_ins(self, locked: Mapping[str, Ref]) -> Flow[dict[str, Ref]]:
+        """Return the team's entries that can be compared in place of the user's locked ones.
+
+        A locked copy that has not changed since both were equal is no newer than the team's value in this checkout.
+        """
+        names = {}
+        for name, ref in locked.items():
+            pair = self._copies.find_pair(ref, in_team=False)
+            if pair is not None:
+                names[pair] = name
+        changes = yield from self._copies.find_changes(list(names))
+        return {names[pair]: pair.team for pair, changed_side in changes.items() if changed_side in ("neither", "team")}
 
     def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
         """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""
@@ -169,3 +211,16 @@ class ReplacedValues:
 
 def _is_in_store(place: ValueLocation, operations: Operations) -> bool:
     return place.operations is not None and place.operations.store is operations.store
+
+
+def _collect_places(values: Iterable[LocalValue]) -> dict[str, Sequence[ValueLocation]]:
+    """Return the places of each secret that the values are built from, such as DB_PASSWORD for DATABASE_URL."""
+    places_by_secret: dict[str, Sequence[ValueLocation]] = {}
+    for local in values:
+        places_by_secret.update(local.places)
+    return places_by_secret
+
+
+def _select_used(places_by_secret: Mapping[str, Sequence[ValueLocation]]) -> dict[str, ValueLocation]:
+    """Return the place from which each secret gets its value."""
+    return {secret: place for secret, places in places_by_secret.items() for place in places if place.is_used}
