@@ -125,14 +125,24 @@ def unlock_values(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[
 
 def find_shell_variables(resolver: Resolver, names: Collection[str]) -> list[str]:
     """Return the caller's variables that could give these their values."""
-    declared = resolver.manifest.declarations
+    manifest = resolver.manifest
     sources = resolver.open_sources()
-    variables = [name for name in names if name not in declared]
-    for declaration in (declared[name] for name in names if name in declared):
-        chain = [item.source for item in declaration.chain if resolver.manifest.sources[item.source]["kind"] == "env"]
-        opened = [sources[name] for name in chain]
-        variables += [each.get_variable(declaration) for each in opened if isinstance(each, EnvironmentSource)]
-    return [name for name in variables if name in resolver.environment]
+    undeclared = []
+    from_chains = []
+    for name in names:
+        declaration = manifest.declarations.get(name)
+        if declaration is None:
+            undeclared.append(name)
+            continue
+
+        # A declared variable is read by the `env` sources of its chain, which may add a prefix, as in CI_API_KEY.
+        for item in declaration.chain:
+            if manifest.sources[item.source]["kind"] != "env":
+                continue
+            source = sources[item.source]
+            if isinstance(source, EnvironmentSource):
+                from_chains.append(source.get_variable(declaration))
+    return [name for name in (*undeclared, *from_chains) if name in resolver.environment]
 
 
 def locate_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, LocalValue]]:

@@ -112,7 +112,9 @@ def advise_on_lost_value(resolver: Resolver, local: LocalValue | None) -> str | 
     from .dotenv.lost_entries import find_referring_file
     from .hints import format_project_command
 
-    for name in (*local.unset, *local.inherited) if local else ():
+    if local is None:
+        return None
+    for name in (*local.unset, *local.inherited):
         file = find_referring_file(resolver, name)
         if file is not None and file.mode == resolver.manifest.profiles[-1]:
             return (
@@ -194,51 +196,79 @@ def _compare_record(
     from .team.older_checkout import find_older_variables, is_profile_closed
     from .variable_inputs import limit_to_scope
 
+    # The members of a restricted profile keep its host up to date.
     if (yield from is_profile_closed(resolver)):
-        return []  # its members keep that host up to date
-    if (key := (yield from keys.find(resolver.operations))) is None:
+        return []
+    key = yield from keys.find(resolver.operations)
+    if key is None:
         raise NotFoundError("the store has no fingerprint key")
-    known = _list_known(resolver, record)
-    in_scope = limit_to_scope(resolver, known, record.scope)
+
+    # No command source runs for a mere warning, so its variables are not compared.
+    in_scope = limit_to_scope(resolver, _list_known(resolver, record), record.scope)
     skipped = {name for name in in_scope if _may_run_command(resolver, name)}
     names = [name for name in in_scope if name not in skipped]
     values = yield from read_local_values(resolver, names, key, list_from_shell(record))
     try:
         older = yield from find_older_variables(resolver, values, record.secrets)
     finally:
-        wipe_outcomes({name: each.outcome for name, each in values.items()})
+        wipe_outcomes({name: local.outcome for name, local in values.items()})
     compared = {name: pushed for name, pushed in record.secrets.items() if name not in skipped}
     doubts = CheckoutLines(resolver, key, record.root).find_doubts(values, compared)
-    older = {name: doubt.text for name, doubt in doubts.items()} | older
-    text: str | None
-    found: dict[str, list[str]] = {}
-    unknown: dict[str, list[str]] = {}  # by advice
-    for name, pushed in record.secrets.items():
-        local = values.get(name)
+
+    # If this checkout's team file or dotenv lines are the older ones, it cannot judge the host's value.
+    unchecked_by_advice: dict[str, list[str]] = {}
+    changed_by_clause: dict[str, list[str]] = {}
+    for name in record.secrets:
         if name in older:
-            unknown.setdefault(older[name], []).append(name)
-            continue
-        if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
-            continue
-        if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
-            advice = advise_on_lost_value(resolver, local) or _advise_removal(resolver, record, name)
-            text = f"still has {{}}, which it no longer gets from this project; {advice}"
-        elif any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
-            continue
-        elif not may_push:
-            text = "may still have the value of {} that you have just replaced"
-        elif (text := _describe_difference(resolver, record, name, local)) is None:
-            continue
-        elif pushed.fingerprint != UNKNOWN and (yield from _may_be_restored(resolver, local)):
-            text = (
-                "has another value of {}; if you have restored a backup, the host's may be newer, so store it with "
-                "`fw set` before you run `fw push`"
-            )
-        found.setdefault(text, []).append(name)
-    return [
-        *(f"{record.label} {text.replace('{}', ', '.join(names), 1)}" for text, names in found.items()),
-        *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
-    ]
+            unchecked_by_advice.setdefault(older[name], []).append(name)
+        elif name in doubts:
+            unchecked_by_advice.setdefault(doubts[name].text, []).append(name)
+        elif name in compared:
+            clause = yield from _describe_secret(resolver, record, name, values.get(name), exposed, may_push=may_push)
+            if clause is not None:
+                changed_by_clause.setdefault(clause, []).append(name)
+
+    warnings = []
+    for clause, changed in changed_by_clause.items():
+        warnings.append(f"{record.label} {clause.replace('{}', ', '.join(changed), 1)}")
+    for advice, unchecked in unchecked_by_advice.items():
+        warnings.append(f"{record.label} was not checked for {', '.join(unchecked)}: {advice}")
+    return warnings
+
+
+def _describe_secret(
+    resolver: Resolver,
+    record: PushRecord,
+    name: str,
+    local: LocalValue | None,
+    exposed: Collection[Ref],
+    *,
+    may_push: bool,
+) -> Flow[str | None]:
+    """Return a clause about a pushed secret, with ``{}`` for the names; ``None`` if it needs no warning."""
+    pushed = record.secrets[name]
+    if local is not None and local.fingerprint == pushed.fingerprint:
+        return None
+
+    if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
+        advice = advise_on_lost_value(resolver, local) or _advise_removal(resolver, record, name)
+        return f"still has {{}}, which it no longer gets from this project; {advice}"
+
+    # For an exposed entry, the caller has other advice than a push, such as `fw rotate --exposed`.
+    if any(place.is_used and place.ref in exposed for places in local.places.values() for place in places):
+        return None
+    if not may_push:
+        return "may still have the value of {} that you have just replaced"
+
+    difference = _describe_difference(resolver, record, name, local)
+    if difference is None:
+        return None
+    if pushed.fingerprint != UNKNOWN and (yield from _may_be_restored(resolver, local)):
+        return (
+            "has another value of {}; if you have restored a backup, the host's may be newer, so store it with "
+            "`fw set` before you run `fw push`"
+        )
+    return difference
 
 
 def _may_be_restored(resolver: Resolver, local: LocalValue) -> Flow[bool]:

@@ -89,26 +89,46 @@ class CheckoutLines:
         return self._check_checkout(self._list_needed(local), root, f"--only {name}")
 
     def _check_change(self, name: str, local: LocalValue | None, pushed: PushedSecret) -> LineDoubt | None:
+        """Return the doubt about replacing a pushed secret, or about pruning it if there is no ``local`` value."""
         if local is not None and local.fingerprint == pushed.fingerprint:
             return None
         lines = self._hash_lines(name)
         override = f"--only {name} --force" if local else f"--only {name} --force --prune"
+
         before = pushed.lines
-        if before is None or not before.fingerprints:
-            if local is None or local.fingerprint is None or not self._may_use_files(name, local):
-                return None
-            root = before.root if before else self._last_root
-            return self._check_checkout(self._list_needed(local), root if lines else self._root, override)
-        is_stored = local is not None and local.origin == "profile" and collect_inputs(self._resolver, name) == [name]
-        if lines == before.fingerprints or (is_stored and not lines):
+        if before is None:
+            return self._check_unrecorded_lines(name, local, lines, self._last_root, override)
+        if not before.fingerprints:
+            return self._check_unrecorded_lines(name, local, lines, before.root, override)
+
+        # The lines are the same, so only a stored secret has changed. Any checkout may push that.
+        if lines == before.fingerprints:
             return None
+        # The same goes for a variable that no longer comes from a line, since the profile now stores it as a whole.
+        is_stored = local is not None and local.origin == "profile" and collect_inputs(self._resolver, name) == [name]
+        if is_stored and not lines:
+            return None
+
         lacking = [path for path in self._lacking if self._make_relative(path) in before.files]
-        replaced = {each for part, each in before.fingerprints.items() if lines.get(part) != each}
+        replaced = {fingerprint for part, fingerprint in before.fingerprints.items() if lines.get(part) != fingerprint}
         return (
             self._check_checkout(lacking, before.root, override)
             or self._check_history(replaced, override)
             or self._check_spelling(name, local)
         )
+
+    def _check_unrecorded_lines(
+        self, name: str, local: LocalValue | None, lines: Mapping[str, str], pushed_from: str, override: str
+    ) -> LineDoubt | None:
+        """Check a change to a secret whose record has no lines, such as one that 1.5.0 has pushed."""
+        if local is None or local.fingerprint is None:
+            return None
+        if not self._may_use_files(name, local):
+            return None
+
+        # A value that uses no line belongs to no other checkout, so only a missing file can raise a doubt.
+        owner = pushed_from if lines else self._root
+        return self._check_checkout(self._list_needed(local), owner, override)
 
     def _check_checkout(self, lacking: Collection[str], root: str, override: str) -> LineDoubt | None:
         advice = f"fix the dotenv files here, or push with {override}"
@@ -184,11 +204,23 @@ class CheckoutLines:
         if top is None or may_be_planted(os.path.join(top, ".git"), root):
             return {}
         paths = [path for path in self._paths if is_within(path, top) and "\n" not in path]
-        if not paths or not (versions := read_unmerged_versions(top, paths)):
+        if not paths:
             return {}
-        past = {each for contents in read_past_versions(top, ["HEAD"], paths) for each in self._hash_file(contents)}
-        found = {each: branch for text, branch in reversed(versions.items()) for each in self._hash_file(text)}
-        return {each: branch for each, branch in found.items() if each not in past}
+        unmerged_versions = read_unmerged_versions(top, paths)
+        if not unmerged_versions:
+            return {}
+
+        past_lines: set[str] = set()
+        for contents in read_past_versions(top, ["HEAD"], paths):
+            past_lines.update(self._hash_file(contents))
+
+        # The order is reversed so that, of several branches with the same line, the first one remains.
+        newer_lines = {}
+        for contents, branch in reversed(unmerged_versions.items()):
+            for fingerprint in self._hash_file(contents):
+                if fingerprint not in past_lines:
+                    newer_lines[fingerprint] = branch
+        return newer_lines
 
 
 def _is_example_copy(layout: DotenvLayout, file: DotenvFile) -> bool:
