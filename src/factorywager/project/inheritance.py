@@ -63,6 +63,43 @@ class _WindowsVariables(UserDict[str, str]):
         return str(name).upper() in self.data
 
 
+class _Selection:
+    """The profiles and the store of this command, to compare with the *choice* under which a variable was set."""
+
+    def __init__(self, project: Project | None, settings: Settings, record: Mapping[str, VariableOrigin]) -> None:
+        self._settings = settings
+        self._as_run = ""  # empty for the default profile and store
+        self._as_step = ""  # empty unless an earlier step of a CI job has set a variable
+        if project is not None:
+            self._as_run = describe_choice(project.manifest, settings)
+            if any(choice.startswith(STEP_PREFIX) for _, _, choice, _ in record.values()):
+                self._as_step = describe_step(project.manifest, settings)
+
+    def reads_same_entries(self, choice: str) -> bool:
+        if choice.startswith(STEP_PREFIX):
+            return choice == self._as_step
+        return choice == self._as_run or Choice(choice).has_same_values(Choice(self._as_run))
+
+    def defers_to(self, choice: str) -> bool:
+        """Whether the values of an outer run or an earlier step stay, instead of being read again."""
+        if not choice.startswith(STEP_PREFIX):
+            # Inside `fw run --profile production`, a command that selects nothing keeps the production values.
+            return bool(choice) and not (self._as_run or self._settings.profiles)
+
+        # A step with the same profile, store and key can read the values again.
+        if choice == self._as_step:
+            return False
+        # Any other step may lack the store or the key, so it keeps the values unless it selects another profile.
+        has_same_profiles = choice.rpartition("/")[0] == self._as_step.rpartition("/")[0]
+        return has_same_profiles or not self._settings.profiles
+
+    def keeps_loaded_value(self, choice: str) -> bool:
+        """Whether this command selects nothing, or the same as the run in which a dotenv loader has set a value."""
+        if not self._as_run:
+            return True
+        return self.reads_same_entries(choice) and choice != self._as_step
+
+
 class InheritedEnvironment:
     """An environment, split into the caller's own variables and those that `fw` has set.
 
@@ -82,30 +119,28 @@ class InheritedEnvironment:
         self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
         self.origins = dict.fromkeys(self.replaceable, _HOOK_ORIGIN)
         self.reusable: dict[str, VariableOrigin] = {}
+
         settings = settings or Settings.current()
-        current = "" if project is None else describe_choice(project.manifest, settings)
         record = read_delivery_record(self.caller_variables)
         self.overridden = {name: record.pop(name) for name in (PROFILE.variable, STORE.variable) if name in record}
-        step = ""
-        if project is not None and any(choice.startswith(STEP_PREFIX) for _, _, choice, _ in record.values()):
-            step = describe_step(project.manifest, settings)
+        selection = _Selection(project, settings, record)
+
         for name, origin in record.items():
             kind, service, choice, _ = self.origins.setdefault(name, origin)
-            is_own = project is not None and is_related(project, name, service)
-            if choice.startswith(STEP_PREFIX):
-                is_same_choice = choice == step
-                has_same_profiles = choice.rpartition("/")[0] == step.rpartition("/")[0]
-                still_applies = choice != step and (has_same_profiles or not settings.profiles)
-            else:
-                is_same_choice = choice == current or Choice(choice).has_same_values(Choice(current))
-                still_applies = bool(choice) and not (current or settings.profiles)
-            # Only another selection replaces a value that the program's loader has set.
-            is_loaders = kind == KIND_EXPECTED and (not current or (is_same_choice and choice != step))
-            if is_loaders or (is_own and (kind == KIND_EXPLICIT or still_applies)):
+            is_for_project = project is not None and is_related(project, name, service)
+
+            # Only another selection replaces a value that the program's dotenv loader has set.
+            if kind == KIND_EXPECTED and selection.keeps_loaded_value(choice):
+                continue
+            # Within one project, the outer command's env file, reference, profile or store still applies.
+            if is_for_project and (kind == KIND_EXPLICIT or selection.defers_to(choice)):
                 continue
             del self.caller_variables[name]
             self.replaceable.add(name)
-            if (is_own and is_same_choice) or (kind == KIND_EXPLICIT and not service):
+
+            # A value may be reused if it is from the entries that would be read now, or was given outside any project.
+            is_from_same_entries = is_for_project and selection.reads_same_entries(choice)
+            if is_from_same_entries or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
 
     def keep_chosen(self, project: Project) -> None:
@@ -118,25 +153,43 @@ class InheritedEnvironment:
 
     def exclude_copies(self, resolver: Resolver, *, names_profile: bool, names_directory: bool) -> None:
         """Stop counting a value as the caller's if it came from the library, or through a loader from ``FW_NAME_…``."""
-        known = dict(_returned)
-        for reference, origin in self.origins.items():
-            name = reference.partition("FW_")[2].rpartition("_")[0]
-            known[hash((name, self._environment[reference]))] = (origin, True)
-        hashes = {name: hash((name.upper(), value)) for name, value in self.caller_variables.items()}
-        copies = {name: known[key] for name, key in hashes.items() if key in known}
+        copies = self._find_copies()
+        # Equal settings alone prove nothing: a program may well set LOG_LEVEL=debug itself.
         if all(origin[0] == KIND_SETTING for origin, _ in copies.values()):
-            return  # a program may well set LOG_LEVEL=debug itself
+            return
+
         imported = {name for table in resolver.manifest.dotenvs for name in table.variables}
-        for name, ((_, service, choice, _), is_chosen) in copies.items():
-            is_own = is_related(resolver.project, name, service)
-            if is_own and is_chosen and not names_profile:
-                continue  # such as the test profile's database
-            if not is_own and not (names_directory and name in imported):
-                continue
+        for name, ((_, service, choice, _), was_chosen) in copies.items():
+            if is_related(resolver.project, name, service):
+                # A chosen value, such as the test profile's DATABASE_URL, stays unless this call names a profile.
+                if was_chosen and not names_profile:
+                    continue
+                may_stand_in = choice == resolver.describe_choice()
+            else:
+                # A value borrowed from another project stays, unless this call names a folder that has imported it.
+                if not (names_directory and name in imported):
+                    continue
+                may_stand_in = True
+
             del self.caller_variables[name]
             resolver.is_nested = True
-            if not is_own or choice == resolver.describe_choice():  # it may still stand in for a missing value
+            if may_stand_in:  # for a value that turns out to be missing
                 self.reusable[name] = (KIND_EXPLICIT, service, choice, 1)
+
+    def _find_copies(self) -> dict[str, tuple[VariableOrigin, bool]]:
+        """Return the caller's variables that equal a value from `fw`, with its origin and whether it was chosen."""
+        known = dict(_returned)
+        for reference, origin in self.origins.items():
+            # A loader copies FW_API_KEY_… to API_KEY.
+            name = reference.partition("FW_")[2].rpartition("_")[0]
+            known[hash((name, self._environment[reference]))] = (origin, True)
+
+        copies = {}
+        for name, value in self.caller_variables.items():
+            key = hash((name.upper(), value))
+            if key in known:
+                copies[name] = known[key]
+        return copies
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
         """Return the replaceable variables that the project declares or has in a dotenv file, so none may stay."""
@@ -231,17 +284,28 @@ def build_record_variables(
         timestamp: see `VariableOrigin`.
         step: the result of `describe_step`, if the values are for the later steps of a CI job.
     """
-    before = InheritedEnvironment(os.environ) if resolver is None else resolver.inheritance
-    service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
+    if resolver is None:
+        before = InheritedEnvironment(os.environ)
+        service = choice = ""
+    else:
+        before = resolver.inheritance
+        service = resolver.manifest.service
+        choice = resolver.describe_choice(modes)
+
+    # The new record replaces the outer one, so it repeats those of its variables that are still set.
     origins = {name: origin for name, origin in (before.overridden | before.origins).items() if name in os.environ}
     for name, value in values.items():
-        if before.caller_variables.get(name) != value and name not in EXTENDED_VARIABLES:
-            origins[name] = (
-                KIND_SETTING if name in settings else KIND_DECLARED if service else KIND_EXPLICIT,
-                service,
-                step or choice,
-                timestamp,
-            )
+        # A variable stays the caller's if it keeps its value, or if `run` only adds to it, as to NODE_OPTIONS.
+        if before.caller_variables.get(name) == value or name in EXTENDED_VARIABLES:
+            continue
+        if name in settings:
+            kind = KIND_SETTING
+        elif service:
+            kind = KIND_DECLARED
+        else:
+            kind = KIND_EXPLICIT
+        origins[name] = (kind, service, step or choice, timestamp)
+
     variables = {
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
     }
@@ -273,16 +337,26 @@ def is_related(project: Project, name: str, service: str) -> bool:
 
 def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin) -> bool:
     """Return whether reusing a delivered value is the only way to get this one without prompting again."""
-    manifest, (kind, service, _, _) = resolver.manifest, origin
+    manifest = resolver.manifest
+    kind, service, _, _ = origin
     if outcome.error is not None and outcome.is_protected:
+        if service == manifest.service:
+            return True
+        # A run for the folder above has not unlocked this folder's own entry, but only one that both use.
         is_own_entry = (outcome.error.service or "").startswith(manifest.service)
-        return service == manifest.service or (bool(service) and not is_own_entry)
-    kinds = [manifest.sources[item.source]["kind"] for item in outcome.declaration.chain]
-    if outcome.name not in resolver.dotenv.layout_by_variable and not (
-        "env" in kinds and _PER_RUN_KINDS.isdisjoint(kinds[: kinds.index("env")])
-    ):
-        return False  # the manifest does not take it from the environment
+        return bool(service) and not is_own_entry
+
+    # The manifest must take the variable from the environment: it is imported, or `env` precedes any prompt or lease.
+    chain = [manifest.sources[item.source]["kind"] for item in outcome.declaration.chain]
+    is_imported = outcome.name in resolver.dotenv.layout_by_variable
+    reads_environment = "env" in chain and _PER_RUN_KINDS.isdisjoint(chain[: chain.index("env")])
+    if not (is_imported or reads_environment):
+        return False
+
+    # A value that was read just now wins, even if it is invalid.
     if outcome.status in (ValueStatus.RESOLVED, ValueStatus.INVALID):
         return False
-    is_unreadable = outcome.status in (ValueStatus.FAILED, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE)
-    return is_unreadable or kind == KIND_EXPLICIT or not _PER_RUN_KINDS.isdisjoint(kinds)
+    if outcome.status in (ValueStatus.FAILED, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE):
+        return True
+    # No source has a value now. The delivered one counts if it was given explicitly, or may be from a prompt or lease.
+    return kind == KIND_EXPLICIT or not _PER_RUN_KINDS.isdisjoint(chain)

@@ -56,24 +56,41 @@ def _adopt_choice(
 
     The record has ``FACTORYWAGER_PROFILE`` or ``FACTORYWAGER_STORE`` if an option of the run has overridden that value.
     """
-    for name, (_, service, text, _) in record.items():
-        is_chosen = (text or name == PROFILE.variable) and not text.startswith(STEP_PREFIX)
-        if is_chosen and (project is None or is_related(project, name, service)):
-            choice = Choice(text)
-            break
-    else:
+    choice = _find_choice(record, project)
+    if choice is None:
         return settings
 
-    store = choice.store
-    if store and STORE.variable not in record:
-        store = os.environ.get(STORE.variable) or store
+    # A FACTORYWAGER_STORE that the run has not overridden wins over the run's --store.
+    if choice.store and STORE.variable not in record:
+        store = os.environ.get(STORE.variable) or choice.store
+    else:
+        store = choice.store
 
+    # So does a FACTORYWAGER_PROFILE over --profile. The run's store then applies only to the run's profiles.
     if settings.profiles and PROFILE.variable not in record:
-        is_runs_profile = {*settings.profiles} <= {*choice.profiles}
-        return settings.under(store=store) if store and is_runs_profile else settings
+        if store and set(settings.profiles) <= set(choice.profiles):
+            return settings.under(store=store)
+        return settings
 
+    # An inferred mode, such as `test`, need not be a profile of the project.
     selected = choice.names if follows_modes else choice.profiles
     profiles = [name for name in selected if project is None or name in project.profiles]
+
+    # After `FACTORYWAGER_PROFILE=production fw run --profile default`, the inherited variable must not apply again.
     if settings.profiles and not profiles:
-        profiles = [DEFAULT_PROFILE]
+        return settings.under(profile=DEFAULT_PROFILE, store=store)
     return settings.under(profile=",".join(profiles), store=store)
+
+
+def _find_choice(record: Mapping[str, VariableOrigin], project: Project | None) -> Choice | None:
+    """Return what an outer run has used instead of the defaults, if anything."""
+    for name, (_, service, text, _) in record.items():
+        # An earlier step of a CI job is no outer run.
+        if text.startswith(STEP_PREFIX):
+            continue
+        # An empty text means the defaults. They count as a choice only if they have overridden FACTORYWAGER_PROFILE.
+        if not text and name != PROFILE.variable:
+            continue
+        if project is None or is_related(project, name, service):
+            return Choice(text)
+    return None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping, MutableMapping, Sequence
+from collections.abc import Collection, Mapping, MutableMapping, Sequence
 
 from ..errors import BestPracticeWarning, FallbackWarning, warn
 from ..flow import Flow
@@ -22,52 +22,71 @@ def set_variables(
 ) -> Flow[bool]:
     """Set the variables, and return whether there are any. With ``override``, those that are set are replaced."""
     names = [name for name in list_deliverable(resolver.manifest, "run") if not resolver.is_inherited(name)]
-    caller_environment, delivery = resolver.environment, None
+    caller_environment = resolver.environment
+
+    # An imported project has its settings, such as PORT, only in its dotenv files, so those are loaded too.
+    delivery = None
+    imported: Collection[str] = ()
     warnings: list[str] = []
-    if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
+    if resolver.manifest.dotenvs:
         from .dotenv.grouping import group_warnings
         from .dotenv.loading import begin_delivery, load_variables
 
         delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
-    governed = resolver.dotenv.layout_by_variable if delivery is not None else ()
-    already_set = (
-        {}
-        if override
-        else _find_already_set(resolver, [name for name in names if name not in governed], caller_environment)
-    )
-    outcomes = yield from resolver.resolve_for_program(
-        [name for name in names if name not in already_set],
-        mint=mint,
-        callers_first=not override,
-    )
+        imported = resolver.dotenv.layout_by_variable
+
+    already_set = {} if override else _find_already_set(resolver, names, imported, caller_environment)
+    to_resolve = [name for name in names if name not in already_set]
+    outcomes = yield from resolver.resolve_for_program(to_resolve, mint=mint, callers_first=not override)
     try:
-        resolver.require({**(outcomes if delivery is None else delivery.relax_requirements(outcomes)), **already_set})
+        required = outcomes if delivery is None else delivery.relax_requirements(outcomes)
+        resolver.require({**required, **already_set})
+
         deliverable = select_deliverable(resolver.manifest, outcomes, "run")
-        files = {name: outcome for name, outcome in deliverable.items() if outcome.declaration.file}
-        variables = reveal_and_wipe({name: outcome for name, outcome in deliverable.items() if name not in files})
+        plain, files = _separate_files(deliverable)
+        variables = reveal_and_wipe(plain)
+        modes: Collection[str] = ()
+        unset: Collection[str] = ()
         if delivery is not None:
             variables = yield from load_variables(resolver, delivery, variables, caller_environment, override=override)
+            modes, unset = delivery.modes, delivery.unset
             for warning in group_warnings(warnings):
                 warn(warning, BestPracticeWarning)
         for name, outcome in files.items():
             variables |= _write_file(name, outcome)
-        record = build_record_variables(
-            variables, resolver, resolver.list_settings(), delivery.modes if delivery else ()
-        )
+        record = build_record_variables(variables, resolver, resolver.list_settings(), modes)
+
+        # What an outer `fw run` or the shell hook has set does not stay. The caller's own value comes back, if any.
         replaced = resolver.inheritance.list_replaced(resolver)
         restored = {name: caller_environment[name] for name in replaced if name in caller_environment}
-        for name in {*replaced, *(delivery.unset if delivery else ())} - variables.keys():
+        for name in {*replaced, *unset} - variables.keys():
             environment.pop(name, None)
-        is_new = any(environment.get(name) != value for name, value in variables.items())
+        has_new_value = any(environment.get(name) != value for name, value in variables.items())
         _update(environment, {**restored, **variables, **record})
-        return is_new or (bool(variables or deliverable) and (override or delivery is not None))
     finally:
         wipe_outcomes(outcomes)
         wipe_outcomes(already_set)
 
+    # With `override` or dotenv files, a variable counts even if it had this value already.
+    if override or delivery is not None:
+        return bool(variables or deliverable)
+    return has_new_value
+
+
+def _separate_files(outcomes: Mapping[str, ValueOutcome]) -> tuple[dict[str, ValueOutcome], dict[str, ValueOutcome]]:
+    """Return the values that are delivered in a variable, and those that are delivered as a file."""
+    plain = {}
+    files = {}
+    for name, outcome in outcomes.items():
+        if outcome.declaration.file:
+            files[name] = outcome
+        else:
+            plain[name] = outcome
+    return plain, files
+
 
 def _find_already_set(
-    resolver: Resolver, names: Sequence[str], environment: Mapping[str, str]
+    resolver: Resolver, names: Sequence[str], imported: Collection[str], environment: Mapping[str, str]
 ) -> dict[str, ValueOutcome]:
     """Return the outcomes of the declarations whose variables are already set, and are left unchanged.
 
@@ -75,6 +94,9 @@ def _find_already_set(
     """
     outcomes = {}
     for name in names:
+        # For an imported variable, the resolver itself prefers the caller's value.
+        if name in imported:
+            continue
         declaration = resolver.manifest.declarations[name]
         variable = declaration.file.variable if declaration.file else name
         text = environment.get(variable)
