@@ -84,16 +84,24 @@ def _read_variables(
     """The variables as ``sops exec-env`` sets them; ``None`` if the file has more than top-level variables."""
     if kind == "ini":
         sections = json.loads((yield from decrypt("json")) or b"{}")
-        variables: dict[str, str] = sections.pop("DEFAULT", {})
-        return None if any(sections.values()) else variables
-    if sops.count_documents(raw) > 1:  # sops would convert only the first
+        top_level: dict[str, str] = sections.pop("DEFAULT", {})
+        return None if any(sections.values()) else top_level
+
+    # Of several YAML documents, sops would convert only the first.
+    if sops.count_documents(raw) > 1:
         return None
-    # Only the dotenv output spells numbers and dates as exec-env does.  Only the JSON output tells \n from a newline.
+
+    # Only the dotenv output spells numbers and dates as exec-env does.
     plain = yield from decrypt("dotenv")
-    if plain is None:
+    if plain is None:  # sops cannot write this file as dotenv lines
         return None
     variables = sops.read_dotenv(plain, title)
-    if kind != "dotenv" and (ambiguous := [name for name, value in variables.items() if "\n" in value]):
+    if kind == "dotenv":
+        return variables
+
+    # That output has \n both for a newline and for those two characters. Only the JSON output tells them apart.
+    ambiguous = [name for name, value in variables.items() if "\n" in value]
+    if ambiguous:
         exact = json.loads((yield from decrypt("json")) or b"{}")
         variables |= {name: exact[name] for name in ambiguous if name in exact}
     return variables

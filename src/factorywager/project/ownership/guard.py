@@ -74,18 +74,31 @@ class ServiceGuard:
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         verb, service, _, caller = operation
-        if service is None or not self.covers(service) or caller.command in _STORE_COMMANDS:
+        if service is None or not self.covers(service):
             return (yield from call_next())
-        if not self.protects((yield from context.get_store()).name):
+        # A command such as `fw scan` works on the whole store, in whichever project it is started.
+        if caller.command in _STORE_COMMANDS:
             return (yield from call_next())
-        if verb in _LOOKUPS and caller.command in _LOOKUP_COMMANDS and self._is_apart and self.is_foreign(service):
+        store = yield from context.get_store()
+        if not self.protects(store.name):
+            return (yield from call_next())
+
+        # Another repository's service is refused. To a project that never uses the user's store, it looks empty.
+        is_lookup = verb in _LOOKUPS and caller.command in _LOOKUP_COMMANDS
+        if is_lookup and self._is_apart and self.is_foreign(service):
             return _find_nothing(verb)
         self.require_not_foreign(service)
-        is_importing = caller.command in _IMPORT_COMMANDS and strip_profile(service) == DEFAULT_SERVICE
-        if not (is_importing or self.may_reach(service)):
+
+        # `fw import` may fill the shared service without permission, because it passes no value to a program.
+        is_import_to_shared = caller.command in _IMPORT_COMMANDS and strip_profile(service) == DEFAULT_SERVICE
+        if not is_import_to_shared and not self.may_reach(service):
             yield from self._reject_unless_absent(operation, context, service)
+
         result = yield from call_next()
-        if verb in _STORING and not caller.rehearsing and self._is_project_service(service):
+
+        # The first repository that stores a value in its service owns it. A dry run has stored nothing.
+        has_stored = verb in _STORING and not caller.rehearsing
+        if has_stored and self._is_project_service(service):
             self._claim(service)
         return result
 
