@@ -23,22 +23,39 @@ def find_reads(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
     Raises:
         CorruptError: the file is invalid YAML.
     """
-    places, documents = LinePositions(text), read_documents(text, file)
-    values = {each.at: each for each in _walk_values(documents) if isinstance(each, YamlText)}
-    for offset, value in sorted(values.items()):
-        search_from = offset
-        for found in _READ.finditer(value):
-            group = "bare" if found["bare"] is not None else "name"
-            written = text.find(found[0], search_from, value.end)  # not there if it is written with escapes
-            search_from = search_from if written < 0 else written + len(found[0])
-            if found[group] is not None:
-                place = places.line_and_column(offset if written < 0 else written + found.start(group) - found.start())
-                yield EnvRead(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
+    places = LinePositions(text)
+    documents = read_documents(text, file)
+
+    values = {node.at: node for node in _walk_values(documents) if isinstance(node, YamlText)}
+    for _, value in sorted(values.items()):
+        yield from _find_interpolations(value, text, places)
+
+    # `environment: [API_KEY]` passes a variable through by its name.
     passed_names = {
         name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and VARIABLE_NAME.fullmatch(name)
     }
     for offset, name in sorted(passed_names.items()):
         yield EnvRead(str(name), *places.line_and_column(offset))
+
+
+def _find_interpolations(value: YamlText, text: str, places: LinePositions) -> Iterator[EnvRead]:
+    """Yield each ``$NAME`` and ``${NAME}`` of a value, with its place in the file's text."""
+    search_from = value.at
+    for match in _READ.finditer(value):
+        group = "bare" if match["bare"] is not None else "name"
+        written_at = text.find(match[0], search_from, value.end)
+        if written_at < 0:
+            # The file spells it with escapes, so the start of the value is the nearest known place.
+            offset = value.at
+        else:
+            offset = written_at + match.start(group) - match.start()
+            search_from = written_at + len(match[0])
+
+        if match[0] == "$$":  # a literal dollar sign
+            continue
+        # ${PORT:-80} and ${DEBUG:+-v} work without the variable.
+        is_optional = match["how"] in ("-", ":-", "+", ":+")
+        yield EnvRead(match[group], *places.line_and_column(offset), optional=is_optional)
 
 
 def list_included_files(text: str, file: str) -> Iterator[str]:
@@ -47,18 +64,31 @@ def list_included_files(text: str, file: str) -> Iterator[str]:
     Raises:
         CorruptError: the file is invalid YAML.
     """
-    documents = [each for each in read_documents(text, file) if isinstance(each, dict)]
-    entries = [each for document in documents for each in list_values(document, "include")]
-    paths = [path for each in entries for path in (list_values(each, "path") if isinstance(each, dict) else [each])]
-    extended = (service.get("extends") for _, service in list_definitions(documents, "services"))
-    paths += [each.get("file") for each in extended if isinstance(each, dict)]
+    documents = [document for document in read_documents(text, file) if isinstance(document, dict)]
+    paths: list[Any] = []
+
+    # An entry of `include` is a path, or a mapping such as {path: [base.yaml, override.yaml]}.
+    for document in documents:
+        for entry in list_values(document, "include"):
+            if isinstance(entry, dict):
+                paths += list_values(entry, "path")
+            else:
+                paths.append(entry)
+
+    # `extends` names a file only as a mapping, such as {file: base.yaml, service: web}.
+    for _, service in list_definitions(documents, "services"):
+        extends = service.get("extends")
+        if isinstance(extends, dict):
+            paths.append(extends.get("file"))
     return (str(path) for path in paths if isinstance(path, str))
 
 
 def _find_names(documents: list[Any]) -> Iterator[Any]:
     """The entries that have a name and no value.  A secret's or a config's ``environment`` is itself a name."""
     for node in _walk_values([service for _, service in list_definitions(documents, "services")]):
-        for entries in map(node.get, _BY_NAME) if isinstance(node, dict) else ():
+        if not isinstance(node, dict):
+            continue
+        for entries in map(node.get, _BY_NAME):
             if isinstance(entries, dict):
                 yield from (name for name, value in entries.items() if value is None)
             elif isinstance(entries, list):

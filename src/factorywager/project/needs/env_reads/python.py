@@ -80,8 +80,10 @@ def find_notebook_reads(text: str) -> Iterator[EnvRead]:
     except (ValueError, RecursionError):
         return
     cells = document.get("cells", ()) if isinstance(document, Mapping) else ()
+    if not isinstance(cells, list):
+        return
     lines, offset = LinePositions(text), 0
-    for cell in cells if isinstance(cells, list) else ():
+    for cell in cells:
         if not isinstance(cell, Mapping) or cell.get("cell_type") != "code":
             continue
         line_numbers: list[int] = []
@@ -113,18 +115,28 @@ class PythonModule:
         self._callers: dict[str, str] = {}  # functions that read, such as `env`, with the prefix of their names
         self._prefixes: dict[ast.AST, str] = {}  # the prefixes of the names in one call
         self._schemes: dict[str, dict[str | None, ast.expr]] = {}  # django-environ: Env(DEBUG=(bool, False))
+
+        # Each pass needs the one before it: `import environ`, then `env = environ.Env()`, then `env.prefix = "X_"`.
         for node in nodes:
-            if isinstance(node, ast.Import):
-                self._known |= {each.asname or each.name.partition(".")[0]: each.name for each in node.names}
-            elif isinstance(node, ast.ImportFrom):
-                self._known |= {each.asname or each.name: f"{node.module}.{each.name}" for each in node.names}
+            self._record_import(node)
         for node in nodes:
             if isinstance(node, ast.Assign) and len(node.targets) == 1 and isinstance(node.targets[0], ast.Name):
                 self._record_assignment(node.targets[0].id, node.value)
         self._callers |= {name: "" for name, dotted_name in self._known.items() if dotted_name == "decouple.config"}
         for node in nodes:
-            self._record_prefix(node)
+            if isinstance(node, ast.With):
+                self._record_block_prefix(node)
+            elif isinstance(node, ast.Assign):
+                self._record_assigned_prefix(node)
         self._settings = SettingsClasses(self, nodes)
+
+    def _record_import(self, node: ast.AST) -> None:
+        if isinstance(node, ast.Import):
+            for alias in node.names:
+                self._known[alias.asname or alias.name.partition(".")[0]] = alias.name
+        elif isinstance(node, ast.ImportFrom):
+            for alias in node.names:
+                self._known[alias.asname or alias.name] = f"{node.module}.{alias.name}"
 
     def _record_assignment(self, name: str, value: ast.expr) -> None:
         if isinstance(value, ast.Constant) and isinstance(value.value, str):
@@ -138,23 +150,25 @@ class PythonModule:
         elif self._is_environment(value):
             self._known[name] = self.resolve_name(value)
 
-    def _record_prefix(self, node: ast.AST) -> None:
-        """Note a prefix: environs has ``with env.prefixed("X_"):``, django-environ ``env.prefix = "X_"``."""
-        if isinstance(node, ast.With):
-            for item in node.items:
-                call = item.context_expr
-                if isinstance(call, ast.Call) and call.args and self._find_reader_method(call) == "prefixed":
-                    for inner in (
-                        inner_node
-                        for each in node.body
-                        for inner_node in ast.walk(each)
-                        if isinstance(inner_node, ast.Call)
-                    ):
-                        self._prefixes[inner] = self._prefixes.get(inner, "") + (self.resolve_text(call.args[0]) or "")
-        elif isinstance(node, ast.Assign) and getattr(target := node.targets[0], "attr", "") == "prefix":
-            name = getattr(getattr(target, "value", None), "id", "")
-            if name in self._callers:
-                self._callers[name] = self.resolve_text(node.value) or ""
+    def _record_block_prefix(self, block: ast.With) -> None:
+        """Note the prefix of the calls in environs' ``with env.prefixed("X_"):``. Those of nested blocks add up."""
+        for item in block.items:
+            call = item.context_expr
+            if not isinstance(call, ast.Call) or not call.args or self._find_reader_method(call) != "prefixed":
+                continue
+            prefix = self.resolve_text(call.args[0]) or ""
+            for statement in block.body:
+                for node in ast.walk(statement):
+                    if isinstance(node, ast.Call):
+                        self._prefixes[node] = self._prefixes.get(node, "") + prefix
+
+    def _record_assigned_prefix(self, assignment: ast.Assign) -> None:
+        """Note the prefix in django-environ's ``env.prefix = "X_"``."""
+        target = assignment.targets[0]
+        if isinstance(target, ast.Attribute) and target.attr == "prefix":
+            reader = getattr(target.value, "id", "")
+            if reader in self._callers:
+                self._callers[reader] = self.resolve_text(assignment.value) or ""
 
     def _find_reader_method(self, node: ast.Call) -> str | None:
         """The method that is called on a reader such as `env`; empty if the reader itself is called."""
@@ -185,39 +199,60 @@ class PythonModule:
             yield from self._settings.find_reads(node)
 
     def _find_call_reads(self, node: ast.Call) -> Iterator[EnvRead]:
-        dotted_name, function = self.resolve_name(node.func), node.func
-        for each in node.keywords:
-            if each.arg == "envvar":  # an option of Click's or Typer's, which the command line may have instead
-                for name in _list_elements(each.value):
-                    yield from self._make_reads(name, optional=True)
+        yield from self._find_option_reads(node)
+
+        function = node.func
+        dotted_name = self.resolve_name(function)
+        reader_method = self._find_reader_method(node)
         if dotted_name in ("os.getenv", "os.getenvb"):
             yield from self._read_first_argument(node, optional=True)
         elif isinstance(function, ast.Attribute) and self._is_environment(function.value) and function.attr in _METHODS:
+            # os.environ.get("PORT") never fails, whereas os.environ.pop("PORT") needs a default.
             optional = function.attr in ("get", "setdefault") or len(node.args) > _METHODS[function.attr]
             yield from self._read_first_argument(node, optional=optional)
         elif dotted_name == "os.path.expandvars":
             yield from self._find_expandvars_reads(node)
-        elif (method := self._find_reader_method(node)) == "":
-            scheme = self._find_scheme(node)
-            cast = _find_cast(node) or (TYPES.get(getattr(scheme[0], "id", "")) if scheme else None)
-            yield from self._read_first_argument(node, optional=_has_default(node) or len(scheme) > 1, type=cast)
-        elif method in _TYPE_BY_READER_METHOD:
-            yield from self._read_first_argument(node, optional=_has_default(node), type=_TYPE_BY_READER_METHOD[method])
-            if not node.args and method in _DEFAULT_VARIABLES and not any(each.arg == "var" for each in node.keywords):
-                unnamed = self._prefix(node) + _DEFAULT_VARIABLES[method]
-                yield EnvRead(
-                    unnamed, node.lineno, node.col_offset + 1, _has_default(node), _TYPE_BY_READER_METHOD[method]
-                )
+        elif reader_method == "":
+            yield from self._find_reader_call_reads(node)
+        elif reader_method in _TYPE_BY_READER_METHOD:
+            yield from self._find_reader_method_reads(node, reader_method)
         elif dotted_name == "dj_database_url.config" and not node.args:
-            yield EnvRead("DATABASE_URL", node.lineno, node.col_offset + 1, True, "url")
-        elif (
-            dotted_name.startswith("factorywager.")
-            and dotted_name.rpartition(".")[2] in _LIBRARY_FUNCTIONS
-            and node.args
-        ):
-            named = any(each.arg == "service" for each in node.keywords)  # then it is an entry that is named
-            for name in () if named else _list_elements(node.args[0]):
-                yield from self._make_reads(name, optional=False)
+            yield EnvRead("DATABASE_URL", node.lineno, node.col_offset + 1, optional=True, type="url")
+        elif dotted_name.startswith("factorywager.") and dotted_name.rpartition(".")[2] in _LIBRARY_FUNCTIONS:
+            yield from self._find_library_reads(node)
+
+    def _find_option_reads(self, node: ast.Call) -> Iterator[EnvRead]:
+        """Click's or Typer's ``envvar="PORT"``. It is optional, because the command line may have the value."""
+        for keyword in node.keywords:
+            if keyword.arg == "envvar":
+                for name in _list_elements(keyword.value):
+                    yield from self._make_reads(name, optional=True)
+
+    def _find_reader_call_reads(self, node: ast.Call) -> Iterator[EnvRead]:
+        """``env("DEBUG")``, whose type and default may be in the constructor: ``Env(DEBUG=(bool, False))``."""
+        scheme = self._find_scheme(node)
+        scheme_type = TYPES.get(getattr(scheme[0], "id", "")) if scheme else None
+        has_default = _has_default(node) or len(scheme) > 1
+        yield from self._read_first_argument(node, optional=has_default, type=_find_cast(node) or scheme_type)
+
+    def _find_reader_method_reads(self, node: ast.Call, method: str) -> Iterator[EnvRead]:
+        """``env.int("PORT")``, or ``env.db()``, which reads DATABASE_URL without naming it."""
+        has_default = _has_default(node)
+        value_type = _TYPE_BY_READER_METHOD[method]
+        yield from self._read_first_argument(node, optional=has_default, type=value_type)
+
+        if node.args or _has_keyword(node, "var"):
+            return
+        if method in _DEFAULT_VARIABLES:
+            variable = self._prefix(node) + _DEFAULT_VARIABLES[method]
+            yield EnvRead(variable, node.lineno, node.col_offset + 1, has_default, value_type)
+
+    def _find_library_reads(self, node: ast.Call) -> Iterator[EnvRead]:
+        """``factorywager.resolve("API_KEY")``. With ``service=``, the argument names an entry, and no variable."""
+        if not node.args or _has_keyword(node, "service"):
+            return
+        for name in _list_elements(node.args[0]):
+            yield from self._make_reads(name, optional=False)
 
     def _find_scheme(self, node: ast.Call) -> list[ast.expr]:
         """The type and the default of a variable that the constructor got."""
@@ -227,8 +262,11 @@ class PythonModule:
 
     def _find_expandvars_reads(self, node: ast.Call) -> Iterator[EnvRead]:
         """The variables in a text such as ``$NAME``, which stays as it is without the variable."""
-        for found in _IN_TEXT.finditer((self.resolve_text(node.args[0]) or "") if node.args else ""):
-            yield EnvRead(found[1] or found[2], node.lineno, node.col_offset + 1, True)
+        if not node.args:
+            return
+        text = self.resolve_text(node.args[0]) or ""
+        for match in _IN_TEXT.finditer(text):
+            yield EnvRead(match[1] or match[2], node.lineno, node.col_offset + 1, True)
 
     def _read_first_argument(self, node: ast.Call, *, optional: bool, type: Any = None) -> Iterator[EnvRead]:  # noqa: A002 - `EnvRead.type`
         named = next((each.value for each in node.keywords if each.arg in ("key", "var")), None)
@@ -250,10 +288,15 @@ class PythonModule:
         prefix: str = "",
     ) -> Iterator[EnvRead]:
         values = self._values.get(node) if isinstance(node, ast.Name) else None
-        for each, has_default in ((node, False),) if values is None else values:
-            name = self.resolve_text(each)
-            if name is not None and (VARIABLE_NAME if values is None else UPPERCASE_NAME).fullmatch(name):
-                yield EnvRead(prefix + name, each.lineno, each.col_offset + 1, optional or has_default, type)
+        if values is None:
+            values = [(node, False)]
+            pattern = VARIABLE_NAME
+        else:  # a parameter or a loop's variable
+            pattern = UPPERCASE_NAME
+        for value, has_default in values:
+            name = self.resolve_text(value)
+            if name is not None and pattern.fullmatch(name):
+                yield EnvRead(prefix + name, value.lineno, value.col_offset + 1, optional or has_default, type)
 
     @cached_property
     def _values(self) -> Mapping[ast.AST, PossibleValues]:
@@ -285,7 +328,11 @@ def _list_elements(node: ast.expr) -> list[ast.expr]:
 
 
 def _has_default(node: ast.Call) -> bool:
-    return len(node.args) > 1 or any(each.arg == "default" for each in node.keywords)
+    return len(node.args) > 1 or _has_keyword(node, "default")
+
+
+def _has_keyword(node: ast.Call, name: str) -> bool:
+    return any(keyword.arg == name for keyword in node.keywords)
 
 
 def _find_cast(node: ast.Call) -> str | None:

@@ -37,17 +37,37 @@ def _find_bindings(
 ) -> Iterator[tuple[str, PossibleValues]]:
     """The names that a node gives to the code within it, and what they may stand for."""
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-        parameters = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
-        is_method = parameters[:1] in (["self"], ["cls"])
-        call_sites = calls.get(f"{'self.' if is_method else ''}{getattr(node, 'name', '')}", ())
-        for at, name in enumerate(parameters[is_method:]):
-            yield name, [(call.args[at], len(call.args) > at + 1) for call in call_sites if len(call.args) > at]
-        yield from ((each.arg, ()) for each in node.args.kwonlyargs)
+        yield from _find_parameter_values(node, calls)
+
+    # In `for name in ["HOST", "PORT"]`, or in such a comprehension, the name stands for each element.
     loops = [node] if isinstance(node, ast.For) else getattr(node, "generators", ())
     for loop in loops:
         if isinstance(loop.target, ast.Name):
             iterable = lists.get(loop.iter.id) if isinstance(loop.iter, ast.Name) else loop.iter
-            yield loop.target.id, [(each, False) for each in getattr(iterable, "elts", ())]
+            yield loop.target.id, [(element, False) for element in getattr(iterable, "elts", ())]
+
+
+def _find_parameter_values(
+    function: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, calls: Mapping[str, Sequence[ast.Call]]
+) -> Iterator[tuple[str, PossibleValues]]:
+    """Yield each parameter with the positional arguments that it gets, such as "PORT" in ``require("PORT")``."""
+    called_as = getattr(function, "name", "")  # a lambda has no name
+    parameters = [parameter.arg for parameter in (*function.args.posonlyargs, *function.args.args)]
+    if parameters[:1] in (["self"], ["cls"]):
+        called_as = f"self.{called_as}"
+        del parameters[0]
+
+    for position, name in enumerate(parameters):
+        values = []
+        for call in calls.get(called_as, ()):
+            if position < len(call.args):
+                has_further_arguments = len(call.args) > position + 1
+                values.append((call.args[position], has_further_arguments))
+        yield name, values
+
+    # Keyword arguments are not followed, but their parameters still hide an outer name.
+    for parameter in function.args.kwonlyargs:
+        yield parameter.arg, ()
 
 
 def _get_function_name(function: ast.expr) -> str:

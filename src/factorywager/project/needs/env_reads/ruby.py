@@ -51,6 +51,7 @@ def _find_reads(text: str, begin: int, lines: LinePositions) -> Iterator[EnvRead
             optional = not how.startswith(".fetch") or after not in ("", ")")
         yield EnvRead(name, *lines.line_and_column(begin + found.start("text")), optional=optional)
     for found in _SEVERAL.finditer(code):
-        for match in (_WORD if found[3] is None else _STRING).finditer(code, *found.span(2)):
+        name_pattern = _WORD if found[3] is None else _STRING
+        for match in name_pattern.finditer(code, *found.span(2)):
             place = lines.line_and_column(begin + match.start(1))
             yield EnvRead(text[match.start(1) : match.end(1)], *place, optional=found[1] != "fetch_values")

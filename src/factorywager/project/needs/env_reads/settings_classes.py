@@ -88,36 +88,50 @@ class SettingsClasses:
     def _find_field_reads(
         self, node: ast.ClassDef, naming: _NamingOptions, parents: tuple[str, ...], *, optional: bool
     ) -> Iterator[EnvRead]:
-        for each in node.body:
-            if not isinstance(each, ast.AnnAssign) or not isinstance(each.target, ast.Name):
+        """Yield the variables of a class's fields. ``parents`` are the fields that lead to a nested model."""
+        for name, kind, statement in _list_fields(node):
+            # Without a delimiter, a nested settings class reads its variables by itself.
+            is_settings_class = kind in self._settings
+            if is_settings_class and not naming.delimiter:
                 continue
-            name, kind = each.target.id, _get_annotation_name(each.annotation)
-            if name.startswith("_") or name == "model_config" or kind == "ClassVar":
-                continue
-            is_field = isinstance(each.value, ast.Call) and self._module.resolve_name(each.value.func).endswith(
-                ("Field", "field")
-            )
-            field = each.value if is_field and isinstance(each.value, ast.Call) else None
-            is_optional = optional or _is_optional(each, field) or kind in self._settings
-            prefixes: list[tuple[str, ...]] = (
-                [(*parents, name)]
-                if parents
-                else [(item,) for item in self._aliases(field)] or [(naming.prefix + name,)]
-            )
-            model = self._classes.get(kind)
-            if kind in self._settings and not naming.delimiter:
-                continue  # it is read by itself
-            if model is not None and naming.delimiter and _has_fields(model):
-                for prefix in prefixes if len(parents) < _MAX_DEPTH else ():
-                    yield from self._find_field_reads(model, naming, prefix, optional=is_optional)
-                continue
-            if naming.delimiter and kind in self._module.imported and kind not in TYPES and not _is_scalar_type(kind):
-                continue  # a model of another file, perhaps, whose fields are not seen here
-            has_alias = field is not None and not parents and bool(self._aliases(field))
-            for prefix in prefixes:
-                text = naming.delimiter.join(prefix)
-                text = text if naming.exact or has_alias else text.upper()
-                yield EnvRead(text, each.lineno, each.col_offset + 1, is_optional or len(prefixes) > 1, TYPES.get(kind))
+
+            field = self._find_field_call(statement)
+            is_optional = optional or _is_optional(statement, field) or is_settings_class
+            if parents:
+                aliases = []
+                names = [name]
+            else:
+                aliases = self._aliases(field)
+                names = aliases or [naming.prefix + name]
+
+            # With the delimiter "__", the field `db: Database` is read from DB__HOST, DB__PORT and so on.
+            if naming.delimiter:
+                model = self._classes.get(kind)
+                if model is not None and _has_fields(model):
+                    if len(parents) < _MAX_DEPTH:
+                        for parent in names:
+                            yield from self._find_field_reads(model, naming, (*parents, parent), optional=is_optional)
+                    continue
+                if self._may_be_imported_model(kind):
+                    continue
+
+            keeps_case = naming.exact or bool(aliases)
+            may_be_unset = is_optional or len(names) > 1  # one of several aliases is enough
+            for last_part in names:
+                text = naming.delimiter.join((*parents, last_part))
+                variable = text if keeps_case else text.upper()
+                yield EnvRead(variable, statement.lineno, statement.col_offset + 1, may_be_unset, TYPES.get(kind))
+
+    def _find_field_call(self, statement: ast.AnnAssign) -> ast.Call | None:
+        """Return the call in ``port: int = Field(…)``, or that of a dataclass's ``field``."""
+        value = statement.value
+        if isinstance(value, ast.Call) and self._module.resolve_name(value.func).endswith(("Field", "field")):
+            return value
+        return None
+
+    def _may_be_imported_model(self, kind: str) -> bool:
+        """Whether a type may be a model of another file, whose fields are not seen here."""
+        return kind in self._module.imported and kind not in TYPES and not _is_scalar_type(kind)
 
     def _read_naming_options(self, node: ast.ClassDef, depth: int = 0) -> _NamingOptions:
         """The options of a class, which override those of its bases."""
@@ -135,8 +149,10 @@ class SettingsClasses:
         return _NamingOptions(**options)
 
     def _aliases(self, field: ast.Call | None) -> list[str]:
+        if field is None:
+            return []
         text = self._module.resolve_text
-        for each in field.keywords if field is not None else ():
+        for each in field.keywords:
             if each.arg in ("validation_alias", "alias", "env"):
                 choices = each.value.args if isinstance(each.value, ast.Call) else [each.value]
                 return [name for item in choices if (name := text(item)) is not None]
@@ -148,22 +164,48 @@ class SettingsClasses:
 
 def _read_config_options(node: ast.ClassDef) -> Mapping[str, ast.expr]:
     """The options in ``model_config``, or in the class ``Config`` of pydantic 1."""
-    for each in node.body:
-        if isinstance(each, ast.ClassDef) and each.name == "Config":
-            return {
-                target.id: inner.value
-                for inner in each.body
-                if isinstance(inner, ast.Assign) and isinstance(target := inner.targets[0], ast.Name)
-            }
-        if isinstance(each, ast.Assign | ast.AnnAssign):
-            target = each.target if isinstance(each, ast.AnnAssign) else each.targets[0]
-            if getattr(target, "id", "") == "model_config":
-                if isinstance(each.value, ast.Call):
-                    return {item.arg: item.value for item in each.value.keywords if item.arg}
-                if isinstance(each.value, ast.Dict):
-                    pairs = zip(each.value.keys, each.value.values, strict=True)
-                    return {str(key.value): item for key, item in pairs if isinstance(key, ast.Constant)}
+    for statement in node.body:
+        if isinstance(statement, ast.ClassDef) and statement.name == "Config":
+            return _read_class_attributes(statement)
+
+        config = _find_model_config(statement)
+        # model_config = SettingsConfigDict(env_prefix="APP_")
+        if isinstance(config, ast.Call):
+            return {keyword.arg: keyword.value for keyword in config.keywords if keyword.arg}
+        # model_config = {"env_prefix": "APP_"}
+        if isinstance(config, ast.Dict):
+            pairs = zip(config.keys, config.values, strict=True)
+            return {str(key.value): value for key, value in pairs if isinstance(key, ast.Constant)}
     return {}
+
+
+def _read_class_attributes(node: ast.ClassDef) -> dict[str, ast.expr]:
+    attributes = {}
+    for statement in node.body:
+        if isinstance(statement, ast.Assign) and isinstance(statement.targets[0], ast.Name):
+            attributes[statement.targets[0].id] = statement.value
+    return attributes
+
+
+def _find_model_config(statement: ast.stmt) -> ast.expr | None:
+    """Return the value, if a statement assigns one to ``model_config``."""
+    if not isinstance(statement, ast.Assign | ast.AnnAssign):
+        return None
+    target = statement.target if isinstance(statement, ast.AnnAssign) else statement.targets[0]
+    return statement.value if getattr(target, "id", "") == "model_config" else None
+
+
+def _list_fields(node: ast.ClassDef) -> Iterator[tuple[str, str, ast.AnnAssign]]:
+    """Yield the name, the type's name and the statement of each field, such as ``port: int``."""
+    for statement in node.body:
+        if not isinstance(statement, ast.AnnAssign) or not isinstance(statement.target, ast.Name):
+            continue
+        name = statement.target.id
+        kind = _get_annotation_name(statement.annotation)
+        # Private attributes, the configuration and class variables are annotated too, but are no fields.
+        if name.startswith("_") or name == "model_config" or kind == "ClassVar":
+            continue
+        yield name, kind, statement
 
 
 def _has_fields(node: ast.ClassDef) -> bool:
