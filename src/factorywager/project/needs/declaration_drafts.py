@@ -144,26 +144,38 @@ class DeclarationDrafts:
     def _add_value(self, draft: VariableDraft, found: FoundValue, file: str, *, example: bool) -> None:
         """Record a plaintext value."""
         name = found.label or found.key
-        if file == _BASE_FILE:
-            draft.setting_files.add(_BASE_FILE)
-        elif not example and parse_profile(file):
-            draft.setting_files.add(_PROFILE_FILE)
-        if found.value and not example:
-            draft.files.append(file)
         proposed = infer_type(name, found.value, example=example)
         if proposed is not None:
             draft.types.append(proposed)
+
         judgement = judge_value(name, found.value, secret=found.secret, example=example)
+        # Loaders pass {{…}} on as text, so GREETING="Hello {{name}}" is a setting if the rest of it looks like one.
         if judgement.must_stay and "{{" in found.value and classify_name(name, "") is not True:
-            # Loaders pass {{…}} on as text.
             without_template = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))
-            judgement = without_template if without_template.exclusion_reason == CONFIGURATION else judgement
+            if without_template.exclusion_reason == CONFIGURATION:
+                judgement = without_template
+
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
         elif judgement.exclusion_reason in (CONFIGURATION, PUBLIC, PUBLIC_ON_WEB):
             draft.is_secret.append(False)
-        draft.is_replaced |= judgement.must_stay and not example
-        if not example and found.value and judgement.exclusion_reason != PLACEHOLDER and not judgement.must_stay:
+
+        if file == _BASE_FILE:
+            draft.setting_files.add(_BASE_FILE)
+        elif not example and parse_profile(file):
+            draft.setting_files.add(_PROFILE_FILE)
+
+        # .env.example shows what a value looks like, but no program gets that value.
+        if example:
+            return
+        # Another program supplies the value for a reference of 1Password, or for a text that dotenvx has encrypted.
+        draft.is_replaced |= judgement.must_stay
+        if not found.value:
+            return
+        draft.files.append(file)
+
+        is_real_value = judgement.exclusion_reason != PLACEHOLDER and not judgement.must_stay
+        if is_real_value:
             draft.files_with_value.add(file)
             if judgement.suspicion is not None:
                 self._in_use.append(file)
@@ -232,43 +244,63 @@ class DeclarationDrafts:
             above: variables that are declared elsewhere; those that have a value here are declared again.
             file_sources: the sources that have what stays in files, with the files, the strongest first.
         """
-        found = {}
+        declarations = {}
         for name, draft in self._drafts.items():
-            if name not in above or draft.files_with_value:
-                found[name] = keys = _build_keys(name, draft, service)
-                if name in above:
-                    keys["own"] = True
-                if (required := self._infer_required(draft)) is not None:
-                    keys["required"] = required
-                sources = [name for name, file in file_sources.items() if file in draft.setting_files]
-                is_left = self._is_moved and draft.entry is None and _BASE_FILE in draft.files_with_value
-                if keys.get("secret") is False or is_left:
-                    if sources and not is_dangerous(name) and _LOCAL_FILE not in draft.files_with_value:
-                        keys.setdefault("chain", ["store", "env", *sources])
-                    elif draft.files_with_value and draft.entry is None:
-                        keys["required"] = False  # programs read it from a file that is no source
-                found[name] = {key: keys[key] for key in _KEY_ORDER if key in keys}
-        return found
+            if name in above and not draft.files_with_value:
+                continue
+            keys = _build_keys(name, draft, service)
+            # `own = true` keeps this folder's variable apart from the one of the project above.
+            if name in above:
+                keys["own"] = True
+            required = self._infer_required(draft)
+            if required is not None:
+                keys["required"] = required
+
+            # A setting stays in its dotenv file, and so does a value that the migration has left in .env.
+            is_left_in_file = self._is_moved and draft.entry is None and _BASE_FILE in draft.files_with_value
+            if keys.get("secret") is False or is_left_in_file:
+                sources = _select_file_sources(name, draft, file_sources)
+                if sources:
+                    keys.setdefault("chain", ["store", "env", *sources])
+                elif draft.files_with_value and draft.entry is None:
+                    # The program reads the file itself, so `run` must not demand the value.
+                    keys["required"] = False
+
+            declarations[name] = {key: keys[key] for key in _KEY_ORDER if key in keys}
+        return declarations
 
     def _infer_required(self, draft: VariableDraft) -> list[str] | bool | None:
         """Infer ``required`` from the dotenv files: a list of profiles, ``False``, or ``None`` if unknown.
 
         A variable that is missing from the file that the program runs with is evidently not required.
         """
-        if draft.is_replaced and not draft.files_with_value and draft.entry is None and not draft.is_declared_elsewhere:
-            return False
-        others = (file for file in self._in_use if parse_profile(file) is None)
-        usual = next((file for file in (_BASE_FILE, _LOCAL_FILE) if file in self._in_use), next(others, None))
-        if (
-            usual is not None
-            and usual not in draft.files_with_value
-            and draft.entry is None
-            and not draft.is_declared_elsewhere
-        ):
-            return sorted(filter(None, map(parse_profile, draft.files_with_value))) or False
-        only = {parse_profile(file) for file in draft.files}
-        is_all = len(draft.places) == len(draft.files)  # no other file mentions it
-        return sorted(filter(None, only)) if is_all and None not in only and only < set(self.profiles) else None
+        if draft.entry is None and not draft.is_declared_elsewhere:
+            # Another program supplies the value, as for op://vault/item/field, so the store need not have it.
+            if draft.is_replaced and not draft.files_with_value:
+                return False
+
+            # If .env lacks a variable that .env.production has, only production requires it.
+            usual_file = self._find_usual_file()
+            if usual_file is not None and usual_file not in draft.files_with_value:
+                profiles_with_value = sorted(filter(None, map(parse_profile, draft.files_with_value)))
+                return profiles_with_value or False
+
+        # If an example or the source code mentions it too, any profile may need it.
+        if len(draft.places) != len(draft.files):
+            return None
+
+        # If .env.production has it, but neither .env nor .env.staging, only production requires it.
+        profiles = {parse_profile(file) for file in draft.files}
+        if None not in profiles and profiles < set(self.profiles):
+            return sorted(filter(None, profiles))
+        return None
+
+    def _find_usual_file(self) -> str | None:
+        """Return the file with secrets that the program runs with if no profile is selected."""
+        for file in (_BASE_FILE, _LOCAL_FILE):
+            if file in self._in_use:
+                return file
+        return next((file for file in self._in_use if parse_profile(file) is None), None)
 
     def _record_occurrence(self, name: str, place: str) -> VariableDraft:
         draft = self._drafts.setdefault(name, VariableDraft())
@@ -283,23 +315,44 @@ def _strip_profile(service: str, files: Iterable[str]) -> str:
 
 
 def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[str, Any]:
+    """Return the keys from other tools' manifests, completed with what the values and the source code show."""
     keys = dict(draft.keys)
+
+    # A value that looks like a secret is one, even if another manifest says `secret = false`.
     if any(draft.is_secret):
-        keys.pop("secret", None)  # the value looks like one, whatever another manifest sets
-    if draft.types and all(each == draft.types[0] for each in draft.types):
+        keys.pop("secret", None)
+    # A type is declared only if all values agree on it.
+    if draft.types and all(value_type == draft.types[0] for value_type in draft.types):
         keys.setdefault("type", draft.types[0])
+    # The variable is optional if every read can do without it, as os.getenv("PORT") can.
     if draft.optional and all(draft.optional):
         keys.setdefault("required", False)
     if not _is_secret(name, draft, keys.get("type")):
         keys.setdefault("secret", False)
-    is_in_service = draft.entry is not None and draft.entry.service == service
-    # Name the entry as `migrate` does.
-    entry = draft.entry.name if draft.entry is not None and is_in_service else name_for_variable(service or "", name)
+
+    # An entry that is in the project's service keeps its name. A new one is named as `migrate` would name it.
+    if draft.entry is not None and draft.entry.service == service:
+        entry = draft.entry.name
+    else:
+        entry = name_for_variable(service or "", name)
+
+    # The usual name and `required = true` are the defaults, so they are not written.
     if entry != variable_to_entry_name(name):
         keys.setdefault("name", entry)
     if keys.get("required") is True:
         del keys["required"]
     return keys
+
+
+def _select_file_sources(name: str, draft: VariableDraft, file_sources: Mapping[str, str]) -> list[str]:
+    """Return the sources from which `run` may deliver a value that stays in its dotenv file."""
+    # A manifest may not set a variable such as LD_PRELOAD without the user's permission.
+    if is_dangerous(name):
+        return []
+    # If `run` delivered the value in .env, a program would prefer that to the one in .env.local.
+    if _LOCAL_FILE in draft.files_with_value:
+        return []
+    return [source for source, file in file_sources.items() if file in draft.setting_files]
 
 
 def _is_secret(name: str, draft: VariableDraft, kind: Any) -> bool:

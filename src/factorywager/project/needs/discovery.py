@@ -81,15 +81,24 @@ def discover_variables(
 
 def _list_candidate_files(directory: str) -> Iterator[str]:
     """The manifests and the files of values, the most informative first."""
-    present = sorted(each.name for each in Path(directory).iterdir() if each.is_file() and not each.is_symlink())
-    yield from (_format_path(directory, name) for name in _FOREIGN_FORMATS if name in present)
-    values = [
-        name
-        for name in present
-        if dotenv.recognizes(name) and name not in _FOREIGN_FORMATS and not is_backup_copy(name)
-    ]
-    yield from (_format_path(directory, name) for name in sorted(values, key=lambda name: not is_example(name)))
-    yield from (_format_path(directory, name) for name in present if name == _DIRENV)
+    present = sorted(path.name for path in Path(directory).iterdir() if path.is_file() and not path.is_symlink())
+    manifests = [name for name in _FOREIGN_FORMATS if name in present]
+
+    examples = []
+    value_files = []
+    for name in present:
+        # A name such as .env.schema looks like a dotenv file's, but is that of another tool's manifest.
+        if not dotenv.recognizes(name) or name in manifests or is_backup_copy(name):
+            continue
+        if is_example(name):
+            examples.append(name)
+        else:
+            value_files.append(name)
+
+    for name in (*manifests, *examples, *value_files):
+        yield _format_path(directory, name)
+    if _DIRENV in present:
+        yield _format_path(directory, _DIRENV)
 
 
 def _format_path(directory: str, name: str) -> str:

@@ -108,11 +108,18 @@ def _is_required(entry: Mapping[str, Any]) -> bool:
 
 def _read_groups(entry: Mapping[str, Any]) -> list[tuple[str, str]]:
     """``required = { exactly_one = "NAME" }``, or several names (secretspec 0.17)."""
-    found = []
-    for rule, names in (entry["required"] if isinstance(entry.get("required"), Mapping) else {}).items():
+    required = entry.get("required")
+    if not isinstance(required, Mapping):
+        return []
+    groups = []
+    for rule, names in required.items():
         if rule in ("exactly_one", "at_least_one"):
-            found += [(rule, str(name)) for name in (names if isinstance(names, list) else [names])]
-    return found
+            groups += [(rule, str(name)) for name in _make_list(names)]
+    return groups
+
+
+def _make_list(one_or_several: object) -> list[Any]:
+    return one_or_several if isinstance(one_or_several, list) else [one_or_several]
 
 
 def read_fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
@@ -123,7 +130,9 @@ def read_fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     for profile, inner in _select_tables(tree.values.get("profiles")).items():
         tables.append((("profiles", profile), inner.get("secrets")))
     for parents, table in tables:
-        for name, entry in table.items() if isinstance(table, Mapping) else ():
+        if not isinstance(table, Mapping):
+            continue
+        for name, entry in table.items():
             if name in seen or not VARIABLE_NAME.fullmatch(name):
                 continue
             seen.add(name)
@@ -144,7 +153,7 @@ def list_profiles(raw: bytes, file: str) -> list[str]:
 
 
 def _parse_includes(paths: object) -> list[IncludedFile]:
-    return [IncludedFile(each) for each in (paths if isinstance(paths, list) else [paths]) if isinstance(each, str)]
+    return [IncludedFile(path) for path in _make_list(paths) if isinstance(path, str)]
 
 
 def _convert_fnox(entry: Mapping[str, Any]) -> dict[str, Any]:

@@ -94,7 +94,10 @@ def find_env_reads(
             elif entry.is_file() and not rules.check_excluded(entry.path, False):
                 count += 1
                 progress(Progress("scanning source code", count))
-                for path in [entry.path, *(_list_included(entry.path) if is_compose(entry.name) else ())]:
+                paths = [entry.path]
+                if is_compose(entry.name):
+                    paths += _list_included(entry.path)
+                for path in paths:
                     relative = make_relative_path(path, directory)
                     try:
                         yield from (
@@ -197,26 +200,47 @@ def compare_with_code(manifest: Manifest, directory: str, progress: OnProgress =
         directory: of the nearest manifest, absolute.  Programs below another manifest belong to that one: they count as
             readers here, but need no declarations.
     """
-    by_name: dict[str, list[LocatedRead]] = {}
+    reads_by_name: dict[str, list[LocatedRead]] = {}
     skipped: dict[str, FactoryWagerError] = {}
-    for each in find_env_reads(directory, skipped.__setitem__, progress):
-        by_name.setdefault(each.read.name, []).append(each)
-    known = _list_known_variables(manifest)
-    undeclared = [
-        UndeclaredUse(name, direct_uses)
-        for name, uses in sorted(by_name.items())
-        if name not in known and not is_ambient_variable(name) and not name.startswith(PREFIX)
-        if (direct_uses := [each for each in uses if not each.project])
-    ]
-    composed = {name for each in manifest.declarations.values() for name in list_inputs(each.compose or "")}
-    unused = {
-        name: place
-        for name in manifest.declarations
-        if name not in by_name and name not in composed and not is_ambient_variable(name)
-        if not _is_used_otherwise(manifest, name, by_name)
-        if (place := _find_own_place(manifest.declared_at(name), directory)) is not None
-    }
+    for located in find_env_reads(directory, skipped.__setitem__, progress):
+        reads_by_name.setdefault(located.read.name, []).append(located)
+
+    undeclared = _list_undeclared(manifest, reads_by_name)
+    unused = _find_unused(manifest, set(reads_by_name), directory)
     return UsageComparison(undeclared, unused, skipped)
+
+
+def _list_undeclared(manifest: Manifest, reads_by_name: Mapping[str, Sequence[LocatedRead]]) -> list[UndeclaredUse]:
+    known = _list_known_variables(manifest)
+    undeclared = []
+    for name, reads in sorted(reads_by_name.items()):
+        if name in known:
+            continue
+        # The variables of the system and of `fw`, such as HOME and FACTORYWAGER_PROFILE, need no declaration.
+        if is_ambient_variable(name) or name.startswith(PREFIX):
+            continue
+        # A program below another manifest belongs to that one.
+        own_reads = [read for read in reads if not read.project]
+        if own_reads:
+            undeclared.append(UndeclaredUse(name, own_reads))
+    return undeclared
+
+
+def _find_unused(manifest: Manifest, read_names: set[str], directory: str) -> dict[str, str]:
+    """Return the variables that this directory's manifests declare and nothing uses, with their places."""
+    # DB_PASSWORD is in use if DATABASE_URL is composed from it, even though no program reads it.
+    used = set(read_names)
+    for declaration in manifest.declarations.values():
+        used.update(list_inputs(declaration.compose or ""))
+
+    unused = {}
+    for name in manifest.declarations:
+        if name in used or is_ambient_variable(name) or _is_used_otherwise(manifest, name, read_names):
+            continue
+        place = _find_own_place(manifest.declared_at(name), directory)
+        if place is not None:
+            unused[name] = place
+    return unused
 
 
 def _list_known_variables(manifest: Manifest) -> set[str]:

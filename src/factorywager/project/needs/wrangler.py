@@ -38,7 +38,9 @@ def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     keys = {"about": _ABOUT, "secret": False, "default": "true"}
     yield ForeignDeclaration("CLOUDFLARE_INCLUDE_PROCESS_ENV", 1, keys)
     required = secrets.get("required") if isinstance(secrets, Mapping) else None
-    for name in required if isinstance(required, list) else ():
+    if not isinstance(required, list):
+        return
+    for name in required:
         if isinstance(name, str) and VARIABLE_NAME.fullmatch(name):
             yield ForeignDeclaration(name, text.count("\n", 0, text.find(name)) + 1, {})
 
