@@ -93,7 +93,8 @@ def list_withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
     seen |= {file.variable for name in seen if (file := manifest.declarations[name].file) is not None}
     hidden = []
     for name, declaration in manifest.declarations.items():
-        for variable in dict.fromkeys((name, declaration.file.variable if declaration.file else name)):
+        delivered_as = declaration.file.variable if declaration.file else name
+        for variable in dict.fromkeys((name, delivered_as)):
             if variable not in seen:
                 hidden.append(variable)
     return hidden

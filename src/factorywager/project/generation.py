@@ -45,7 +45,8 @@ def generate_value(
     assert spec is not None
     problem = InvalidValueError("cannot be used with `field`, which requires a JSON or INI document")
     if declaration.field is None:
-        for _ in range(1 if spec["kind"] in ("command", "rsa") else _MAX_PATTERN_ATTEMPTS):
+        attempts = 1 if spec["kind"] in ("command", "rsa") else _MAX_PATTERN_ATTEMPTS
+        for _ in range(attempts):
             value = (yield from run(list(spec["command"]))) if spec["kind"] == "command" else generate_random(spec)
             try:
                 conversion.validate_value(declaration, value)

@@ -159,7 +159,8 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
             error.path = (kind.name, key, *error.path)
             raise
     if option.choices:
-        for each in value if isinstance(value, list) else [value]:
+        chosen = value if isinstance(value, list) else [value]
+        for each in chosen:
             if each not in option.choices:
                 raise TypeSpecificationError(
                     f"{key} must be one of: {', '.join(option.choices)}",

@@ -136,9 +136,10 @@ def unshare_services(folder: str, *, dry_run: bool = False) -> list[str]:
     """Undo `share_service` for the repository of a folder, and return the services."""
     path = find_checkout(folder).path
     records = [record for record in map(read_record_file, _list_record_paths()) if record and path in record["shared"]]
-    for record in () if dry_run else records:
-        del record["shared"][path]
-        _write_record(record)
+    if not dry_run:
+        for record in records:
+            del record["shared"][path]
+            _write_record(record)
     return sorted(record["service"] for record in records)
 
 

@@ -53,10 +53,11 @@ class CachedSource:
         if not uncached:
             return SourceAnswer(values)
         result = yield from self._source.read(uncached, deadline)
-        for variable, fresh in result.values.items() if self._update_cache else ():
-            with fresh.bytes as view:
-                entry = Secret(b"%d\n" % int(time.time()) + view)
-            yield from operations.set(Ref(self._service, names[variable]), entry)
+        if self._update_cache:
+            for variable, fresh in result.values.items():
+                with fresh.bytes as view:
+                    entry = Secret(b"%d\n" % int(time.time()) + view)
+                yield from operations.set(Ref(self._service, names[variable]), entry)
         return result._replace(values=values | result.values)
 
     def _read_if_fresh(self, entry: Secret) -> bytes | None:

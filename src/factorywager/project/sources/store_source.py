@@ -148,7 +148,8 @@ class StoreSource:
                     remaining[declaration.variable] = declaration
                 else:
                     failures[declaration.variable] = ArgumentValueError("invalid secret name")
-            for service in [self._service] if self._service else self._manifest.services:
+            searched_services = [self._service] if self._service else self._manifest.services
+            for service in searched_services:
                 in_service = [each for each in remaining.values() if service in self.list_services(each)]
                 if in_service:
                     yield from self._read_service(operations, service, in_service, answer, failures)
@@ -222,10 +223,11 @@ class StoreSource:
             from ...operations.tool_credentials import read_password
 
             value = yield from read_password(operations, foreign_entry)
-            for entry in (yield from operations.list_foreign(foreign_entry)) if value is None else ():
-                value = yield from operations.get_foreign(entry)
-                if value is not None:
-                    break
+            if value is None:
+                for entry in (yield from operations.list_foreign(foreign_entry)):
+                    value = yield from operations.get_foreign(entry)
+                    if value is not None:
+                        break
         if value is not None:
             answer.values[declaration.variable] = value
 

@@ -104,8 +104,9 @@ def list_python_hooks(project_root: str) -> list[PythonHook]:
 def remove_python_hooks(project_root: str, *, dry_run: bool = False) -> list[PythonHook]:
     """Turn off the hooks of the project at this root, and return them."""
     hooks = list_python_hooks(project_root)
-    for hook in () if dry_run else hooks:
-        remove_python_hook(hook, project_root)
+    if not dry_run:
+        for hook in hooks:
+            remove_python_hook(hook, project_root)
     return hooks
 
 
