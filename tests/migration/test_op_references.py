@@ -115,6 +115,7 @@ def test_nothing_is_read_without_consent(command: CommandLine, log: Path) -> Non
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 @pytest.mark.parametrize(("answer", "status"), [("y", 0), ("", 20)])
 def test_the_user_confirms_the_references(command: CommandLine, log: Path, answer: str, status: int) -> None:
     _write(command, "VAULT=dev\nTOKEN=op://$VAULT/shop/token\n")
@@ -209,3 +210,10 @@ def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) ->
     _write(command, f"TOKEN={value}\n")
     assert "1Password" in command("migrate", "--all").err
     assert command("get", "token").status != 0
+
+
+@pytest.mark.parametrize("selection", ["--only TOKEN", "--except PASSWORD"])
+def test_only_the_selected_references_are_read(command: CommandLine, log: Path, selection: str) -> None:
+    _write(command, f"{_SIMPLE}PASSWORD=op://dev/shop/db/password\n")
+    command("import", "--resolve-op", *selection.split())
+    assert log.read_text() == "op://dev/shop/token\n"

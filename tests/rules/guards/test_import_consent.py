@@ -1,0 +1,45 @@
+"""`import` and `migrate` overwrite a stored value, or edit an MCP file, only as the user has answered."""
+
+from __future__ import annotations
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from rules.local_team import Member
+
+pytestmark = pytest.mark.external
+
+OLD = "old3Vb8Nc5Xk1JwQ7"
+NEW = "new7Hq2Zx9Lm4Rt6K"
+
+
+@pytest.fixture
+def ada(tmp_path):
+    (tmp_path / "shop").mkdir()
+    return Member(SimpleNamespace(root=tmp_path, directory=tmp_path / "shop", make_driver=None), "ada")
+
+
+@pytest.mark.parametrize("command", ["import", "migrate"])
+def test_only_yes_overwrites_a_stored_value(ada, command):
+    file = ada.directory / ".env"
+    file.write_text(f"API_TOKEN={OLD}\n")
+    ada.do("import --yes")
+    file.write_text(f"API_TOKEN={NEW}\n")
+
+    for answer, expected in (("n", OLD), ("y", NEW)):
+        assert "Overwrite" in ada.answer(f"{command} --only API_TOKEN", answer).err
+        assert ada.do("get api-token --service local.shop") == expected
+
+
+def test_only_yes_moves_or_overwrites_the_token_of_an_mcp_server(ada, monkeypatch):
+    monkeypatch.setattr("factorywager.migration.commands.import_mcp.require_program", lambda: None)
+    file = ada.directory / ".mcp.json"
+
+    for token, options, question in ((OLD, "", "Move to"), (NEW, "--all", "Overwrite")):
+        file.write_text(json.dumps({"mcpServers": {"shop": {"command": "serve", "env": {"API_TOKEN": token}}}}))
+        assert question in ada.answer(f"import .mcp.json {options}", "n").err
+        assert token in file.read_text()
+        ada.answer(f"import .mcp.json {options}", "y")
+        assert token not in file.read_text()
