@@ -176,6 +176,14 @@ def test_load_sets_what_is_not_there(project: Path, call: Call) -> None:
     assert (os.environ["DATABASE_URL"], os.environ["PORT"]) == ("of dev", "9"), "the environment is in the chain"
 
 
+def test_load_replaces_the_callers_value_only_with_override(project: Path, call: Call) -> None:
+    os.environ["DATABASE_URL"] = "of the shell"
+    call("load")
+    assert os.environ["DATABASE_URL"] == "of the shell"
+    call("load", override=True)
+    assert os.environ["DATABASE_URL"] == _URL
+
+
 def test_load_follows_a_reference_that_another_reader_has_set(project: Path, call: Call) -> None:
     """Flask, editors and Pipenv set what a .env file has, and a program cannot use a reference."""
     os.environ["DATABASE_URL"] = "fw://com.example.shop/database-url"
