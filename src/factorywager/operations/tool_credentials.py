@@ -193,5 +193,6 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
     if matches:
         return Ref(HELPERS_SERVICE, matches[0])
 
-    # npm is not among the helper tools, so a name that starts with "npm:" means a login only if one is stored.
+    # Nothing is stored under this name. With "npm:", the caller then looks for an ordinary secret; with the prefix
+    # of a tool that has a credential helper, the name still means a login.
     return None if tool == "npm" else Ref(HELPERS_SERVICE, name)

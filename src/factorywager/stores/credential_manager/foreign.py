@@ -46,7 +46,7 @@ def recognize_entry(credential: advapi.Credential) -> tuple[str, str, str] | Non
     else:
         return None
 
-    # `Ref` allows no empty name, so the writer's stands in for it in this check.
+    # `Ref` allows no empty name, so the writer's name replaces an empty one in this check.
     if not Ref.possible(service, name or writer):
         return None
     return writer, service, name

@@ -129,7 +129,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
                 refs.add(ref)
         return self._build_infos(refs, service)
 
-    def _list_refs(self, service: str | None, terms: Terms) -> Flow[set[Ref]]:
+    def _list_refs(self, service: str | None, terms: Terms) -> Flow[builtins.set[Ref]]:
         """Return the entries on all pages of the server's listing."""
         query = f"/secrets?pageSize={_PAGE}"
         prefix = "" if service is None else encode_prefix(service)

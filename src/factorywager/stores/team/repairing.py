@@ -54,7 +54,7 @@ def _combine_intact_lines(
         if not intact or len(intact) < len(present):
             from_commit = absent
         elif has_damage:
-            # The entry looks whole, but a merge keeps an old line beside the new one, and the damage may have hit that.
+            # The entry looks whole, but a merge keeps replaced lines, so the damaged line may have been its newest.
             intact_ids = {line.identity for line in intact}
             from_commit = [line for line in absent if intact_ids.intersection(line.replaces)]
         else:
