@@ -4,18 +4,22 @@ import pytest
 
 from factorywager.blocking import HybridConfig
 from factorywager.errors import NotFoundError
+from factorywager.model.settings import BROKER_ENV
 from harness.in_process import run_in_process
 
 
-@pytest.mark.parametrize("delivery", ["get", "never"])
-def test_a_variable_is_resolved_only_if_it_may_be_delivered(tmp_path, monkeypatch, delivery):
+@pytest.mark.parametrize(("delivery", "has_broker"), [("get", False), ("never", False), ("get", True)])
+def test_a_variable_is_resolved_only_if_it_may_be_delivered(tmp_path, monkeypatch, delivery, has_broker):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (tmp_path / "factorywager.toml").write_text(
         f'[project]\nname = "shop"\n[secrets.TIER_API_TOKEN]\nname = "other"\ndeliver = "{delivery}"\n'
     )
     assert run_in_process(["set", "TIER_API_TOKEN"], "example").status == 0
-    if delivery == "get":
+    if has_broker:
+        monkeypatch.setenv(BROKER_ENV, "1")
+
+    if delivery == "get" and not has_broker:
         assert HybridConfig().get_api_token() == "example"
     else:
         with pytest.raises(NotFoundError):

@@ -1,5 +1,6 @@
-"""`copy`, `rename`, `protect` and `delete` lose a value only with consent, and make no protected value readable."""
+"""Commands lose a value or trust a project only with consent, and make no protected value readable."""
 
+import json
 from contextlib import closing
 from pathlib import Path
 from unittest.mock import Mock
@@ -122,3 +123,36 @@ def test_a_rename_onto_a_variable_with_a_value_leaves_other_profiles_alone(store
     assert fw("rename OLD NEW").status == 0
     assert fw("get NEW").out.strip() == b"again"
     assert fw("get NEW --profile production").out.strip() == b"another"
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("agrees", "team_name"), [(False, b"plain"), (True, b"new")])
+def test_the_teams_entry_is_renamed_only_if_the_user_agrees(store, monkeypatch, agrees, team_name):
+    MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
+    for line in ("team init alice", "team push PLAIN --yes"):
+        assert fw(line).status == 0
+
+    answer_at_terminal(monkeypatch, agrees=agrees)
+    fw("rename PLAIN NEW")
+    assert fw("list --store team --service shop --names").out.strip() == team_name
+
+
+@pytest.mark.external
+def test_a_typed_line_is_replaced_only_if_the_user_agrees(store, monkeypatch):
+    dotenv = Path(".env")
+    dotenv.write_text("API_TOKEN=k3Jd8sLq0PzX7vBn\n")
+    assert fw("import .env --yes").status == 0
+    dotenv.write_text("API_TOKEN=t9Wm2RcY5hGa4eUf\n")
+
+    for agrees in (False, True):
+        answer_at_terminal(monkeypatch, agrees=agrees)
+        monkeypatch.setattr(Session, "confirm", Mock())  # the question about the stored value
+        assert fw("set API_TOKEN --generate").status == 0
+        assert ("t9Wm2RcY5hGa4eUf" not in dotenv.read_text()) == agrees
+
+
+def test_a_dry_run_does_not_trust_the_project(store):
+    MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
+    assert fw("project allow --dry-run").status == 0
+    assert json.loads(fw("project allow --json").out)["changed"]
+    assert not json.loads(fw("project allow --json").out)["changed"]

@@ -1,0 +1,40 @@
+"""`fw store init --move-projects` moves secrets only with consent, and only into a sealed vault."""
+
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ArgumentValueError, ConflictError
+from harness.in_process import run_in_process
+
+pytestmark = pytest.mark.external
+
+MOVE = "store init --move-projects"
+
+
+def fw(line, stdin=""):
+    return run_in_process(line.split(), stdin)
+
+
+def count_moved():
+    return int(fw("list --store vault --service shop --count").out)
+
+
+@pytest.fixture(autouse=True)
+def project(keyring, tmp_path, monkeypatch):
+    keyring.start()
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
+    Path("factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
+    assert fw("set API_TOKEN", "example").status == 0
+
+
+def test_nothing_moves_without_yes_or_in_a_dry_run():
+    assert (fw(MOVE).status, count_moved()) == (ArgumentValueError.exit_status, 0)
+    assert (fw(f"{MOVE} --yes --dry-run").status, count_moved()) == (0, 0)
+    assert (fw(f"{MOVE} --yes").status, count_moved()) == (0, 1)
+
+
+def test_nothing_moves_into_a_vault_that_is_not_sealed():
+    assert fw("store init --mode key-file").status == 0
+    assert (fw(f"{MOVE} --yes").status, count_moved()) == (ConflictError.exit_status, 0)
