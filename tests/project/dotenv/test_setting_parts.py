@@ -1,0 +1,16 @@
+"""Which secrets are read for a setting that is built from them."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.project.outcome import reveal_and_wipe
+
+from .checkout import PYTHON, Checkout
+
+
+@pytest.mark.parametrize(("keys", "values"), [("", {"URL": "db://dev@host"}), ('deliver = "never"', {})])
+def test_a_setting_reveals_only_what_get_may_print(shop: Checkout, keys: str, values: dict[str, str]) -> None:
+    shop.add({".env": "KEY=dev # reference\nURL=db://${KEY}@host"}, PYTHON, declare={"KEY": keys})
+    assert reveal_and_wipe(run(shop.open().read_settings(["URL"]))) == values

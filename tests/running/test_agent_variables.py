@@ -1,0 +1,23 @@
+"""When `restore_variables` takes a store's token from the agent's environment."""
+
+from __future__ import annotations
+
+import os
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.model.settings import BROKER_ENV
+from factorywager.running.agent_variables import pack_variables, restore_variables
+
+
+@pytest.mark.parametrize(("is_brokered", "token"), [(False, "made-up"), (True, None)])
+def test_a_stores_token_is_restored_only_without_a_broker(is_brokered: bool, token: str | None) -> None:
+    agent = {"VAULT_TOKEN": "made-up"}
+    if is_brokered:
+        agent[BROKER_ENV] = pack_variables({b"API_KEY": b"placeholder"}, ()).decode()
+
+    with patch.dict(os.environ):
+        os.environ.pop("VAULT_TOKEN", None)
+        restore_variables(agent)
+        assert os.environ.get("VAULT_TOKEN") == token
