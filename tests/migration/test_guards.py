@@ -12,19 +12,26 @@ import pytest
 from factorywager.flow.blocking import run
 from factorywager.formats.found import FoundValue
 from factorywager.migration.adopt import choose_entries
-from factorywager.migration.checkout import Checkout
+from factorywager.migration.checkout import Checkout, load_project
 from factorywager.migration.earlier_entries import find_earlier_entries
 from factorywager.migration.leaving.originals import ImportedFile, restore_dotenv_lines
 from factorywager.migration.mcp.configs import parse_config
 from factorywager.migration.mcp.tokens import find_tokens
 from factorywager.migration.mcp.wrapping import McpLauncher, wrap_server
 from factorywager.migration.merging_edits import revert_edit
+from factorywager.migration.migrations import _absorb_superseded
 from factorywager.migration.ownership import find_entries_of_other_folders
-from factorywager.migration.selection import MigrationSelection, select_values
+from factorywager.migration.plan import MigrationPlan, MigrationStep, build_plan_from_steps
+from factorywager.migration.selection import ChosenValue, MigrationSelection, reuse_earlier_entries, select_values
 from factorywager.migration.write_back import read_dotenvs
 from factorywager.model import Ref, Secret
+from factorywager.model.paths import identify_path
 from factorywager.operations import Operations
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.project.value_files import parse_value_file
+from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.vault.store import VaultStore
 
 TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
@@ -162,3 +169,92 @@ def test_a_wrapper_resolves_only_what_moved_and_keeps_the_servers_variables():
     [server] = wrap_server(config, path, [(*path, "env", "A")], McpLauncher("fw", env={"C": "c", "D": "d"})).servers
     assert server.argv == ["fw", "run", "--no-project", "--only", "A", "--", "npx"]
     assert (server.env["C"], server.env["D"]) == ("own", "d")
+
+
+def make_step(state):
+    """The step that moves ``A`` from a dotenv file to the entry ``a``."""
+    source = parse_value_file(A.encode(), ".env", {})._replace(path="/shop/.env")
+    return MigrationStep(source, source.values[0], "a", Secret("made-up-a"), state, "")
+
+
+@pytest.mark.parametrize(
+    ("state", "is_replaced"),
+    [("new", True), ("unchanged", True), ("conflict", True), ("empty", False), ("reference", False)],
+)
+def test_a_line_is_replaced_only_if_the_store_will_have_its_value(state, is_replaced):
+    plan = build_plan_from_steps("shop", FileTreatment.REPLACE, [make_step(state)], Fingerprints(), None)
+    assert [rewrite.after for rewrite in plan.rewrites] == ([b"A=fw://shop/a\n"] if is_replaced else [])
+
+
+def absorb(monkeypatch, *, steps=(), changes=(), earlier_entries=(), earlier_changes=()):
+    """The plan of a migration that takes the place of an interrupted one."""
+
+    def read_side_files(*_):
+        yield from ()
+        return earlier_changes
+
+    monkeypatch.setattr(file_records, "read_side_files", read_side_files)
+    plan = MigrationPlan("shop", FileTreatment.REPLACE, steps, (), Fingerprints(), manifest_changes=changes)
+    return run(_absorb_superseded(plan, [Mock(items=[Mock(entries=earlier_entries)])], Mock()))
+
+
+@pytest.mark.parametrize(
+    ("earlier_name", "earlier_state", "state", "expected"),
+    [
+        pytest.param("a", "new", "unchanged", "new", id="it created the entry"),
+        pytest.param("b", "new", "unchanged", "unchanged", id="it created another entry"),
+        pytest.param("a", "unchanged", "unchanged", "unchanged", id="the entry was there before"),
+        pytest.param("a", "new", "conflict", "conflict", id="the value has changed since"),
+    ],
+)
+def test_only_an_entry_that_the_interrupted_migration_created_counts_as_new(
+    monkeypatch, earlier_name, earlier_state, state, expected
+):
+    entry = SimpleNamespace(name=earlier_name, state=earlier_state)
+    [step] = absorb(monkeypatch, steps=[make_step(state)], earlier_entries=[entry]).steps
+    assert step.state == expected
+
+
+@pytest.mark.parametrize(
+    ("path", "before", "is_taken_over"),
+    [("factorywager.toml", b"first", True), ("factorywager.toml", b"edited", False), (".gitignore", None, True)],
+)
+def test_an_interrupted_change_is_taken_over_unless_the_file_was_edited(monkeypatch, path, before, is_taken_over):
+    earlier = ManifestChange("factorywager.toml", None, b"first")
+    later = ManifestChange(path, before, b"second")
+    plan = absorb(monkeypatch, changes=[later], earlier_changes=[earlier])
+    assert plan.manifest_changes == ([earlier, later] if is_taken_over else [later])
+
+
+@pytest.mark.parametrize(("other_entry", "expected"), [("other", "db-key"), ("db-key", "current")])
+def test_a_legacy_entry_is_reused_only_if_no_other_value_goes_there(monkeypatch, other_entry, expected):
+    def find_legacy_names(*_):
+        yield from ()
+        return {"A": "db-key"}
+
+    monkeypatch.setattr("factorywager.project.legacy_names.find_legacy_names", find_legacy_names)
+    source = parse_value_file((A + B).encode(), ".env", {})
+    chosen = [ChosenValue(source, source.values[0], "current"), ChosenValue(source, source.values[1], other_entry)]
+    renamed = run(reuse_earlier_entries(Mock(), "shop", chosen, {"B"}))
+    assert [value.name for value in renamed] == [expected, other_entry]
+
+
+@pytest.mark.parametrize(
+    ("file_name", "line", "expected"),
+    [
+        (".env", "# A=fw://blog/a", True),
+        (".env", "A=fw://shop/other", False),
+        ("unlisted.env", "# A=fw://shop/a", True),
+        ("unlisted.env", "# A=fw://blog/a", False),
+    ],
+)
+def test_only_the_projects_own_placeholder_gets_the_declared_value(tmp_path, file_name, line, expected):
+    (tmp_path / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\nservice = "shop"\n'
+        '[dotenv]\nfiles = [".env"]\nloaders = ["python-dotenv"]\n[secrets]\nA = {}\n'
+    )
+    (tmp_path / file_name).write_text(line)
+    folder = identify_path(str(tmp_path))
+    checkout = Checkout(folder, {folder: load_project(folder)}, [folder])
+    [file] = read_dotenvs(checkout, [str(tmp_path / file_name)], {})
+    assert [mark.is_declared for mark in file.placeholders] == [expected]

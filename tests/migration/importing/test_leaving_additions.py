@@ -135,6 +135,20 @@ def test_a_template_is_written_for_the_loader_to_expand(shop):
     assert read(shop, ".env") == RESTORED + 'KEY="https://${A}@db"\n'
 
 
+def test_a_line_that_the_local_file_overrides_gets_its_own_value(shop):
+    set_up(shop, {".env": f"# KEY=fw://{SERVICE}/key.base\n", ".env.local": f"# KEY=fw://{SERVICE}/key\n"}, BOTH)
+    shop.store("key.base", OTHER)
+    shop.fw(LEAVE)
+    assert (read(shop, ".env"), read(shop, ".env.local")) == (f"KEY={OTHER}\n", LINE)
+
+
+def test_only_the_declared_field_of_a_stored_document_is_written(shop):
+    set_up(shop, {".env": f"# KEY=fw://{SERVICE}/key\n"}, declaration='field = "/token"')
+    shop.store("key", f'{{"token": "{SECRET}", "admin": "{OTHER}"}}')
+    shop.fw(LEAVE)
+    assert read(shop, ".env") == LINE
+
+
 def test_only_the_files_that_are_named_get_secrets(shop):
     set_up(shop, {".env": COMMENT, ".env.staging": COMMENT}, [".env", ".env.staging"], STAGING)
     shop.store("staging/key", f"{SECRET}2")
