@@ -74,7 +74,8 @@ def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_pasted_key_keeps_its_newlines(command: CommandLine) -> None:
+@pytest.mark.parametrize("paste", ["\x1b[200~{}\x1b[201~", "{}\r"], ids=["bracketed", "unmarked"])
+def test_a_pasted_key_keeps_its_newlines(command: CommandLine, paste: str) -> None:
     key = f"-----BEGIN KEY-----\n{_VALUE}\n-----END KEY-----"
     assert command("set", "token", stdin=b"made-up").status == 0
     terminal = Terminal(
@@ -85,13 +86,28 @@ def test_a_pasted_key_keeps_its_newlines(command: CommandLine) -> None:
     terminal.expect("[y/N]")
     terminal.type("y")
     terminal.expect("paste the value")
-    terminal.type("\x1b[200~" + key.replace("\n", "\r") + "\x1b[201~")  # as tmux pastes
+    terminal.type(paste.format(key.replace("\n", "\r")))  # as tmux pastes
     terminal.expect("•")
     terminal.type("\r")
     terminal.expect("Done.")
     terminal.type("q")
     assert terminal.end() == 0
     assert command("get", "-n", "token").out == key.encode()
+
+
+@pytest.mark.smoke
+@pytest.mark.long
+def test_text_pasted_into_the_list_runs_nothing(command: CommandLine) -> None:
+    assert command("set", "token", stdin=b"made-up").status == 0
+    terminal = Terminal(
+        [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
+    )
+    terminal.expect("stored as")
+    terminal.type("dy-0123456789-0123456789\x1b[As")  # the arrow key ends the paste
+    assert terminal.expect("fw set token", "fw delete token") == "fw set token"
+    terminal.type("\x03")
+    assert terminal.end() == 0
+    assert command("get", "-n", "token").out == b"made-up"
 
 
 def test_without_a_terminal_it_names_the_command_that_says_the_same(command: CommandLine) -> None:

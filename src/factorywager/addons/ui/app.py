@@ -32,6 +32,7 @@ from .lists import TONE_STYLES, RowList
 from .navigation import Pane
 from .panel import CommandPanel
 from .panes import render_details, render_notes, render_summary
+from .pasting import PasteAwareApp
 from .rows import ALL_SERVICES, StyledText, Tone, build_entry_rows, build_service_rows
 from .source import OverviewSource, stat_watched_files
 from .style import STYLE
@@ -46,7 +47,7 @@ _RELOAD_DEBOUNCE: Final = 0.2  # seconds in which further changes are awaited
 _KEYS: Final = {"+": "plus"}  # as Textual calls it
 
 
-class OverviewApp(CommandRunnerApp, App[None]):
+class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
     """Shows the overview, and reloads it when the store or the project changes.
 
     Args:

@@ -28,8 +28,12 @@ class PanelInput(Input):
         """Take all of the text: Textual's own input keeps the first line."""
         event.stop()
         event.prevent_default()
+        self.insert_pasted(event.text)
+
+    def insert_pasted(self, text: str) -> None:
+        """Insert text at the cursor. Only a value keeps its newlines."""
         # Terminals paste a newline as the Enter key, which is a carriage return.
-        text = event.text.replace("\r\n", "\n").replace("\r", "\n")
+        text = text.replace("\r\n", "\n").replace("\r", "\n")
         self.insert_text_at_cursor(text if self.password else " ".join(text.split()))
 
 
