@@ -227,8 +227,14 @@ def test_the_warning_about_a_work_account_is_true_and_its_steps_work(place: Plac
     done_by(place, "git", "--undo")
     personal.write_text(personal.read_text() + work.read_text())
     place.write("included", "[credential]\nusername = worker\n")
+    assert '[credential "https://HOST"]' in output
+    config = Path(place.home, "gitconfig")
+    config.write_text('[credential "https://example.com"]\n\tusername = alice\n' + config.read_text())
     assert "no longer uses" not in done_by(place, "git")
     assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
+
+    done_by(place, "git", "--undo")
+    assert "username = alice" in config.read_text()
 
 
 def test_no_advice_saves_the_personal_token_in_another_helper_for_work(place: Place) -> None:

@@ -86,7 +86,9 @@ def describe_second_account(helper: GitSetting, paths: Sequence[str]) -> str:
         return warning
     return (
         f"{warning}. To move accounts with different usernames, then copy that file's lines to the end of {paths[1]}, "
-        f"replace the `helper` lines in {_describe_origin(helper)} with `username = NAME`, and run `fw integrate git`"
+        f"replace the `helper` lines in {_describe_origin(helper)} with `username = NAME`, put the other account's "
+        '`username` under `[credential "https://HOST"]` at the top of your global git configuration, '
+        "and run `fw integrate git`"
     )
 
 
