@@ -7,7 +7,7 @@ import pytest
 from factorywager.errors import ConflictError, NotFoundError
 
 from .in_process import Shop
-from .workshop import NEXT, OTHER, SECRET, commit, read, write
+from .workshop import NEXT, OTHER, SECRET, commit, read, read_lines, read_manifest, write
 
 _LINE = f"API_KEY={SECRET}\n"
 _OTHER_LINE = f"API_KEY={OTHER}\n"
@@ -84,3 +84,37 @@ def test_a_line_that_only_changes_its_form_writes_no_entry(shop: Shop) -> None:
     shop.import_files({".env.production": "API_KEY=other\n"})
     assert "API_KEY=${" in read(shop, ".env")
     assert "api-key" not in shop.read_store()
+
+
+def test_a_profiles_line_is_not_saved_as_the_stored_value(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.import_files({**NEXT, ".env": _LINE})
+    shop.append("factorywager.toml", '\n[profiles.production]\ninherits = ["default"]\n')
+    monkeypatch.setenv("FACTORYWAGER_PROFILE", "production")
+    shop.import_files({".env.production": "API_KEY=typed\n", ".env.local": _OTHER_LINE})
+    assert shop.read_store() == {"api-key": SECRET, "production/api-key": OTHER}
+
+
+def test_an_undeclared_line_does_not_keep_the_stored_values_from_being_read(shop: Shop) -> None:
+    shop.import_files({**NEXT, ".env": _LINE})
+    shop.store("mail-token", OTHER)
+    shop.append(".env", read_lines(shop, ".env").replace("API_KEY", "MAIL_TOKEN").replace("api-key", "mail-token"))
+    shop.import_files({".env.local": _OTHER_LINE})
+    assert "MAIL_TOKEN" in read_manifest(shop)["secrets"]
+    assert SECRET in shop.read_store().values()
+
+
+def test_a_profile_that_requires_a_reason_is_imported_without_one(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.import_files({".env": _LINE})
+    shop.append("factorywager.toml", '\n[profiles.production]\ninherits = ["default"]\nreason = "required"\n')
+    monkeypatch.setenv("FACTORYWAGER_PROFILE", "production")
+    shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
+    shop.fw("import")
+    assert shop.read_store() == {"api-key": SECRET, "production/mail-token": OTHER}
+
+
+def test_the_home_directory_takes_no_file_below_it(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOME", str(shop.directory))
+    monkeypatch.setenv("USERPROFILE", str(shop.directory))
+    shop.import_files({".env": _LINE, "api/package.json": "{}", "api/.env": _OTHER_LINE})
+    assert SECRET not in read(shop, ".env")
+    assert read(shop, "api/.env") == _OTHER_LINE
