@@ -85,7 +85,7 @@ def test_what_nothing_refers_to_any_more_is_found(repository: Path, keep: Callab
     lost = _commit(repository, "g", f"lost {_VALUE}")
     _git(repository, "reset", "--hard", "--quiet", "HEAD~1")
     told = _in_git(search(repository))
-    assert (f"{orphan} (staged or unreachable)", 1, ()) in told
+    assert (f"{orphan} (nothing refers to it)", 1, ()) in told
     assert ("g", 1, (lost,)) in told  # through the reflog
     assert [commits[-1] for path, _, commits in told if path == "f"] == [stash]
     assert len(told) == 3

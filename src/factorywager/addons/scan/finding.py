@@ -74,7 +74,7 @@ class Finding(NamedTuple):
         refs: the entries that hold the value; empty for an unknown secret.
         fingerprint: of the value, keyed.
         id: of value, kind and path, keyed: it stays the same when the line moves.  See `identity.make_keyless_id`, too.
-        commits: in git, the commits that brought the value in, the oldest first; empty if staged or unreachable.
+        commits: in git, the commits that brought the value in, the oldest first; empty if nothing refers to it.
         more: occurrences in the same place that were not listed.
         revoke: one sentence on revoking a credential of this kind; ``None`` if the kind is not known.
         is_replaced: whether it is a previous version, and the entries have a different one by now.

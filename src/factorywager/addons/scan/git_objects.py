@@ -277,7 +277,7 @@ def _attach_history(finding: Finding, history: Sequence[AddedObject]) -> TracedF
     if target.path.endswith(COMMIT_MESSAGE_SUFFIX):
         return finding._replace(commits=(target.blob or "",)), []
     base, mark, member = target.path.partition("!") if finding.target.blob else (target.path, "", "")
-    path = history[-1].path if history else f"{target.blob} (staged or unreachable)"
+    path = history[-1].path if history else f"{target.blob} (nothing refers to it)"
     commits = tuple(dict.fromkeys(change.commit for change in reversed(history)))
     shown = target._replace(path=f"{base}:{path}{mark}{member}")
     paths = list(dict.fromkeys(change.path for change in history))
