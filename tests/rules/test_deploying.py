@@ -47,6 +47,7 @@ class Shop:
         self.shared = self.alice.fw(f"team push {PRODUCTION} --yes")
         self.alice.git("add -f .env.production .env.example")
         self.alice.share()
+        self.alice.git("branch -q -u origin/main")
         self.server.clone()
         self.job.clone()
         self.job.do("setup", CI="true")
@@ -82,7 +83,9 @@ class Shop:
 
     def export(self, target: str = ".env") -> tuple[Values, str]:
         """Return what the server's loader gets, and the messages."""
-        script = find_in_manual("docs/guides/deploy.md", r"^values=.*\n.*").replace("shop/.env", f"shop/{target}")
+        export = find_in_manual("docs/guides/deploy.md", r"^values=.*")
+        upload = find_in_manual("docs/guides/deploy.md", r"^test -n .*")
+        script = f"{export}\n{upload}".replace("shop/.env", f"shop/{target}")
         if self.is_next:
             script = script.replace("--format dotenv", "--format dotenv-expand")
         done = self.alice.start("sh", "-ec", script)
@@ -95,7 +98,7 @@ class Shop:
         assert done.status == 0, done
         script = find_in_manual("docs/guides/deploy.md", r"^for file in .*")
         if not self.is_next:
-            script += "; cp .env.production .env"
+            script += "; " + find_in_manual("docs/guides/deploy.md", r"`(ln -s .*?)`")
         return self._load_on_server(script), done.out.decode() + done.err
 
     def start_server(self) -> tuple[Values, str]:

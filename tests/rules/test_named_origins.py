@@ -47,6 +47,7 @@ def test_each_way_out_names_what_is_inherited(ada):
         messages = read_messages(ada, f"{line} {PRODUCTION}")
         assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
         assert "warning: production has no value of its own for API_KEY, so" in messages
+        assert ("`--except NAME`" in messages) == (line in exports)
     assert "of its own for API_KEY, so" in read_messages(ada, f"project forward {PRODUCTION} ../socket true")
 
     assert read_messages(ada, f"{EXPORT} --except DB_HOST --except API_KEY") == ""
@@ -102,6 +103,45 @@ def test_a_server_without_a_profile_s_file_is_not_sent_to_the_example(ada):
     line = f"run {PRODUCTION} -- true"
     assert "lacks DEBUG, which .env.example lists; set each one in .env.production" in read_messages(ada, line)
     assert read_messages(ada, line, DEBUG="false") == ""
+
+
+def test_a_server_that_lacks_a_secret_is_told_to_store_it(ada):
+    ada.do("delete API_KEY")
+    (ada.directory / ".env").unlink()
+    write_files(ada, {".env.example": "API_KEY=\nDEBUG=true"})
+    line = f"run {PRODUCTION} -- printenv API_KEY DEBUG"
+    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line).err
+    ada.do(f"set API_KEY {PRODUCTION}", LIVE)
+    assert ada.fw(line).out.decode().split() == [LIVE]
+
+
+def test_a_built_url_is_to_be_stored_whole(tmp_path):
+    ada = Colleague(tmp_path, "ada")
+    files = {
+        "package.json": APPS["next"].files["package.json"],
+        ".env": f"DB_HOST=localhost\nDB_PASSWORD={DEVELOPMENT}\n{URL}",
+        ".env.production": "DB_HOST=live",
+        ".env.production.local": f"DB_PASSWORD={LIVE}",
+    }
+    write_files(ada, files)
+    ada.do("import --yes .env .env.production.local")
+    advice = f"`fw set NAME {PRODUCTION}`"
+    assert advice in read_messages(ada, EXPORT)
+    ada.do(f"set DB_PASSWORD {PRODUCTION}", f"a${LIVE}")
+    assert advice in ada.fw(EXPORT).err
+    ada.do(f"set DB_URL {PRODUCTION}", f"postgres://app:a${LIVE}@live/shop")
+    done = ada.fw(EXPORT)
+    assert (f"app:a${LIVE}@live" in done.out.decode(), done.err) == (True, "")
+
+
+def test_a_loader_that_keeps_the_backslash_is_named(tmp_path):
+    ada = Colleague(tmp_path, "ada")
+    write_files(ada, {**APPS["django-environ"].files, **APPS["vite"].files, ".env": f"SECRET_KEY={DEVELOPMENT}"})
+    ada.do("import --yes")
+    line = "export --secrets --format dotenv-expand"
+    assert read_messages(ada, line) == ""
+    ada.do("set SECRET_KEY", f"a${LIVE}")
+    assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in read_messages(ada, line)
 
 
 def test_a_monorepo_s_root_names_what_its_apps_inherit(tmp_path):

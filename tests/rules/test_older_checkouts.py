@@ -11,7 +11,7 @@ from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
 OUT_OF_DATE, SKIPPED, DENIED = 20, 22, 4
-OLDER = "this checkout is older than one that you have used; run `git merge "
+OLDER = "this checkout is older than one that you have used or fetched; run `git merge "
 RUN = f"run {PRODUCTION} -- printenv API_KEY"
 
 

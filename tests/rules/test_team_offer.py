@@ -313,7 +313,7 @@ def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
     commit(alice)
     alice.shell("git switch -q old")
     text = finish(alice, line) if line.startswith("set") else alice.fw(line).err
-    assert "this checkout is older than one that you have used; run `git merge main`" in text
+    assert "this checkout is older than one that you have used or fetched; run `git merge main`" in text
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 
 

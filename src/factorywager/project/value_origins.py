@@ -25,11 +25,12 @@ class OutsideSource(NamedTuple):
     """Where a value comes from that is not the selected profile's own.
 
     Attributes:
-        kind: a weaker profile's secret or stored setting, the manifest's default, the shell, or a dotenv line.
+        kind: a weaker profile's secret or stored setting, the manifest's default, the shell, a dotenv line, or
+            a dotenv line that builds a secret (``template``).
         path: the file of that line.
     """
 
-    kind: Literal["inherited", "default", "environment", "dotenv"]
+    kind: Literal["inherited", "default", "environment", "dotenv", "template"]
     path: str = ""
 
 
@@ -106,7 +107,8 @@ class ValueOrigins:
         if is_secret(self._resolver, name) and not self._is_template(name):
             return OutsideSource("inherited")
         if file := find_deciding_file(self._resolver, name):
-            return OutsideSource("dotenv", file.path)
+            has_secret = any(is_secret(self._resolver, part) for part in collect_inputs(self._resolver, name))
+            return OutsideSource("template" if has_secret else "dotenv", file.path)
         return OutsideSource("inherited" if name in self._used else "default")
 
     def list_unset(self, name: str) -> list[str]:

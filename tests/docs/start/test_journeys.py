@@ -267,8 +267,8 @@ def test_only_gitlab_s_deployment_key_reads_production(machine: Machine, tmp_pat
 @pytest.mark.long
 @pytest.mark.settings("bash")
 def test_a_server_s_file_is_replaced_only_by_a_whole_export(machine: Machine, tmp_path: Path) -> None:
-    (block,) = re.findall(r"^```sh\n(.*?)^```", parts("../guides/deploy.md")["Your own server"], re.M | re.S)
-    line = " ".join(block.split())
+    blocks = re.findall(r"^```sh\n(.*?)^```", parts("../guides/deploy.md")["Your own server"], re.M | re.S)
+    line = "; ".join(block.strip() for block in blocks)
     shell, env_file = machine("ada", "shop"), tmp_path / "server" / "shop" / ".env"
     _import_with_production(shell, tmp_path / "ada" / "shop")
     env_file.parent.mkdir(parents=True)
@@ -276,5 +276,5 @@ def test_a_server_s_file_is_replaced_only_by_a_whole_export(machine: Machine, tm
     assert shell.type(line).status == 0
     assert env_file.stat().st_mode & 0o777 == 0o600
     (tmp_path / "ada" / "shop" / "factorywager.toml").write_text("[")
-    assert shell.type(line).status == 2
+    assert shell.type(line).status == 1
     assert f"STRIPE_KEY={PRODUCTION}\n" in env_file.read_text()

@@ -91,9 +91,7 @@ def test_a_remark_names_the_variable_and_what_helps(command: CommandLine) -> Non
     assert command("set", "OTHER", stdin=b"made-up").status == 0
     done = command("export", "--secrets", "--format", "dotenv")
     assert done.out == b"DB='pa$word1'\nOTHER=made-up\n"
-    assert (
-        "DB: Next.js, Vite and Bun will expand the $ in this value; for them, use `--format dotenv-expand`" in done.err
-    )
+    assert "DB: Next.js, Vite and Bun will expand the $ in this value; use `--format dotenv-expand` only" in done.err
     done = command("export", "--secrets", "--format", "dotenv-expand")
     assert (done.out, done.err) == (b"DB='pa\\$word1'\nOTHER=made-up\n", "")
     assert command("set", "DB", "--yes", stdin=b"ab${HOME}cd").status == 0

@@ -18,12 +18,18 @@ if TYPE_CHECKING:
 
 
 def report_origins(
-    session: Session, resolver: Resolver, names: Collection[str], outcomes: Collection[ValueOutcome] = ()
+    session: Session,
+    resolver: Resolver,
+    names: Collection[str],
+    outcomes: Collection[ValueOutcome] = (),
+    *,
+    has_except_option: bool = False,
 ) -> None:
     """Print one message for each place outside the selected profile that these variables have a value or a part from.
 
     Args:
         outcomes: those that the caller has. Their values may be wiped.
+        has_except_option: whether the command can leave a variable out with ``--except``.
     """
     if not names or is_default_profile(resolver):
         return
@@ -38,7 +44,7 @@ def report_origins(
                 parts_by_source.setdefault(source, {}).setdefault(part, []).append(name)
     for source, parts in parts_by_source.items():
         labels = [_label_part(part, variables) for part, variables in parts.items()]
-        _report_source(session, resolver, source, ", ".join(labels))
+        _report_source(session, resolver, source, ", ".join(labels), has_except_option=has_except_option)
 
 
 def is_default_profile(resolver: Resolver) -> bool:
@@ -52,7 +58,9 @@ def _label_part(part: str, variables: Collection[str]) -> str:
     return f"{part} (in {', '.join(built)})" if built else part
 
 
-def _report_source(session: Session, resolver: Resolver, source: OutsideSource, names: str) -> None:
+def _report_source(
+    session: Session, resolver: Resolver, source: OutsideSource, names: str, *, has_except_option: bool
+) -> None:
     """Warn of values that may be meant for this computer only. Those that the project has chosen get a note."""
     from ...project.hints import format_project_command
     from ...system.git import is_tracked
@@ -60,9 +68,10 @@ def _report_source(session: Session, resolver: Resolver, source: OutsideSource, 
     output = session.output
     profile = resolver.manifest.profiles[-1]
     if source.kind == "inherited":
+        alternative = ", or leave it out with `--except NAME`" if has_except_option else ""
         output.warning(
             f"{profile} has no value of its own for {names}, so it gets the inherited one; "
-            f"run `{format_project_command(resolver, 'set', 'NAME')}` to store one"
+            f"run `{format_project_command(resolver, 'set', 'NAME')}` to store one{alternative}"
         )
     elif source.kind == "default":
         output.note(f"The profile {profile} gets {names} from the manifest's defaults.")
@@ -72,6 +81,12 @@ def _report_source(session: Session, resolver: Resolver, source: OutsideSource, 
         output.warning(f"{profile} gets {names} from your shell; unset each one that is not meant for {profile}")
     elif session.run(is_tracked(source.path, session.start_deadline())):
         output.note(f"The profile {profile} gets {names} from {format_path(source.path)}, which git tracks.")
+    elif source.kind == "template":
+        # A copy of the line in the profile's file would let a loader such as Next.js's cut a password at its $.
+        output.warning(
+            f"{profile} builds {names} as written in {format_path(source.path)}; "
+            f"run `{format_project_command(resolver, 'set', 'NAME')}` to store the whole value"
+        )
     else:
         own_path = os.path.join(os.path.dirname(source.path), f".env.{profile}")
         output.warning(

@@ -23,7 +23,7 @@ def report_export_origins(
         return
     known = [*resolver.manifest.declarations, *resolver.list_settings()]
     names = [name for name in known if name in exported or _is_exported_by_reference(resolver, name, exported)]
-    report_origins(session, resolver, names, outcomes)
+    report_origins(session, resolver, names, outcomes, has_except_option=True)
 
 
 def report_member_origins(session: Session, resolver: Resolver, exported: Collection[str]) -> None:
@@ -69,6 +69,22 @@ def warn_of_deployed_lines(
             warnings = session.run(describe_expanding_lines(layout, with_dollar, session.start_deadline()))
         for warning in warnings:
             session.output.warning(warning)
+
+
+def describe_kept_escapes(resolver: Resolver, values: Mapping[str, str]) -> list[str]:
+    """Return the warning for `--format dotenv-expand`, if a loader of the project would misread its escaped ``$``."""
+    with_dollar = [name for name, value in values.items() if "$" in value]
+    if not with_dollar or not resolver.manifest.dotenvs:
+        return []
+    from ...project.dotenv.loaders import keeps_escaped_dollar
+
+    titles: set[str] = set()
+    for layout in resolver.dotenv.layouts:
+        titles.update(loader.title for loader in layout.loaders if keeps_escaped_dollar(loader))
+    if not titles:
+        return []
+    effect = f"{', '.join(sorted(titles))} will read each $ in {', '.join(with_dollar)} as \\$"
+    return [f"{effect}; if the file is for such a loader, use `--format dotenv`"]
 
 
 def _is_exported_by_reference(resolver: Resolver, name: str, exported: Collection[str]) -> bool:

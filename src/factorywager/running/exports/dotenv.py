@@ -68,7 +68,10 @@ def _find_caveat(value: str) -> str | None:
     if caveat := find_quoting_caveat(value):
         return caveat
     if _JS_DOTENV_EXPANSION.search(value):
-        return f"Next.js, Vite and Bun will expand the $ in this value; for them, {_USE_EXPAND_FORMAT}"
+        return (
+            "Next.js, Vite and Bun will expand the $ in this value; "
+            f"{_USE_EXPAND_FORMAT} only if no other loader needs it"
+        )
     return None
 
 

@@ -13,7 +13,7 @@ from .history import find_branches
 if TYPE_CHECKING:
     from ...system.branches import Branch
 
-OLDER_CHECKOUT: Final = "this checkout is older than one that you have used"
+OLDER_CHECKOUT: Final = "this checkout is older than one that you have used or fetched"
 REPLACED_VALUE: Final = "the team has replaced this value"  # in a checkout that is not older: the value is a copy
 UNMERGED_VALUE: Final = "the team has it only on a branch that is not merged; to use it here, share it on this branch"
 
