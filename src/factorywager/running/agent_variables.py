@@ -66,7 +66,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
         if not os.environ.get(name):
             os.environ[name] = value
 
-    # The store's variables are for `fw`, and are withheld from its command. Under a broker, only that needs them.
+    # The store's variables are for `fw`, and are withheld from its command.
+    # Under `fw agent run`, only the broker needs them.
     if for_store and not broker_values:
         os.environ.update({name: agent[name] for name in for_store})
         os.environ[WITHHELD_VARIABLE] = ",".join(for_store)

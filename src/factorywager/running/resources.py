@@ -164,7 +164,7 @@ class RunResources:
 
     def open_for_declarations(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
-        # On Unix, opening a place for files forks, which must happen before this process holds any value.
+        # On Unix, a forked process removes the folder. It starts now, so that its memory has no copy of the values.
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
         if self.value_files is None and variables and os.name != "nt":
             self._open_value_files(variables)
