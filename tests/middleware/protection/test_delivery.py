@@ -108,6 +108,25 @@ def test_unneeded_protected_secret_causes_no_prompt(command: CommandLine, line: 
     assert done.status == 0, done.screen
 
 
+def test_export_without_secrets_unlocks_only_a_protected_setting(command: CommandLine) -> None:
+    shop = create_shop(command, "[secrets.REGION]\nsecret = false\n")
+    store_protected("shop", "region", "made-up-region")
+    done = answer_once(shop, *FW, "export")
+    assert done.status == 0, done.screen
+    assert "made-up-region" in done.screen
+    assert "stripe-key" not in done.prompt
+    assert STRIPE not in done.screen
+
+
+def test_hook_loads_only_unprotected_secrets_and_does_not_prompt(shop: CommandLine) -> None:
+    assert shop("allow").status == 0
+    done = run_unasked(shop, *FW, "hook", "bash", "--update")
+    assert PLAIN in done.screen
+    assert STRIPE not in done.screen
+    assert "skipped STRIPE_KEY (protected)" in done.screen
+    assert done.screen.count("STRIPE_KEY") == 1
+
+
 def test_canceled_prompt_starts_nothing(shop: CommandLine) -> None:
     terminal = start(shop, *FW, "run", "--only", "SIGNING_KEY", "--", "touch", "started")
     terminal.expect("Passphrase")
