@@ -43,3 +43,14 @@ def test_only_yes_moves_or_overwrites_the_token_of_an_mcp_server(ada, monkeypatc
         assert token in file.read_text()
         ada.answer(f"import .mcp.json {options}", "y")
         assert token not in file.read_text()
+
+
+def test_only_the_chosen_variables_move_also_in_the_next_import(ada):
+    file = ada.directory / ".env"
+    file.write_text(f"REGION=north\nAPI_TOKEN={OLD}\nMAIL_TOKEN={NEW}\n")
+
+    # The list has the two secrets first, and then the setting.
+    assert ada.answer("import", "choose", "1 3").status == 0
+    ada.do("import --yes")
+    assert [value for value in ("north", OLD, NEW) if value in file.read_text()] == [NEW]
+    assert (ada.do("get API_TOKEN"), ada.do("get REGION")) == (OLD, "north")
