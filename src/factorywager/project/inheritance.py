@@ -342,7 +342,8 @@ def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin
     if outcome.error is not None and outcome.is_protected:
         if service == manifest.service:
             return True
-        # A run for the folder above has not unlocked this folder's own entry, but only one that both use.
+        # A run for the folder above has unlocked shop/key, which says nothing about this app's own shop.web/key.
+        # A value from outside any project has no service, and never replaces a protected one.
         is_own_entry = (outcome.error.service or "").startswith(manifest.service)
         return bool(service) and not is_own_entry
 

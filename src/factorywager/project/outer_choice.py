@@ -60,13 +60,13 @@ def _adopt_choice(
     if choice is None:
         return settings
 
-    # A FACTORYWAGER_STORE that the run has not overridden wins over the run's --store.
+    # If the program has set or changed FACTORYWAGER_STORE since the run started it, that wins over the run's --store.
     if choice.store and STORE.variable not in record:
         store = os.environ.get(STORE.variable) or choice.store
     else:
         store = choice.store
 
-    # So does a FACTORYWAGER_PROFILE over --profile. The run's store then applies only to the run's profiles.
+    # FACTORYWAGER_PROFILE applies unless --profile has overridden it. The run's store is only for the run's profiles.
     if settings.profiles and PROFILE.variable not in record:
         if store and set(settings.profiles) <= set(choice.profiles):
             return settings.under(store=store)

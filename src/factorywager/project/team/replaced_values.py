@@ -132,7 +132,7 @@ class ReplacedValues:
                         matched[ref] = None
                     continue
             elif not is_inherited:
-                # A production value is not compared with the team's development entry.
+                # The team's development entry is compared only with an inherited value, not with production's own.
                 continue
 
             if value is not None:
