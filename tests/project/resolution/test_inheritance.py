@@ -7,15 +7,22 @@ from types import SimpleNamespace
 
 import pytest
 
+from factorywager.flow.blocking import run
 from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE
 from factorywager.project import inheritance
-from factorywager.project.delivery_record import KIND_EXPLICIT, KIND_SETTING, describe_step, encode_delivery_record
+from factorywager.project.delivery_record import (
+    KIND_EXPECTED,
+    KIND_EXPLICIT,
+    KIND_SETTING,
+    describe_step,
+    encode_delivery_record,
+)
 from factorywager.project.hook_state import HookState, encrypt_former_values, hash_value, load_hook_key
 from factorywager.project.inheritance import InheritedEnvironment, build_record_variables
 from factorywager.project.resolver import Resolver
 from harness.homes import move_home
 
-from .repository import PROFILES, Repository, enter_run, reveal
+from .repository import PROFILES, STORED_LINE, Repository, enter_run, reveal
 
 # What becomes of a variable: it stays, is read again with the old value as a fallback, or is only read again.
 OWN, REUSABLE, REPLACED = "own", "reusable", "replaced"
@@ -94,6 +101,40 @@ def test_the_values_of_an_env_file_stay_within_their_project(projects: Repositor
     record = encode_delivery_record({b"KEY": b"given"}, {b"KEY": (KIND_EXPLICIT, "shop", "", 0)})
     os.environ.update({"KEY": "given", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
     assert _classify(projects.open(folder, "test").inheritance) == expected
+
+
+@pytest.mark.parametrize(("profile", "expected"), [("", OWN), ("production", OWN), ("test", REPLACED)])
+def test_only_another_profile_replaces_what_a_loader_has_set(projects: Repository, profile, expected) -> None:
+    record = encode_delivery_record({b"KEY": b"loaded"}, {b"KEY": (KIND_EXPECTED, "", "production", 1)})
+    os.environ.update({"KEY": "loaded", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
+    assert _classify(projects.open("shop", profile).inheritance) == expected
+
+
+@pytest.mark.parametrize(
+    ("outer_profile", "folder", "profile", "names_directory", "expected"),
+    [
+        ("", "shop", "", False, REUSABLE),
+        ("test", "shop", "", False, OWN),
+        ("test", "shop", "production", False, REPLACED),
+        ("", "blog", "", True, OWN),
+        ("", "imported", "", False, OWN),
+        ("", "imported", "", True, REUSABLE),
+    ],
+)
+def test_an_exported_value_stays_only_if_it_was_chosen_or_borrowed(
+    projects: Repository, monkeypatch, outer_profile, folder, profile, names_directory, expected
+) -> None:
+    monkeypatch.setattr(inheritance, "_returned", {})
+    projects.add("[secrets.KEY]", {".env": STORED_LINE.replace("shop", "imported")}, "imported", "imported")
+    projects.set("shop/key", "exported")
+    outer = projects.open("shop", outer_profile)
+    inheritance.remember_returned(outer, run(outer.resolve_all()), names_profile=bool(outer_profile))
+    os.environ["KEY"] = "exported"
+
+    inner = projects.open(folder, profile)
+    inner.inheritance.exclude_copies(inner, names_profile=bool(profile), names_directory=names_directory)
+    assert ("KEY" in inner.environment) == (expected == OWN)
+    assert ("KEY" in inner.inheritance.reusable) == (expected == REUSABLE)
 
 
 def test_a_value_from_outside_of_any_project_is_only_a_fallback(projects: Repository) -> None:

@@ -249,3 +249,16 @@ def test_the_team_wins_only_over_an_inherited_value(repo: Repository, is_nested:
     with pytest.warns(BestPracticeWarning, match="OTHER"):
         assert reveal(resolver.resolve_for_program(["KEY", "OTHER"])) == {"KEY": "team's", "OTHER": "mine"}
     assert resolver.differing_from_team == {"OTHER": False}
+
+
+@pytest.mark.external
+def test_a_development_value_does_not_replace_an_unreadable_team_file(repo: Repository) -> None:
+    sources = '[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team", "env"]\n'
+    repo.add(PROFILES + sources + "[secrets.KEY]\n[secrets.OTHER]")
+    repo.write("factorywager.team", "damaged")
+    repo.set("shop/key", "inherited")
+    repo.set("shop/production/other", "mine")
+
+    with pytest.warns(BestPracticeWarning, match="^OTHER in .* may differ"):
+        values = reveal(repo.open(profile="production").resolve_all())
+    assert values == {"KEY": "<failed>", "OTHER": "mine"}
