@@ -341,6 +341,7 @@ def test_delete_names_a_variable_of_the_shell_and_unlinks(ada, shop):
 @pytest.mark.parametrize("is_readable", [True, False])
 def test_delete_keeps_the_line_of_a_value_that_the_team_may_have(ada, shop, is_readable):
     shop.add(COMMENT, declare=DECLARED)
+    (shop.root / ".git/HEAD").unlink()  # git cannot read this mock of a repository, which has a warning of its own
     ada.do("team init ada")
     ada.do("set KEY --store team", NEW)
     if not is_readable:
