@@ -244,7 +244,7 @@ class DeclarationDrafts:
             above: variables that are declared elsewhere; those that have a value here are declared again.
             file_sources: the sources that have what stays in files, with the files, the strongest first.
         """
-        declarations = {}
+        declarations: dict[str, dict[str, Any]] = {}
         for name, draft in self._drafts.items():
             if name in above and not draft.files_with_value:
                 continue
