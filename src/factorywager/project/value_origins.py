@@ -178,7 +178,7 @@ class ValueOrigins:
 
     def _is_blank(self, name: str) -> bool:
         file = find_deciding_file(self._resolver, name)
-        return self._is_unset(name) if file is None else not file.lines[name].text.strip("'\"")
+        return self._is_unset(name) if file is None else file.lines[name].is_empty
 
     def _is_stored(self, name: str) -> bool:
         return name in self._manifest.declarations and self._manifest.declarations[name].compose is None

@@ -63,7 +63,7 @@ def is_secret(resolver: Resolver, name: str) -> bool:
     line = None if layout is None else layout.find_line(name)
     if layout is None or line is None or is_sample(layout, line):
         return False
-    text = DotenvExpander(layout, {}, lambda _: None, is_final=True).read(name) or line.text.strip("'\"`")
+    text = DotenvExpander(layout, {}, lambda _: None, is_final=True).read(name) or line.without_any_quotes
     return find_suspicion(name, text) is not None
 
 

@@ -59,7 +59,7 @@ def describe_empty_settings(resolver: Resolver, name: str) -> str:
     return "; ".join(
         f"{part} is empty in {file.format_location(part)}"
         for part, file in files.items()
-        if file is not None and not file.lines[part].text.strip("'\"")
+        if file is not None and file.lines[part].is_empty
     )
 
 

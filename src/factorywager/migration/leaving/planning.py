@@ -409,7 +409,7 @@ def _complete_line_marks(file: FileWithPlaceholders, imports: Sequence[ImportedF
         ref, treatment = recorded[statement.line.name]
 
         # `migrate --blank` leaves only `KEY=`, and `KEY=${FW_KEY_7F3A9C1E}` names no entry without its manifest.
-        is_blanked = treatment is FileTreatment.BLANK and not statement.line.text.strip("'\"")
+        is_blanked = treatment is FileTreatment.BLANK and statement.line.is_empty
         lacks_entry = number in marks and not marks[number].entries
         if is_blanked or lacks_entry:
             marks[number] = Placeholder(number, statement.line.name, [StoredEntry(None, ref)])

@@ -131,7 +131,7 @@ def _is_users_choice(resolver: Resolver, layout: DotenvLayout, line: HidingLine)
 
     if line.kind != "sample" or is_fresh(line.file):
         return False
-    text = line.file.lines[line.variable].text.strip("'\"`")
+    text = line.file.lines[line.variable].without_any_quotes
     if not text:  # in a team, it may have been empty before a teammate added the value
         return not resolver.manifest.reads_team
     return text not in list_example_values(layout, line.variable)
@@ -189,7 +189,7 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
     has_sample = is_primary and is_sample(layout, line) and not list_used_variables(line.text)
     is_editable = is_primary and is_within(file.real_path, layout.search_root)
     is_inherited = variable in layout.entry_profiles and resolver.dotenv.replaces_inherited_entry(variable)
-    state = "set" if line.text.strip("'\"") else "empty"
+    state = "empty" if line.is_empty else "set"
 
     def describe(names: Sequence[str]) -> str:
         setup = _advise_command(resolver, layout, "setup", *names)

@@ -155,5 +155,5 @@ def _is_overridden_by_root(member: Resolver, name: str, root_value: str, stored_
 
     if stored_value is not None:
         return stored_value != root_value
-    written_value = line.text.strip("'\"")
+    written_value = line.unquoted
     return written_value != root_value

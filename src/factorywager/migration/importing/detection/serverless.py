@@ -74,7 +74,7 @@ def _read_lines(tree: RepositoryTree, patterns: Sequence[str]) -> Iterator[Doten
 
 
 def _is_secret(line: DotenvLine) -> bool:
-    return line.refers_to_store or find_suspicion(line.name, line.text.strip("'\"`")) is not None
+    return line.refers_to_store or find_suspicion(line.name, line.without_any_quotes) is not None
 
 
 class _Service:
