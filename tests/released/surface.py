@@ -93,6 +93,7 @@ DOCUMENTED["0e615b9"] = DOCUMENTED["3ef5fb5"]
 DOCUMENTED["a41e125"] = DOCUMENTED["0e615b9"]
 DOCUMENTED["3d2db7e"] = DOCUMENTED["a41e125"]
 DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
+DOCUMENTED["27adeb3"] = DOCUMENTED["fea9af8"]
 
 _PLAIN = (type(None), bool, int, float, str)
 

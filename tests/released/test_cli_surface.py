@@ -32,6 +32,7 @@ GONE: dict[str, set[str]] = {
     "a41e125": set(),
     "3d2db7e": set(),
     "fea9af8": set(),
+    "27adeb3": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -69,6 +70,7 @@ WIDER: dict[str, set[str]] = {
     "a41e125": set(),
     "3d2db7e": set(),
     "fea9af8": set(),
+    "27adeb3": set(),
 }
 
 

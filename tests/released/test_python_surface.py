@@ -38,6 +38,7 @@ CORRECTED = {
     "a41e125": set(),
     "3d2db7e": set(),
     "fea9af8": set(),
+    "27adeb3": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.

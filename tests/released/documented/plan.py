@@ -26,6 +26,7 @@ EXCLUDED_BLOCKS: Final = {
 # Command lines that do not run, and why.
 EXCLUDED_COMMANDS: Final = {
     r"\b(pip|pipx|tool|bun|apt-get) (un)?install\b": _INSTALLS,
+    r"\buv (build --wheel --no-create-gitignore|add vendor/|export --no-dev)": _INSTALLS,
     r"--store (aws|azure|gcp|onepassword|openbao)|--driver (aws|openbao|postgresql|ssh)": _SERVER,
     r"\bcurl |(rotate|revoke) github-token|doctor --all": _SERVER,
     r"^fw (project )?ssh .|\bgh secret ": _SERVER,
@@ -354,6 +355,10 @@ BEFORE_PAGE_SINCE: Final = {
             f"{_COMMIT} && git branch -M main && git commit -q --allow-empty -m Next",
             "mkdir ~/.ssh && ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519",
         ],
+    },
+    "27adeb3": {
+        r"guides/library\.md \(": [_IMPORT_PROFILES],
+        r"start/ci\.md$": [_IMPORT_PROFILES, "fw team init alice"],
     },
 }
 
