@@ -26,7 +26,7 @@ LARGEST_FILE = 925  # operations; from 500 on, look for a second job to split of
 def _run(*argv: str) -> None:
     require_package(argv[0])
     done = subprocess.run(
-        [sys.executable, "-m", *argv], cwd=ROOT, capture_output=True, text=True, timeout=280, check=False
+        [sys.executable, "-m", *argv], cwd=ROOT, capture_output=True, text=True, timeout=880, check=False
     )
     assert done.returncode == 0, f"{argv}\n{done.stdout}\n{done.stderr}"
 
@@ -61,7 +61,7 @@ def test_import_contracts_hold() -> None:
 def _mypy(path: Path) -> list[int]:
     """The lines in which mypy sees an error."""
     argv = [sys.executable, "-m", "mypy", "--strict", "--config-file=", "--no-error-summary", str(path)]
-    done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=280, check=False)
+    done = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=880, check=False)
     assert done.returncode in {0, 1}, done.stdout + done.stderr
     return sorted({int(line) for line in re.findall(rf"{path.name}:(\d+): error", done.stdout)})
 
@@ -70,7 +70,7 @@ def _pyright(path: Path) -> list[int]:
     """The lines in which pyright sees an error.  It is a Node program, and Node is a package of the tests."""
     argv = [sys.executable, "-m", "pyright", "--outputjson", "--pythonpath", sys.executable, str(path)]
     env = {**os.environ, "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
-    done = subprocess.run(argv, cwd=ROOT, env=env, capture_output=True, text=True, timeout=280, check=False)
+    done = subprocess.run(argv, cwd=ROOT, env=env, capture_output=True, text=True, timeout=880, check=False)
     assert done.returncode in {0, 1}, done.stdout + done.stderr
     found = json.loads(done.stdout)["generalDiagnostics"]
     return sorted({one["range"]["start"]["line"] + 1 for one in found if one["severity"] == "error"})

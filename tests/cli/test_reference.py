@@ -243,6 +243,7 @@ _ELSEWHERE = {"adopt", "audit checkpoint", "audit export", "env-file", "helper",
 _ELSEWHERE |= {"agent run", "forward", "ssh"}  # they leave the output to another program (tests/addons/forwarding)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", sorted(set(NAMES) - _ELSEWHERE))
 def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=localhost\nJWT_SECRET=\nOTHER=made-up\n")

@@ -209,11 +209,12 @@ def test_no_command_has_a_comment(page: Path) -> None:
 
 
 def _command_lines() -> list[object]:
-    found = []
+    """Each line once, with the first page that has it."""
+    pages = {}
     for page in PAGES:
         for span in re.findall(r"`((?:factorywager|fw) [^`]*)`", page.read_text().replace("\n", " ")):
-            found.append(pytest.param(span, id=f"{page.relative_to(ROOT)}: {span}"))
-    return found
+            pages.setdefault(span, page)
+    return [pytest.param(span, id=f"{page.relative_to(ROOT)}: {span}") for span, page in pages.items()]
 
 
 @pytest.mark.parametrize("span", _command_lines())

@@ -142,7 +142,6 @@ def test_they_can_be_collected_on_a_mac(darwin_like: DarwinLike) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.smoke
 def test_they_can_be_collected_on_windows(wine: Wine) -> None:
     environment = {"PYTHONPATH": ";".join(map(wine.path, (TESTS, ROOT, ROOT / "src")))}
     modules = "\n".join(_list_modules(TESTS, "win32"))

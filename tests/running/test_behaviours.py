@@ -24,9 +24,7 @@ _WAYS = {
 
 
 @pytest.mark.external
-@pytest.mark.parametrize(
-    "way", ["replaced", "masked", *(pytest.param(way, marks=pytest.mark.long) for way in [*_WAYS][2:])]
-)
+@pytest.mark.parametrize("way", [pytest.param(way, marks=() if way == "masked" else pytest.mark.long) for way in _WAYS])
 @pytest.mark.parametrize("name", BEHAVIOURS)
 def test_a_command_behaves_as_without_run(command: CommandLine, name: str, way: str) -> None:
     require("bash")

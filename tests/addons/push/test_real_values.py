@@ -39,8 +39,10 @@ REJECTED = {
 }
 
 
-@pytest.mark.smoke
-@pytest.mark.parametrize("host", HOSTS)
+# Vercel's CLI starts once for each value. In CI, test_calls.py has its limits.
+@pytest.mark.parametrize(
+    "host", [pytest.param(host, marks=() if host == "vercel" else pytest.mark.smoke) for host in HOSTS]
+)
 def test_values_arrive_unchanged_or_are_rejected(tmp_path: Path, host: str) -> None:
     with Deployment(tmp_path, host) as machine:
         # A store holds no empty value, but a field of a stored document can be one.

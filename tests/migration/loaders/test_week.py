@@ -214,7 +214,9 @@ WEEK = (
 )
 
 
-@pytest.mark.parametrize("stack", [NODE, PYTHON, CONTAINERS], ids=["node", "python", "compose"])
+@pytest.mark.parametrize(
+    "stack", [pytest.param(NODE, marks=pytest.mark.release), PYTHON, CONTAINERS], ids=["node", "python", "compose"]
+)
 def test_the_app_gets_what_it_would_from_a_plaintext_file(stack, tmp_path):
     week = Twins(stack, tmp_path / "ada")
     for step in WEEK:

@@ -83,7 +83,8 @@ def _random_text(tool: str) -> str | None:
 def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
     module = registry.integration(tool)
     changed = 0
-    for _ in range(1000):
+    tries = often(4000)
+    for _ in range(tries):
         paths = module.paths({}, "/home/a", lambda _: False)
         texts = [_random_text(tool), *["public" if tool == "ssh" else None] * (len(paths) - 1)]
         if tool == "npm":  # the first is a list of ours
@@ -100,7 +101,7 @@ def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
                 )
             )
             assert not find_setting(tool, paths, back)
-    assert changed > 500
+    assert changed > tries / 2
 
 
 def _texts(paths: list[str]) -> list[str | None]:
