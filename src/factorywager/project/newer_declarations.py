@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ..flow import Deadline, blocking
+from ..flow import Deadline, Flow
 from ..model.paths import format_path, make_relative_path
 from ..model.ref import variable_to_entry_name
 from ..stores.team.advice import advise_merge
@@ -28,21 +28,25 @@ if TYPE_CHECKING:
 _TIMEOUT: Final = 30  # seconds for git
 
 
-def find_newer_declarations(project: Project, names: Collection[str], *, may_delete: bool = True) -> dict[str, str]:
+def warn_of_unchecked_branches(project: Project, names: Collection[str]) -> Flow[None]:
+    """Warn, before these names may be deleted, if `find_newer_declarations` needs git for them and git fails."""
+    if _select_undeclared(project, names) and (top := _find_own_checkout(project)):
+        yield from warn_if_git_fails(top, UNCHECKED_BRANCHES, Deadline(_TIMEOUT))
+
+
+def find_newer_declarations(project: Project, names: Collection[str]) -> dict[str, str]:
     """Return the advice for each name that another branch or worktree declares, and this checkout never has.
 
     Args:
         names: of variables, or of their entries.
-        may_delete: whether the other names may be deleted, which needs a warning if git fails.
     """
     wanted = _select_undeclared(project, names)
     if not wanted:
         return {}
-    top = find_worktree_root(project.root)
-    if top is None or may_be_planted(os.path.join(top, ".git"), project.root):
+    top = _find_own_checkout(project)
+    if top is None:
         return {}
-    if may_delete:
-        blocking.run(warn_if_git_fails(top, UNCHECKED_BRANCHES, Deadline(_TIMEOUT)))
+
     paths = _list_manifest_paths(project, top)
     elsewhere: dict[str, str] = {}
     for contents, advice in _read_other_manifests(top, paths):
@@ -52,6 +56,14 @@ def find_newer_declarations(project: Project, names: Collection[str], *, may_del
     revisions = ["HEAD", project.branch] if project.branch else ["HEAD"]
     removed = {entry for contents in read_past_versions(top, revisions, paths) for entry in _list_entries(contents)}
     return {name: elsewhere[entry] for name, entry in wanted.items() if entry in elsewhere and entry not in removed}
+
+
+def _find_own_checkout(project: Project) -> str | None:
+    """Return the top folder of the project's checkout, unless another user may have planted its repository."""
+    top = find_worktree_root(project.root)
+    if top is None or may_be_planted(os.path.join(top, ".git"), project.root):
+        return None
+    return top
 
 
 def _select_undeclared(project: Project, names: Collection[str]) -> dict[str, str]:

@@ -187,6 +187,7 @@ def test_another_branch_holds_back_a_deletion_and_a_rotation_any_change(machine,
     fill(other, {"b": "2"})
     machine.syncs._checkout = Mock()
     monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: dict.fromkeys(names, "merge"))
+    monkeypatch.setattr(newer_declarations, "warn_of_unchecked_branches", lambda *_: ())
     assert machine.actions() == {"a": "merge", "b": "merge", "c": "push"}
     rotation = Mock(is_unfinished=True, items=[Mock(service=SERVICE, names=["c"])])
 

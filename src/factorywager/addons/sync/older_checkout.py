@@ -27,8 +27,9 @@ def find_older_changes(
         found |= {names[ref]: advice for ref, advice in older.items()}
     deletions = [each.name for each in changes if _may_delete(each) and each.name not in found]
     if project is not None and deletions:
-        from ...project.newer_declarations import find_newer_declarations
+        from ...project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
+        yield from warn_of_unchecked_branches(project, deletions)
         found |= find_newer_declarations(project, deletions)
     return found
 

@@ -79,7 +79,7 @@ def _plan_files(session: Session, options: ImportOptions) -> list[McpPlan]:
     tokens_by_file = [find_tokens(config, None if options.all else options.only) for config, _ in files]
     _check_names(session, options, [token for tokens in tokens_by_file for token in tokens])
 
-    batch = os.urandom(8).hex()  # one `--undo` takes back all migrations of a batch
+    batch = os.urandom(8).hex()  # one `--undo` reverts all migrations of a batch
     used_references: set[str] = set()
     plans = []
     for (config, raw), tokens in zip(files, tokens_by_file, strict=True):

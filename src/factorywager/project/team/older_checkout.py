@@ -49,9 +49,11 @@ def find_older_variables(
             except (AccessDeniedError, NotFoundError, UnavailableError):
                 found = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
-        from ..newer_declarations import find_newer_declarations
+        from ..newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
-        found |= find_newer_declarations(resolver.project, undeclared, may_delete=purpose == "push")
+        if purpose == "push":
+            yield from warn_of_unchecked_branches(resolver.project, undeclared)
+        found |= find_newer_declarations(resolver.project, undeclared)
     return found
 
 
