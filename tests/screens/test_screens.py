@@ -6,10 +6,16 @@ import pytest
 
 from .transcript import play_transcript
 
-pytestmark = [pytest.mark.long, pytest.mark.smoke]
+pytestmark = pytest.mark.long
+
+# Other tests check the values. CI checks what every start prints.
+TRANSCRIPTS = [
+    pytest.param(path, id=path.stem, marks=pytest.mark.smoke if path.stem == "starting" else ())
+    for path in sorted(Path(__file__).parent.glob("*.txt"))
+]
 
 
-@pytest.mark.parametrize("path", sorted(Path(__file__).parent.glob("*.txt")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", TRANSCRIPTS)
 def test_the_screen_shows_the_transcript(path, tmp_path, request):
     played = play_transcript(path.read_text(), tmp_path)
     if request.config.getoption("--write-pages"):
