@@ -9,7 +9,6 @@ from factorywager.errors import ConflictError, NotFoundError
 from .in_process import Shop
 from .workshop import NEXT, OTHER, SECRET, commit, read, read_lines, read_manifest, write
 
-
 pytestmark = pytest.mark.external  # git
 _LINE = f"API_KEY={SECRET}\n"
 _OTHER_LINE = f"API_KEY={OTHER}\n"
