@@ -211,6 +211,7 @@ def test_changes_are_compared_with_newer_checkouts(monkeypatch, store, action, h
 
     monkeypatch.setattr(older_checkout, "find_older_entries", find_entries)
     monkeypatch.setattr(newer_declarations, "find_newer_declarations", lambda _, names: {names[0]: "older manifest"})
+    monkeypatch.setattr(newer_declarations, "warn_of_unchecked_branches", lambda *_: ())
     side = SimpleNamespace(store=store, ref=str, operations=None)
     changes = [EntryChange("key", action, PRESENT, there, held)]
     assert run(older_checkout.find_older_changes(changes, [side], project=object())).get("key") == advice
