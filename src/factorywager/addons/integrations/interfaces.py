@@ -11,8 +11,9 @@ if TYPE_CHECKING:
     from ...errors import FactoryWagerError
     from ...flow import Flow
     from ...model.credential_request import CredentialRequest, FoundCredential, ToolReply
+    from ...operations import Operations
     from .setup.change import Exists, LoginCall, ToolChange, ToolLogin
-    from .setup.logins import StoredLogins
+    from .setup.logins import Entry, StoredLogins
 
 
 class Tool(Protocol):
@@ -64,7 +65,11 @@ class ForwardingTool(Tool, Protocol):
 
 
 class Integrable(Protocol):
-    """What each module in `setup` defines. Each is also a `HasSetting` or a `FindsSetting`."""
+    """What each module in `setup` defines. Each is also a `HasSetting` or a `FindsSetting`.
+
+    If the user chooses the names of a tool's entries, as with AWS profiles, its module may define ``RENAMING_HINT``:
+    what to do when two configurations have the same name.
+    """
 
     @property
     def PROGRAM(self) -> str:  # noqa: N802 - a constant
@@ -139,3 +144,28 @@ class LayeredIntegration(Integrable, Protocol):
         environment: Mapping[str, str],
     ) -> Flow[ToolChange]:
         """Read those settings, and return the `change` that takes them into account."""
+
+
+class NamesEntries(Protocol):
+    """A tool whose settings show which entries it gets. For any other, `setup.other_configurations` asks journals."""
+
+    @property
+    def HAS_STANDALONE_FILES(self) -> bool:  # noqa: N802 - a constant
+        """Whether each of its `paths` is a whole configuration. Otherwise the first one has our settings."""
+
+    def uses_entry(self, text: str, name: str, /) -> bool:
+        """Whether a file with this text makes the tool get the entry of this name."""
+
+
+class FindsUsedEntry(Protocol):
+    """A tool for which a new entry can take the place of one with another name."""
+
+    def find_used_entry(self, operations: Operations, entry: Entry) -> Flow[Entry]:
+        """Return the entry that the tool gets today, where it would get this one afterwards."""
+
+
+class ComparesLogins(Protocol):
+    """A tool whose credentials can be written in several ways."""
+
+    def is_same_login(self, stored: str, value: str) -> bool:
+        """Whether two values give the tool the same credentials."""

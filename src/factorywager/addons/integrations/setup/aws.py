@@ -26,6 +26,8 @@ from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
 SETTING: Final = re.compile(r"^[ \t]*credential_process\s*[=:].*factorywager", re.MULTILINE)
+HAS_STANDALONE_FILES: Final = False
+RENAMING_HINT: Final = "rename the profile in the files that you are adding, try again, and select it with AWS_PROFILE"
 
 _TOKEN, _OLD_TOKEN = "aws_session_token", "aws_security_token"
 _KEYS: Final = ("aws_access_key_id", "aws_secret_access_key", _TOKEN, _OLD_TOKEN)
@@ -126,6 +128,11 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 def uses_entry(config: str, name: str) -> bool:
     """Whether a configuration has a profile that asks for this entry."""
     return any(_is_own(line, name.removeprefix("aws:")) for line in config.splitlines())
+
+
+def is_same_login(stored: str, value: str) -> bool:
+    """Whether two values have the same keys. A value is a profile's lines, in any order and spacing."""
+    return helper.parse_keys(stored) == helper.parse_keys(value)
 
 
 def _list_section_names(profile: str) -> list[str]:

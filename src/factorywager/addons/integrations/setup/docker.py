@@ -6,11 +6,12 @@ import json
 import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ....errors import ConflictError, CorruptError
 from ....flow import Flow
 from ....model.credential_request import CredentialRequest, format_credential_name, parse_credential_name
+from ....model.ref import HELPERS_SERVICE
 from ..helpers import docker as docker_helper
 from .change import (
     Exists,
@@ -21,10 +22,14 @@ from .change import (
     parse_json_object,
     setting_conflict_error,
 )
-from .logins import StoredLogins
+from .logins import Entry, StoredLogins
+
+if TYPE_CHECKING:
+    from ....operations import Operations
 
 PROGRAM: Final = "docker-credential-factorywager"
 SETTING: Final = re.compile(r':\s*"factorywager"')
+HAS_STANDALONE_FILES: Final = False
 
 _HUB: Final = "https://index.docker.io/v1/"
 _HUB_ALIAS: Final = "docker.io"  # the key of the Hub's helper for podman and skopeo
@@ -122,6 +127,19 @@ def uses_entry(text: str, name: str) -> bool:
     registry, _ = parse_credential_name("docker", name) or ("", "")
     helpers = document.get("credHelpers") or {}
     return bool(helpers.get(_host(registry), document.get("credsStore")) == _OWN)
+
+
+def find_used_entry(operations: Operations, entry: Entry) -> Flow[Entry]:
+    """Return the entry that Docker gets today for the registry of this one."""
+    from ....operations.tool_credentials import find_candidates
+
+    # Docker asks for a registry without naming a user, and gets the account that was stored last.
+    registry, _ = parse_credential_name("docker", entry[1]) or ("", "")
+    request = docker_helper.question(["get"], registry.encode(), {})
+    if not isinstance(request, CredentialRequest):
+        return entry
+    candidates = yield from find_candidates(operations, HELPERS_SERVICE, request)
+    return (HELPERS_SERVICE, candidates[0].name) if candidates else entry
 
 
 def _host(registry: str) -> str:

@@ -22,6 +22,10 @@ from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
 SETTING: Final = re.compile(r"^[^#\n]*\bcommand: .*factorywager", re.MULTILINE)
+HAS_STANDALONE_FILES: Final = True  # each file that `KUBECONFIG` lists can also be used alone
+RENAMING_HINT: Final = (
+    "rename the user in the kubeconfig that you are adding, under `users` and `contexts`, then try again"
+)
 
 _USERS: Final = re.compile(r"^users:\n(?:(?:-| ).*\n?)*", re.MULTILINE)
 _USER: Final = re.compile(

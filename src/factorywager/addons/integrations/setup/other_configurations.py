@@ -2,30 +2,29 @@
 
 An entry is named after a user, profile or host, but not after the file that it came from. So two kubeconfigs with a
 user called ``default`` would share one token, and send it to both of their servers.
+
+A tool's module can refine each step here. `interfaces` has the protocols for that.
 """
 
 from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ....errors import ConflictError
 from ....flow import Flow
-from ....model.credential_request import CredentialRequest, parse_credential_name
 from ....model.paths import format_path
 from ....model.ref import HELPERS_SERVICE
 from ....operations import Operations
 from ....records.reader import JournalReader
+from .. import registry
 from .files import ChangedFile, find_setting, read_text
 from .logins import Entry, read_stored_value
 from .runs import IntegrationRecord, IntegrationRun, read_run
 
-# The user chooses the names of these tools' entries. The others are named after a host.
-_RENAMING_HINTS: Final = {
-    "kubectl": "rename the user in the kubeconfig that you are adding, under `users` and `contexts`, then try again",
-    "aws": "rename the profile in the files that you are adding, try again, and select it with AWS_PROFILE",
-}
+if TYPE_CHECKING:
+    from ..interfaces import ComparesLogins, FindsUsedEntry, NamesEntries
 
 
 class _Owner(NamedTuple):
@@ -54,6 +53,7 @@ class OtherConfigurations:
         self._operations = operations
         self._records = records
         self._tool = tool
+        self._module = registry.integration(tool)
         self._paths = paths
         self._source_paths = {change.path for change in changes if _loses_lines(change)}
 
@@ -82,34 +82,23 @@ class OtherConfigurations:
 
     def _find_used_entry(self, entry: Entry) -> Flow[Entry]:
         """Return the entry that the tool gets today, where it would get this one afterwards."""
-        if self._tool != "docker":
-            return entry
-        from ....operations.tool_credentials import find_candidates
-        from ..helpers.docker import question
-
-        # Docker asks for a registry without naming a user, and gets the account that was stored last.
-        registry, _ = parse_credential_name("docker", entry[1]) or ("", "")
-        request = question(["get"], registry.encode(), {})
-        if not isinstance(request, CredentialRequest):
-            return entry
-        candidates = yield from find_candidates(self._operations, HELPERS_SERVICE, request)
-        return (HELPERS_SERVICE, candidates[0].name) if candidates else entry
+        if hasattr(self._module, "find_used_entry"):
+            return (yield from cast("FindsUsedEntry", self._module).find_used_entry(self._operations, entry))
+        return entry
 
     def _is_same_login(self, stored: str, value: str) -> bool:
-        if self._tool != "aws":
-            return stored == value
-        from ..helpers.aws import parse_keys
-
-        # The value is a profile's lines, in any order and spacing.
-        return parse_keys(stored) == parse_keys(value)
+        if hasattr(self._module, "is_same_login"):
+            return cast("ComparesLogins", self._module).is_same_login(stored, value)
+        return stored == value
 
     def _find_owner(self, entry: Entry, runs: Sequence[IntegrationRun]) -> _Owner | None:
         """Return another configuration that gets this entry."""
         tool_runs = [run for run in runs if run.tool == self._tool]
-        if self._tool == "kubectl":
-            return self._find_kubeconfig(entry, tool_runs)
-        if self._tool in ("aws", "docker"):
-            return self._find_owner_by_setting(entry, tool_runs)
+        if hasattr(self._module, "uses_entry"):
+            module = cast("NamesEntries", self._module)
+            if module.HAS_STANDALONE_FILES:
+                return self._find_standalone_file(module, entry, tool_runs)
+            return self._find_owner_by_setting(module, entry, tool_runs)
 
         # The other tools' settings do not name their entries, so the journals decide. Those of all tools count,
         # because pip and uv share their passwords.
@@ -124,26 +113,25 @@ class OtherConfigurations:
                 return _Owner(run.tool, path)
         return None
 
-    def _find_kubeconfig(self, entry: Entry, runs: Sequence[IntegrationRun]) -> _Owner | None:
-        """Each kubeconfig can be used alone, so one that ``KUBECONFIG`` lists now can be the owner too."""
-        from .kubectl import uses_entry
-
+    def _find_standalone_file(
+        self, module: NamesEntries, entry: Entry, runs: Sequence[IntegrationRun]
+    ) -> _Owner | None:
+        """Each file can be used alone, so one that the tool reads in this environment can be the owner too."""
         recorded_paths = [path for run in runs for path in run.paths]
         for path in dict.fromkeys([*recorded_paths, *self._paths]):
-            if uses_entry(_read_other_file(path), entry[1]):
+            if module.uses_entry(_read_other_file(path), entry[1]):
                 return _Owner(self._tool, path)
         return None
 
-    def _find_owner_by_setting(self, entry: Entry, runs: Sequence[IntegrationRun]) -> _Owner | None:
-        """The first file of AWS and Docker names each profile or registry that uses the store."""
-        from . import aws, docker
-
-        uses_entry = aws.uses_entry if self._tool == "aws" else docker.uses_entry
+    def _find_owner_by_setting(
+        self, module: NamesEntries, entry: Entry, runs: Sequence[IntegrationRun]
+    ) -> _Owner | None:
+        """The first file of a configuration names each profile or registry that uses the store."""
         for run in runs:
             path = self._find_other_file(run)
             if path is None or self._reads_sources(run):
                 continue
-            if uses_entry(_read_other_file(run.paths[0]), entry[1]):
+            if module.uses_entry(_read_other_file(run.paths[0]), entry[1]):
                 return _Owner(self._tool, path)
         return None
 
@@ -179,5 +167,5 @@ def _make_takeover_error(owner: _Owner, entry: Entry) -> ConflictError:
     return ConflictError(
         f"{format_path(owner.path)} already uses {login}, and would get this configuration's credentials instead; "
         "nothing was changed",
-        hint=_RENAMING_HINTS.get(owner.tool, choice_hint),
+        hint=getattr(registry.integration(owner.tool), "RENAMING_HINT", choice_hint),
     )
