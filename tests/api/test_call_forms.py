@@ -277,7 +277,7 @@ def test_a_name_in_the_place_of_the_service_is_not_silent(make, verb: str, argum
     assert "sk-default" not in str(warning.message)
 
 
-@pytest.mark.filterwarnings("error")
+@pytest.mark.filterwarnings("error", "ignore::ResourceWarning")  # the garbage of other tests
 def test_a_read_from_another_service_does_not_warn(make) -> None:
     secrets = make(service="own")
     with pytest.warns(BestPracticeWarning, match="too generic"):

@@ -53,6 +53,19 @@ def test_quick():
     assert list_inherited() == []
 """
 
+LITTERING = """
+import gc, warnings, pytest
+gc.set_threshold(0)
+def test_leaving_garbage():
+    cycle = [open(__file__)]
+    cycle.append(cycle)
+def test_counting_warnings():
+    with pytest.warns(UserWarning) as caught:
+        warnings.warn("the only one")
+        gc.collect()
+    assert len(caught) == 1
+"""
+
 
 def _run(directory: Path, *options: str, module: str = MODULE, statuses: tuple[int, ...] = (0, 5)) -> str:
     (directory / "test_made.py").write_text(module)
@@ -108,6 +121,12 @@ def test_tests_and_fixtures_inherit_only_listed_variables(tmp_path: Path, monkey
     for name in ("HOME", "PORT", "npm_config_userconfig", "VAULT_ADDR", "XDG_CACHE_HOME", "PIP_INDEX_URL"):
         monkeypatch.setenv(name, str(tmp_path / "developers-own"))
     assert "2 passed" in _run(tmp_path, "test_made.py", module=INHERITING)
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_test_sees_no_warning_about_the_garbage_of_another(tmp_path: Path) -> None:
+    assert "2 passed" in _run(tmp_path, "test_made.py", module=LITTERING)
 
 
 @pytest.mark.external
