@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ....model import Info, Ref
@@ -24,48 +24,104 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         is_whole: whether it is about the whole project, and so gets the entries of other services and sources too.
     """
     entries = {Ref(info.service, info.name): info for info in overview.entries}
-    places: dict[Ref, ValueLocation] = {}
-    origins, elsewhere = {}, Counter(overview.elsewhere)
-    for place in inventory.places:
-        is_here = (place.kind if place.operations is None else place.operations.name) == overview.store
-        ref = place.ref or _name_value(inventory, place)
-        if ref is None or ref in places or not (is_here if ref in entries else is_whole):
-            continue
-        places[ref] = place
-        if ref not in entries and is_here:
-            elsewhere -= Counter([ref.service])
-        elif not is_here:
+    places = _select_places(inventory, overview.store, entries, is_whole=is_whole)
+
+    origins = {}
+    variables = {}
+    elsewhere = Counter(overview.elsewhere)
+    for ref, place in places.items():
+        if not _is_in_store(place, overview.store):
             origins[ref] = SecretOrigin(place.description, _name_store(place), place.is_used and place.is_selected)
+        elif ref not in entries:
+            # An entry of another profile, such as staging, is listed now, so it no longer counts as being elsewhere.
+            elsewhere -= Counter([ref.service])
         entries.setdefault(ref, place.info or Info(*ref, place.kind))
+        if place.is_used or place.resolver.manifest.is_entry_of(place.declaration, ref.name):
+            variables[ref] = place.variable
+
     used = {place.ref: place for place in inventory.places if place.is_used and place.ref and place.ref in places}
-    dates = {}
-    for ref, place in used.items():
-        if (info := place.info) and (
-            date := compute_due_date(place.declaration, info.modified or info.created, info.expires)
-        ):
-            dates[ref] = date
-    order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
-    failures = {_describe_unreadable(each): each for each in inventory.failures if is_whole}
-    selected = [text for text, place in failures.items() if place.is_selected or place.is_restricted]
+    overview = _add_rotation_policy(overview, used)
+    overview = _add_failures(overview, inventory.failures if is_whole else ())
+
+    # `fw status --service` reports missing secrets too, if it is given the project's own service.
     manifest = inventory.resolvers[0].manifest
+    should_list_missing = is_whole or manifest.service in overview.services
     return overview._replace(
         project=manifest.project,
         service=manifest.service,
-        entries=sorted(entries.values(), key=lambda info: order[info.service]),
+        entries=_sort_by_service(entries),
         origins=origins,
         elsewhere=elsewhere,
-        variables={
-            ref: place.variable
-            for ref, place in places.items()
-            if place.is_used or place.resolver.manifest.is_entry_of(place.declaration, ref.name)
-        },
-        missing=list(_find_missing(inventory)) if is_whole or manifest.service in overview.services else (),
-        failures=selected,
-        unknown=[*overview.unknown, *(text for text in failures if text not in selected)],
-        by_hand={ref for ref, place in used.items() if (place.declaration.rotate or {}).get("driver") == "by-hand"},
-        due={ref: date.describe(overview.now) for ref, date in dates.items() if date.at <= overview.now},
-        governed=frozenset(dates),
+        variables=variables,
+        missing=list(_find_missing(inventory)) if should_list_missing else (),
     )
+
+
+def _select_places(
+    inventory: Inventory, store: str, listed: Container[Ref], *, is_whole: bool
+) -> dict[Ref, ValueLocation]:
+    """Return the one place that each of the project's rows stands for.
+
+    Args:
+        listed: the entries of ``store`` that the overview already has.
+    """
+    places: dict[Ref, ValueLocation] = {}
+    for place in inventory.places:
+        ref = place.ref or _name_value(inventory, place)
+        if ref is None:
+            continue
+        # A listed row is about this store's entry, even if the team file has one with the same name.
+        has_row = _is_in_store(place, store) if ref in listed else is_whole
+        if has_row:
+            places.setdefault(ref, place)  # the inventory lists the strongest place first
+    return places
+
+
+def _is_in_store(place: ValueLocation, store: str) -> bool:
+    return (place.kind if place.operations is None else place.operations.name) == store
+
+
+def _sort_by_service(entries: Mapping[Ref, Info]) -> list[Info]:
+    """Return the entries grouped by service, with the services in the order of their first entries."""
+    services = dict.fromkeys(ref.service for ref in entries)
+    ranks = {service: rank for rank, service in enumerate(services)}
+    return sorted(entries.values(), key=lambda info: ranks[info.service])
+
+
+def _add_rotation_policy(overview: Overview, used: Mapping[Ref, ValueLocation]) -> Overview:
+    """Return the overview with when and how the manifest wants these entries replaced."""
+    by_hand = set()
+    governed = set()
+    due = {}
+    for ref, place in used.items():
+        rotation = place.declaration.rotate or {}
+        if rotation.get("driver") == "by-hand":
+            by_hand.add(ref)
+
+        info = place.info
+        if not info:
+            continue
+        date = compute_due_date(place.declaration, info.modified or info.created, info.expires)
+        if date is not None:
+            governed.add(ref)
+            if date.at <= overview.now:
+                due[ref] = date.describe(overview.now)
+    return overview._replace(by_hand=by_hand, due=due, governed=frozenset(governed))
+
+
+def _add_failures(overview: Overview, unreadable: Sequence[ValueLocation]) -> Overview:
+    """Return the overview with the places that could not be read. Each message appears once."""
+    places_by_message = {_describe_unreadable(place): place for place in unreadable}
+    failures = []
+    unknown = list(overview.unknown)
+    for message, place in places_by_message.items():
+        # The inventory has a restricted profile only if the user has selected it.
+        if place.is_selected or place.is_restricted:
+            failures.append(message)
+        else:
+            # A developer who has no access to production must still get status 0 in another profile.
+            unknown.append(message)
+    return overview._replace(failures=failures, unknown=unknown)
 
 
 def _describe_unreadable(place: ValueLocation) -> str:
@@ -96,21 +152,39 @@ def _name_store(place: ValueLocation) -> str | None:
 
 def _find_missing(inventory: Inventory) -> Iterator[str]:
     """Yield what `check` misses: the variables of this folder and of the apps below it, in the selected profiles."""
-    first = inventory.resolvers[0]
-    folders = {each.project.directory: each for each in reversed(inventory.resolvers)}
-    for folder, resolver in sorted(folders.items()):
-        manifest, declared = resolver.manifest, resolver.manifest.declarations
-        names = list(declared if resolver is first else resolver.dotenv.layouts[-1].table.variables)
-        present = {name for name in declared if _has_value(inventory, resolver, name)}
-        present |= {name for name in names if declared[name].compose and present >= {*resolver.list_inputs([name])}}
-        missing = [name for name in names if name not in present and manifest.requires(declared[name])]
-        missing = [name for name in missing if resolver.dotenv.explain_absence(name) is None]
-        for group in manifest.find_violated_groups(present, names):
-            if group.rule == "all_or_none":
-                missing += [name for name in group.members if name not in present]
-            elif not group.present:
-                missing.append(" or ".join(group.members))
-        yield from (name if resolver is first else f"{name} ({format_path(folder)})" for name in missing)
+    # The first resolver of each folder is the one with the selected profiles.
+    resolvers_by_folder = {resolver.project.directory: resolver for resolver in reversed(inventory.resolvers)}
+    for folder, resolver in sorted(resolvers_by_folder.items()):
+        if resolver is inventory.resolvers[0]:
+            yield from _list_missing_in_folder(inventory, resolver, list(resolver.manifest.declarations))
+        else:
+            app_variables = list(resolver.dotenv.layouts[-1].table.variables)
+            for name in _list_missing_in_folder(inventory, resolver, app_variables):
+                yield f"{name} ({format_path(folder)})"
+
+
+def _list_missing_in_folder(inventory: Inventory, resolver: Resolver, names: Sequence[str]) -> list[str]:
+    """Return those of the variables that need a value and have none. Alternatives are one item: ``A or B``."""
+    manifest = resolver.manifest
+    declared = manifest.declarations
+    present = {name for name in declared if _has_value(inventory, resolver, name)}
+    # A variable with `compose = "x${TOKEN}"` has a value if TOKEN has one.
+    present |= {name for name in names if declared[name].compose and present.issuperset(resolver.list_inputs([name]))}
+
+    missing = []
+    for name in names:
+        if name in present or not manifest.requires(declared[name]):
+            continue
+        # The app may do without a required variable, for example if its line in .env is commented out.
+        if resolver.dotenv.explain_absence(name) is None:
+            missing.append(name)
+
+    for group in manifest.find_violated_groups(present, names):
+        if group.rule == "all_or_none":
+            missing += [name for name in group.members if name not in present]
+        elif not group.present:
+            missing.append(" or ".join(group.members))
+    return missing
 
 
 def _has_value(inventory: Inventory, resolver: Resolver, name: str) -> bool:
