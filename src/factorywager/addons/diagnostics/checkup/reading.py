@@ -87,7 +87,7 @@ def examine_file(source: CredentialFile, raw: bytes) -> Iterator[Exposure | Chec
         elif any(key.protection == "none" for key in keys):
             yield Exposure("ssh-key", "key without a passphrase", (source.path,), tool=source.tool)
         return
-    if raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
+    if _is_encrypted(raw):
         return
     try:
         yield from _examine_mcp(source, raw) if source.form == "mcp" else _examine_values(source, raw)
@@ -106,15 +106,32 @@ def _examine_unknown(source: CredentialFile, raw: bytes) -> list[Exposure]:
         return _examine_as(source._replace(tool="ssh"), "key", raw)
     if raw.startswith(b"SQLite format") and suggests_credentials(os.path.basename(source.path)):
         return _examine_as(source, "database", raw)
-    if "\0" in decode_file_text(raw[:1024]) or raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw):
+
+    is_binary = "\0" in decode_file_text(raw[:1024])
+    if is_binary or _is_encrypted(raw):
         return []
-    known = registry.recognize(source.path)
-    if known is not None and known.name not in _GENERIC_FORMATS and (known.name != "csv" or b"assword" in raw[:300]):
-        if rows := _examine_as(source, known.name, raw):
-            return rows
-    elif b"mcp" in raw and is_mcp_file(source.path) and (rows := _examine_as(source, "mcp", raw)):
+
+    # The format is only a guess, so the file is also searched as text if reading it that way finds nothing.
+    form = _guess_format(source.path, raw)
+    if form is not None and (rows := _examine_as(source, form, raw)):
         return rows
     return _examine_text(source, raw)
+
+
+def _is_encrypted(raw: bytes) -> bool:
+    return raw.startswith(_ENCRYPTED) or sops.is_encrypted(raw)
+
+
+def _guess_format(path: str, raw: bytes) -> str | None:
+    """Return the format for credentials that a file seems to have, if any."""
+    known = registry.recognize(path)
+    if known is not None and known.name not in _GENERIC_FORMATS:
+        # A table counts only with a column "password" or "Password", as in a browser's export.
+        if known.name != "csv" or b"assword" in raw[:300]:
+            return known.name
+    if b"mcp" in raw and is_mcp_file(path):
+        return "mcp"
+    return None
 
 
 def _examine_text(source: CredentialFile, raw: bytes) -> list[Exposure]:
@@ -144,31 +161,62 @@ def _examine_as(source: CredentialFile, form: str, raw: bytes) -> list[Exposure]
 
 def _find_login(path: str, raw: bytes) -> list[str]:
     """The lines whose secret only the file's name or structure shows, as in ``master.key``."""
-    name, text = os.path.basename(path).removesuffix(".txt"), decode_file_text(raw).strip()
+    name = os.path.basename(path).removesuffix(".txt")
+    text = decode_file_text(raw).strip()
+
+    # Anything in a file such as github-recovery-codes.txt is a secret.
     if _RECOVERY_CODES.search(name) and "." not in name:
         return ["line 1"] if text else []
-    is_list = _PASSWORD_LIST.fullmatch(name) is not None
-    if is_list and len(text.splitlines()) == 1 and is_literal_value(name, text):
+
+    # The only line of a file such as restic/password is a secret, even if it consists of ordinary words.
+    if _PASSWORD_LIST.fullmatch(name) and len(text.splitlines()) == 1 and is_literal_value(name, text):
         return ["line 1"]
-    words = [(word, at) for at, line in enumerate(text.splitlines(), 1) for word in line.split()]
-    found_values = [
-        FoundValue(name, *each) for each in words if (is_list or len(words) == 1) and _ONE_WORD.fullmatch(each[0])
-    ]
-    if (known := registry.recognize(path)) is not None and known.name in ("json", "yaml", "toml", "ini"):
-        with suppress(FactoryWagerError):  # nothing says that it must have this format
-            found_values = known.read(raw, path, {})
-    is_login = suggests_credentials(name) or b'"username"' in raw  # there, "key" is no index
-    least, lines = Appearance.PASSWORD if is_login else Appearance.RANDOM, set[int]()
-    for found in found_values:
-        suspicion = find_suspicion(
-            "api_key" if is_login and found.key.rpartition(".")[2] == "key" else found.key, found.value
-        )
-        reasons = (
-            ("name", "random") if (is_login or found.key == name) and not _HEX.fullmatch(found.value) else ("name",)
-        )
-        if suspicion is not None and suspicion.reason in reasons and classify_value(found.value) >= least:
-            lines.add(found.line or 1)
+
+    values = _parse_settings(path, raw)
+    if values is None:
+        values = _list_bare_words(name, text)
+    is_login_file = suggests_credentials(name) or b'"username"' in raw
+    lines = {value.line or 1 for value in values if _is_credential(value, name, is_login_file=is_login_file)}
     return [f"line {line}" for line in sorted(lines)]
+
+
+def _parse_settings(path: str, raw: bytes) -> list[FoundValue] | None:
+    """Return the values of a JSON, YAML, TOML or INI file, or ``None`` if the file is none of these."""
+    known = registry.recognize(path)
+    if known is not None and known.name in ("json", "yaml", "toml", "ini"):
+        with suppress(FactoryWagerError):  # only its name suggests this format
+            return known.read(raw, path, {})
+    return None
+
+
+def _list_bare_words(file_name: str, text: str) -> list[FoundValue]:
+    """Return a file's only word, or all words of a file such as passwords.txt. Their key is the file's name."""
+    words = [(word, number) for number, line in enumerate(text.splitlines(), 1) for word in line.split()]
+    if len(words) != 1 and not _PASSWORD_LIST.fullmatch(file_name):
+        return []
+    return [FoundValue(file_name, word, number) for word, number in words if _ONE_WORD.fullmatch(word)]
+
+
+def _is_credential(candidate: FoundValue, file_name: str, *, is_login_file: bool) -> bool:
+    """Return whether a value's key, or the file that it is in, shows that it is a secret."""
+    # In a login such as kaggle.json, "key" is an API key. Elsewhere it may be an index.
+    is_api_key = is_login_file and candidate.key.rpartition(".")[2] == "key"
+    suspicion = find_suspicion("api_key" if is_api_key else candidate.key, candidate.value)
+    if suspicion is None:
+        return False
+
+    if suspicion.reason == "random":
+        # Randomness alone counts only in a login, or for a bare word, as in ~/.openai.
+        if not is_login_file and candidate.key != file_name:
+            return False
+        # Hexadecimal digits are taken for an ID, as in ~/.config/app/installation.
+        if _HEX.fullmatch(candidate.value):
+            return False
+    elif suspicion.reason != "name":
+        return False
+
+    threshold = Appearance.PASSWORD if is_login_file else Appearance.RANDOM
+    return classify_value(candidate.value) >= threshold
 
 
 def examine_environment(environment: Mapping[str, str]) -> list[Exposure]:

@@ -132,49 +132,85 @@ class FolderScope(NamedTuple):
 
     def inspect_folder(self, folder: str, names: Collection[str]) -> FolderScope | None:
         """The scope of a folder that has these entries; ``None`` if it is not searched."""
-        if "vault.header" in names and self.place is None:  # the store has its own row; its key must not be deleted
-            return None
-        scope = self._replace(clone=GitClone(folder)) if ".git" in names else self
+        # The home directory and shared folders such as ~/.config are always searched, and are never projects.
         if self.place is not None:
-            return scope
-        if ".git" in names and scope.clone is not None:
-            # Version managers such as pyenv are clones, and install into their own folder.
-            levels = self.levels if self.levels is not None and scope.clone.is_foreign else None
-            return scope._replace(levels=levels, depth=0, is_project=True, is_sample=False)
+            return self._replace(clone=GitClone(folder)) if ".git" in names else self
+
+        # The store has its own row, and the user must not be advised to delete the vault's key.
+        if "vault.header" in names:
+            return None
+
+        if ".git" in names:
+            clone = GitClone(folder)
+            # Version managers such as pyenv are clones that install into their own folder, so they keep the limit.
+            levels = self.levels if self.levels is not None and clone.is_foreign else None
+            return self._replace(clone=clone, levels=levels, depth=0, is_project=True, is_sample=False)
+
+        # A file such as package.json starts a project, but not inside another one or among a program's settings.
         if not self.is_project and self.levels is None and any(map(is_project_file, names)):
-            return scope._replace(depth=0, is_project=True)
-        return None if (self.depth or self.tool) and any(marker in names for marker in _MARKERS) else scope
+            return self._replace(depth=0, is_project=True)
+
+        # A browser profile or a Python environment is skipped, unless it is the path to check.
+        is_below_start = self.depth or self.tool
+        if is_below_start and any(marker in names for marker in _MARKERS):
+            return None
+        return self
 
     def enter_folder(self, name: str) -> FolderScope | None:
         """The scope of a subfolder; ``None`` if it is not searched."""
-        inner = self._replace(place=None, depth=self.depth + 1)
         place = f"{self.place}/{'*' if self.place == _PACKAGES else name}".lstrip("/")
         if self.place is not None and place in _SHARED:
-            return inner._replace(place=place, levels=_SHARED[place])
+            return self._replace(place=place, levels=_SHARED[place], depth=self.depth + 1)
+
+        # A hidden folder in the home directory has settings: ~/.gradle is searched, unlike a project's .gradle.
         if self.place == "" and name.startswith("."):
-            inner = inner._replace(levels=5)
-        elif _DEPENDENCIES.fullmatch(name) or place in _MEDIA:
+            return self._enter_settings(name, levels=5)
+        if _DEPENDENCIES.fullmatch(name) or place in _MEDIA:
             return None
-        elif self.levels is not None:
-            inner = inner._replace(levels=self.levels - 1)
-        if inner.levels is not None and (not inner.levels or _PROGRAM_DATA.fullmatch(name)):
+        if self.levels is not None:
+            return self._enter_settings(name, levels=self.levels - 1)
+        return self._descend(name)
+
+    def _enter_settings(self, name: str, *, levels: int) -> FolderScope | None:
+        """The scope of a subfolder among programs' settings; ``None`` if it is too deep, or has only their data."""
+        if levels == 0 or _PROGRAM_DATA.fullmatch(name):
             return None
-        if inner.levels is not None and self.tool is None:
-            inner = inner._replace(tool=_name_tool(name), depth=0)
+        inner = self._descend(name)
+        # The outermost folder names the program, as in ~/.config/doctl.
+        if self.tool is None:
+            return inner._replace(levels=levels, tool=_name_tool(name), depth=0)
+        return inner._replace(levels=levels)
+
+    def _descend(self, name: str) -> FolderScope:
+        """This scope, one level further down."""
+        inner = self._replace(place=None, depth=self.depth + 1)
         return inner._replace(is_sample=True) if self.is_project and _SAMPLES.fullmatch(name) else inner
 
     def limit_size(self, name: str, neighbors: int) -> int:
         """The size up to which a file of this name is read, among so many others; 0 if it is not read."""
         if self.name_tool(name) == "history":
             return MAX_FILE_BYTES
+        # Files such as tests/server.key and terraform.tfvars.example are skipped despite their names.
         if self.is_sample or _IGNORED_FILES.fullmatch(name) or is_example(name):
             return 0
         if suggests_credentials(name):
             return SMALL_FILE_BYTES if is_code(name) else _LIKELY_SIZE
-        if neighbors > _MAX_FOLDER_FILES and self.depth > (0 if self.tool else 1):
+
+        # Hundreds of files in one folder are data, unless it is near the top, as ~/Downloads is.
+        max_crowded_depth = 0 if self.tool else 1
+        if neighbors > _MAX_FOLDER_FILES and self.depth > max_crowded_depth:
             return 0
-        is_near = self.depth <= (1 if self.is_project or self.tool else 3)  # notes and scripts
-        return SMALL_FILE_BYTES if is_near or _SETTINGS.search(name) or (self.is_project and "." not in name) else 0
+
+        # Notes and scripts, such as ~/Documents/notes.md, can have any name.
+        max_notes_depth = 1 if self.is_project or self.tool else 3
+        if self.depth <= max_notes_depth:
+            return SMALL_FILE_BYTES
+
+        # Further down, the name must look like that of settings, such as application-local.properties.
+        # In a project, a name without an extension counts too.
+        if _SETTINGS.search(name) or (self.is_project and "." not in name):
+            return SMALL_FILE_BYTES
+        return 0
 
     def name_tool(self, name: str) -> str | None:
         """The program that a file belongs to, if it is among settings."""

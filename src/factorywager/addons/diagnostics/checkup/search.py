@@ -87,8 +87,9 @@ def search_files(
     home = user_home()
     search = _Search(paths, home)
     search.queues[_FIRST].extend(_Task(path, partial(search.add_path, path)) for path in paths)
-    for base, source in [] if home is None else list_locations(home, environment):
-        search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
+    if home is not None:
+        for base, source in list_locations(home, environment):
+            search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
     for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
         search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
     search.finish(seconds, DIALOG_SECONDS if may_wait else 0, on_progress)
@@ -191,7 +192,8 @@ class _Search:
 
     def expand(self, base: str, pattern: CredentialFile) -> Iterator[_Task]:
         """Read the files at a known location."""
-        for name in sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]:
+        names = sorted(glob.glob(pattern.path, root_dir=base)) if "*" in pattern.path else [pattern.path]
+        for name in names:
             yield from self._select(pattern._replace(path=os.path.normpath(os.path.join(base, name))))
 
     def _select(self, source: CredentialFile, size: int = MAX_FILE_BYTES) -> Iterator[_Task]:
@@ -216,8 +218,10 @@ class _Search:
             yield CheckupGap(path, "not a regular file")
 
     def _list(self, folder: str, real: str, device: int, outer: FolderScope) -> Iterator[_Task | CheckupGap]:
+        """Yield the tasks for a folder's entries. ``real`` is its path without links."""
         if real in self._folders:
             return
+        # Another file system comes late, so that a slow mount does not hide the rest.
         if (status := os.stat(folder)).st_dev != device:
             yield _Task(folder, partial(self._list, folder, real, status.st_dev, outer), rank=_LATE)
             return
@@ -225,33 +229,49 @@ class _Search:
         if sys.platform == "darwin" and is_in_cloud(status):  # on Windows, such a folder may have local files
             yield CheckupGap(folder, CLOUD_ONLY_REASON)
             return
+
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
         scope = (FolderScope(place="") if real == self._real_home else outer).inspect_folder(real, entries)
         if scope is None:
             return
+
         for name, entry in entries.items():
-            path, place, is_linked = entry.path, os.path.join(real, name), is_link(entry)
-            if is_linked and _is_system_link(entry):
-                continue
-            if not is_linked and entry.is_dir():
-                if name == ".git":
-                    config = os.path.join(path, "config")
-                    yield _Task(
-                        config, partial(self._read, CredentialFile(config, "git-config", "text", is_in_use=False))
-                    )
-                elif (inner := scope.enter_folder(name)) is not None:
-                    yield _Task(path, partial(self._list, path, place, device, inner))
-                continue
-            if is_linked and (folder in self._paths or scope.place) and (inner := scope.enter_folder(name)) is not None:
-                yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
-            found, rank = _ListedFile(scope, None if is_linked else place), _LATE if is_linked else _FIRST
-            if (source := recognize_file(folder, name)) is None:
-                source = CredentialFile(path, scope.name_tool(name) or "other", "unknown", is_in_use=False)
-                found = found._replace(size=scope.limit_size(name, len(entries)))
-                rank = _LATE if found.size > SMALL_FILE_BYTES else _LAST
-            if found.size:
-                yield _Task(path, partial(self._read, source, found), rank=rank)
+            path = entry.path
+            real_path = os.path.join(real, name)
+            if is_link(entry):
+                if _is_system_link(entry):
+                    continue
+                # The link may lead to a folder or to a file. Each of the two tasks ignores the other kind.
+                may_follow = folder in self._paths or scope.place
+                if may_follow and (inner := scope.enter_folder(name)) is not None:
+                    yield _Task(path, partial(self._follow, path, real, inner), rank=_LATE)
+                yield from self._plan_read(folder, entry, _ListedFile(scope), len(entries), rank_if_known=_LATE)
+            elif not entry.is_dir():
+                file = _ListedFile(scope, real_path)
+                yield from self._plan_read(folder, entry, file, len(entries), rank_if_known=_FIRST)
+            elif name == ".git":
+                # The URL of a remote may have a password.
+                config = CredentialFile(os.path.join(path, "config"), "git-config", "text", is_in_use=False)
+                yield _Task(config.path, partial(self._read, config))
+            elif (inner := scope.enter_folder(name)) is not None:
+                yield _Task(path, partial(self._list, path, real_path, device, inner))
+
+    def _plan_read(
+        self, folder: str, entry: os.DirEntry[str], file: _ListedFile, neighbors: int, *, rank_if_known: int
+    ) -> Iterator[_Task]:
+        """Yield the task that reads a file, unless its scope excludes it. A known name such as .env is always read."""
+        if (known := recognize_file(folder, entry.name)) is not None:
+            yield _Task(entry.path, partial(self._read, known, file), rank=rank_if_known)
+            return
+
+        size = file.scope.limit_size(entry.name, neighbors)
+        if size == 0:
+            return
+        source = CredentialFile(entry.path, file.scope.name_tool(entry.name) or "other", "unknown", is_in_use=False)
+        # A likely name, such as credentials.json, has a higher limit, and is read before the others.
+        rank = _LATE if size > SMALL_FILE_BYTES else _LAST
+        yield _Task(entry.path, partial(self._read, source, file._replace(size=size)), rank=rank)
 
     def _follow(self, link: str, parent: str, scope: FolderScope) -> Iterator[_Task | CheckupGap]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
@@ -259,40 +279,47 @@ class _Search:
         if os.path.isdir(real) and not is_within(parent, real):
             yield from self._list(link, real, os.stat(real).st_dev, scope)
 
-    def _read(
-        self, source: CredentialFile, found: _ListedFile | None = None
-    ) -> Iterator[_Task | Exposure | CheckupGap]:
-        scope, real, size = found or _ListedFile()
+    def _read(self, source: CredentialFile, file: _ListedFile | None = None) -> Iterator[_Task | Exposure | CheckupGap]:
+        """Yield a file's exposures and gaps, and the tasks for the files that it refers to."""
+        scope, real, size = file or _ListedFile()
         # Whether the file is expected to have credentials. Any other file that cannot be read or parsed is no gap.
         is_expected = size == MAX_FILE_BYTES
         try:
             status = os.stat(source.path)
             real = real or identify_path(source.path)
+            if real in self.files:
+                return
             # A pipe, such as that of `fw project env-file`, has no contents at rest, and opening it would wake its
             # writer.
-            if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
+            if not stat.S_ISREG(status.st_mode):
                 return
-            if is_in_cloud(status) or status.st_size > MAX_FILE_BYTES:
+            if not is_expected and status.st_size > size:
+                return
+            if (obstacle := _find_read_obstacle(status)) is not None:
                 if size > SMALL_FILE_BYTES:  # its name suggests credentials
-                    yield CheckupGap(
-                        source.path,
-                        CLOUD_ONLY_REASON if is_in_cloud(status) else f"larger than {MAX_FILE_BYTES >> 20} MB",
-                    )
+                    yield CheckupGap(source.path, obstacle)
                 return
-            raw, clone = read_regular_file(real, MAX_FILE_BYTES), scope.clone
+            raw = read_regular_file(real, MAX_FILE_BYTES)
         except OSError as error:  # only opening shows that Windows has locked a file, such as ntuser.dat.LOG1
             if is_expected or (os.access(source.path, os.R_OK) and not isinstance(error, PermissionError)):
                 raise
             return
-        if clone is not None and (scope.is_sample or clone.is_foreign) and clone.is_committed(real, raw):
+
+        if _is_committed_sample_or_foreign(scope, real, raw):
             return
         self.files.add(real)
         for row in examine_file(source, raw):
             if isinstance(row, Exposure):
-                yield row._replace(is_committed=clone is not None and clone.is_committed(real, raw))
+                yield row._replace(is_committed=scope.clone is not None and scope.clone.is_committed(real, raw))
             elif is_expected:
                 yield row
-        for other in [] if self._home is None else list_referenced(source, raw, os.path.normpath(self._home)):
+        yield from self._select_referenced(source, raw)
+
+    def _select_referenced(self, source: CredentialFile, raw: bytes) -> Iterator[_Task]:
+        """Yield the tasks for the files that this one names, such as an SSH key or a script that ~/.zshrc sources."""
+        if self._home is None:
+            return
+        for other in list_referenced(source, raw, os.path.normpath(self._home)):
             if other.form not in ("shell", "fish"):
                 yield from self._select(other)
             elif not self._is_installed(other.path):
@@ -305,6 +332,21 @@ class _Search:
             return False
         clone = GitClone(top)
         return clone.is_foreign and clone.is_committed(script, read_regular_file(script, MAX_FILE_BYTES))
+
+
+def _find_read_obstacle(status: os.stat_result) -> str | None:
+    """Return why a regular file is not read whatever its name, or ``None`` if it may be read."""
+    if is_in_cloud(status):  # reading it would download it
+        return CLOUD_ONLY_REASON
+    if status.st_size > MAX_FILE_BYTES:
+        return f"larger than {MAX_FILE_BYTES >> 20} MB"
+    return None
+
+
+def _is_committed_sample_or_foreign(scope: FolderScope, path: str, raw: bytes) -> bool:
+    """Whether a file is committed test data, such as tests/.env, or is committed in someone else's repository."""
+    clone = scope.clone
+    return clone is not None and (scope.is_sample or clone.is_foreign) and clone.is_committed(path, raw)
 
 
 def _is_system_link(link: os.DirEntry[str]) -> bool:
