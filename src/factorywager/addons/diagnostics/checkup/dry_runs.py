@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from ....errors import ConflictError, PlatformError
 from ....flow import Deadline, Flow
-from ....migration.importing.batch import plan_batch
+from ....migration.importing.batch import ImportBatch, plan_batch
 from ....migration.importing.choosing import ImportSelection
 from ....migration.importing.finding import locate_file
 from ....migration.importing.gathering import gather_input
@@ -99,28 +99,23 @@ class FixPlanner:
             try:
                 batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
             except ConflictError:
-                if any(target.manifest_file for target, _ in gathered.folders):  # it depends on what is stored
+                # With a manifest, the conflict depends on what is stored, and this dry run has an empty store.
+                if any(target.manifest_file for target, _ in gathered.folders):
                     return FixPreview(True)
                 raise
-        paths = {path for plan in batch.plans for path in self._find_clashing(plan)}
-        if clashing := tuple(file for file in exposure.files if locate_file(file) in paths):
+
+        clashing_paths = {path for plan in batch.plans for path in self._find_clashing(plan)}
+        if clashing := tuple(file for file in exposure.files if locate_file(file) in clashing_paths):
             return FixPreview(False, clashing=clashing)
-        options: tuple[str, ...] = ()
+
         entries = _list_entries(batch.jobs)
-        if batch.root.manifest_file is not None and not self._claim_entries(entries):
+        if batch.root.manifest_file is None:
+            options = self._claim_project_service(entries, batch.root.service, folder)
+            return self._preview_import(batch, exposure.names, options)
+        # The manifest sets the service, so all checkouts of the project write to the same entries.
+        if not self._claim_entries(entries):
             return FixPreview(False, ("Another checkout of this project has different values.",))
-        # `import` keeps local folders apart, but clones of one remote share a service.
-        if batch.root.manifest_file is None and not batch.root.service.startswith("local."):
-            is_same_project = _is_linked_worktree(folder) and self._claim_entries(entries)
-            options = () if is_same_project else self._choose_service(entries, batch.root.service, folder)
-        moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
-        left = [
-            each for plan in batch.plans for each in plan.skipped if each.name in exposure.names and each.secret_reason
-        ]
-        notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.skip_reason}." for each in left)
-        names = {Ref(job.service, each.name): each.found.key for job in batch.jobs for each in job.chosen}
-        protected = () if options else tuple(name for ref, name in names.items() if ref in self._protected)
-        return FixPreview(moves, tuple(notes), options, protected=protected)
+        return self._preview_import(batch, exposure.names, options=())
 
     def plan_mcp_import(self, path: str, deadline: Deadline) -> Flow[FixPreview]:
         """Plan `fw import` of an MCP file.  The servers that it cannot fix have a row of their own."""
@@ -152,24 +147,57 @@ class FixPlanner:
         paths = tool_paths(tool, environment)
         if path not in paths:
             return FixPreview(False, (f"`fw integrate {tool}` does not read this file.",))
+
         module = registry.integration(tool)
         program = require_in_path(module.PROGRAM, environment)
-        raws = [read_if_exists(each, CONFIGURATION_FILE) for each in paths]
+        raws = [read_if_exists(tool_path, CONFIGURATION_FILE) for tool_path in paths]
         texts = [None if raw is None else raw.decode("utf-8", "surrogateescape") for raw in raws]
         change = yield from plan_change(module, paths, texts, (), program, environment)
+
+        # The command helps only if the checkup would find fewer secrets in the file afterwards.
         after = (change.texts[paths.index(path)] or "").encode("utf-8", "surrogateescape")
-        rows = examine_file(CredentialFile(path, tool, _find_format(exposure, environment)), after)
-        left = [name for row in rows if isinstance(row, Exposure) for name in row.names]
-        notes = [f"`fw integrate {tool}` leaves {', '.join(left)}."] if left else []
+        left = _list_exposed_names(CredentialFile(path, tool, _find_format(exposure, environment)), after)
+        notes = (f"`fw integrate {tool}` leaves {', '.join(left)}.",) if left else ()
         if len(left) >= len(exposure.names):
-            return FixPreview(False, tuple(notes))
+            return FixPreview(False, notes)
         if tool == "pip" and (yield from _is_pip_outdated(environment, deadline)):
             raise PlatformError("pip before 23.1 cannot use the store", hint="update pip, then run `fw integrate pip`")
+
         entries = {Ref(HELPERS_SERVICE, name): value for name, value in change.values.items()}
         entries |= {Ref(*account): password for account, password in change.passwords.items()}
-        if (not exposure.is_in_use and _has_moved_registry(texts)) or not self._claim_entries(entries):
+        # A project's .npmrc may name a registry whose credentials an earlier `fw integrate npm` has stored.
+        is_registry_taken = not exposure.is_in_use and _has_moved_registry(texts)
+        if is_registry_taken or not self._claim_entries(entries):
             return FixPreview(False, ("Another file has credentials for the same server.",))
-        return FixPreview(True, tuple(notes))
+        return FixPreview(True, notes)
+
+    def _claim_project_service(self, entries: Mapping[Ref, str], service: str, folder: str) -> tuple[str, ...]:
+        """Reserve the entries of a project that has no manifest yet, or return the option for a separate service."""
+        # `import` keeps local folders apart, but clones of one remote share a service.
+        if service.startswith("local."):
+            return ()
+        # A second worktree is the same project, and a separate service would split its secrets.
+        if _is_linked_worktree(folder) and self._claim_entries(entries):
+            return ()
+        return self._choose_service(entries, service, folder)
+
+    def _preview_import(self, batch: ImportBatch, exposed: Collection[str], options: tuple[str, ...]) -> FixPreview:
+        """Return what an import does about the exposed variables. ``options`` selects a separate service, if any."""
+        moves = any(move.is_new and move.found.key in exposed for plan in batch.plans for move in plan.moves)
+
+        reasons = []
+        for plan in batch.plans:
+            for skipped in plan.skipped:
+                if skipped.name in exposed and skipped.secret_reason:
+                    reasons.append(f"`fw import` leaves {skipped.name}: {skipped.skip_reason}.")
+        notes = tuple(dict.fromkeys(reasons))
+
+        # An import into a separate service does not touch the protected entries of the usual one.
+        if options:
+            return FixPreview(moves, notes, options)
+        variables = {Ref(job.service, value.name): value.found.key for job in batch.jobs for value in job.chosen}
+        protected = tuple(variable for ref, variable in variables.items() if ref in self._protected)
+        return FixPreview(moves, notes, protected=protected)
 
     def _is_stored(self, ref: Ref) -> bool:
         return ref in self._protected or str(Reference(ref)) in self._stored
@@ -189,20 +217,24 @@ class FixPlanner:
 
     def _find_clashing(self, plan: FolderPlan) -> Iterator[str]:
         """The files whose value would go to the entry of another file, of this import or an earlier one."""
-        target = plan.target
+        # This import stores another file's value, as when .env and tests/.env disagree on API_TOKEN.
         values = {(move.found.key, move.file.mode): move.found.value for move in plan.moves if move.is_new}
-        for each in plan.skipped:
-            is_different = values.get((each.name, each.file.mode), each.found.value) != each.found.value
-            if each.is_wanted and is_different and os.path.basename(each.file.path) != ".env.local":
-                yield each.file.path
+        for skipped in plan.skipped:
+            if not skipped.is_wanted or os.path.basename(skipped.file.path) == ".env.local":
+                continue
+            value_to_store = values.get((skipped.name, skipped.file.mode), skipped.found.value)
+            if value_to_store != skipped.found.value:
+                yield skipped.file.path
+
+        # An earlier import of other files has already stored the entry.
+        target = plan.target
         imported = {os.path.normpath(os.path.join(target.folder, file)) for file in target.dotenv_table.files}
+        if not imported:
+            return
         for move in plan.moves:
-            is_beside = imported and move.file.path not in imported and not move.file.path.endswith(".local")
-            if (
-                is_beside
-                and move.is_new
-                and self._is_stored(Ref(target.get_profile_service(move.file.mode), move.entry))
-            ):
+            if move.file.path in imported or move.file.path.endswith(".local"):
+                continue
+            if move.is_new and self._is_stored(Ref(target.get_profile_service(move.file.mode), move.entry)):
                 yield move.file.path
 
 
@@ -213,6 +245,10 @@ def slugify_path(path: str) -> str:
 
 def _list_entries(jobs: Iterable[MigrationJob]) -> dict[Ref, str]:
     return {Ref(job.service, each.name): each.found.value for job in jobs for each in job.chosen}
+
+
+def _list_exposed_names(source: CredentialFile, raw: bytes) -> list[str]:
+    return [name for row in examine_file(source, raw) if isinstance(row, Exposure) for name in row.names]
 
 
 def _exclude_names(names: Iterable[str]) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import CommonOptions, remaining
@@ -44,6 +44,8 @@ if TYPE_CHECKING:
     from .documents import Checkup
 
 _MAX_GAPS: Final = 10
+_COLUMN_GAP: Final = 2
+_WIDE_CELL_INDENT: Final = 4  # of a cell that fits in no column
 _ARGUMENT: Final = re.compile(r"""(?:'[^']*'|"[^"]*"|\\.|[^ ])+""")  # of a POSIX shell
 
 
@@ -140,29 +142,55 @@ def _break_cell(text: str, available: int, *, is_command: bool) -> list[str]:
 
 def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -> Iterator[str]:
     """The table, and below it each manual step once.  A cell that does not fit starts a new line."""
-    width, notes = terminal_width(), dict[str, int]()
+    width = terminal_width()
+    steps = dict.fromkeys(step.removeprefix(MANUAL_PREFIX) for _, _, fix in rows for step in fix.steps)
+    note_numbers = {step: number for number, step in enumerate(steps, 1)}
+
     cells = [(["WHERE"], "WHAT", ["FIX"])]
-    for where, each, fix in rows:
-        numbers = [str(notes.setdefault(step.removeprefix(MANUAL_PREFIX), len(notes) + 1)) for step in fix.steps]
-        fixes = [escape_text(adapt_program_name(fix.command))] if fix.command else []
-        if numbers:  # as a comment, so that nobody takes it for a part of the command
-            variable = f" (NAME is {fix.variable})" if fix.variable else ""
-            fixes.append(f"# {'then ' if fixes else ''}see note {' and '.join(numbers)}{variable}")
-        cells.append(([escape_text(shorten_path(path)) for path in where], escape_text(each.what), fixes))
-    first = 2 + max(size for where, _, _ in cells for path in where if (size := display_width(path)) <= width * 9 // 20)
-    second = first + 2 + max(size for _, what, _ in cells if (size := display_width(what)) <= width * 3 // 10)
-    for number, (where, what, fixes) in enumerate(cells):
-        lines = list(where)
-        for column, text in ((first, what), *((second, fix) for fix in fixes)):
-            start = next((each for each in (column, first) if each + display_width(text) <= width), 4)
-            if display_width(lines[-1]) + 2 > start:
-                lines.append("")
-            lines[-1] += " " * (start - display_width(lines[-1]))
-            head, *rest = _break_cell(text, width - start, is_command=column == second) if os.isatty(STDOUT) else [text]
-            lines[-1] += head
-            lines += [" " * start + line for line in rest]
-        yield from (colorize(line, BOLD) if number == 0 else line for line in lines)
-    if notes:
+    for where, exposure, fix in rows:
+        paths = [escape_text(shorten_path(path)) for path in where]
+        cells.append((paths, escape_text(exposure.what), _format_fix(fix, note_numbers)))
+
+    # WHERE takes at most 45% of the terminal, and WHAT 30%.
+    what_column = _measure_column((path for paths, _, _ in cells for path in paths), width * 9 // 20)
+    fix_column = what_column + _measure_column((what for _, what, _ in cells), width * 3 // 10)
+
+    for row_number, (paths, what, fixes) in enumerate(cells):
+        lines = _place_cell(paths, what, (what_column,), width, is_command=False)
+        for text in fixes:
+            lines = _place_cell(lines, text, (fix_column, what_column), width, is_command=True)
+        yield from (colorize(line, BOLD) if row_number == 0 else line for line in lines)
+
+    if note_numbers:
         yield ""
-    for step, number in notes.items():
+    for step, number in note_numbers.items():
         yield from wrap_lines(f"{number}. {escape_text(adapt_program_name(step))}", width, len(f"{number}. "))
+
+
+def _format_fix(fix: ExposureFix, note_numbers: Mapping[str, int]) -> list[str]:
+    """Return the lines of a FIX cell: the command, and a pointer to the manual steps."""
+    lines = [escape_text(adapt_program_name(fix.command))] if fix.command else []
+    if fix.steps:
+        numbers = " and ".join(str(note_numbers[step.removeprefix(MANUAL_PREFIX)]) for step in fix.steps)
+        variable = f" (NAME is {fix.variable})" if fix.variable else ""
+        # The pointer is a shell comment, so that nobody takes it for a part of the command.
+        lines.append(f"# {'then ' if fix.command else ''}see note {numbers}{variable}")
+    return lines
+
+
+def _measure_column(texts: Iterable[str], limit: int) -> int:
+    """Return a column's width, with the gap after it. A text that is wider than the limit does not widen it."""
+    return _COLUMN_GAP + max(size for size in map(display_width, texts) if size <= limit)
+
+
+def _place_cell(row: Sequence[str], text: str, columns: Sequence[int], width: int, *, is_command: bool) -> list[str]:
+    """Return the lines of a row with one more cell, which starts at the first of the columns where it fits."""
+    start = next((column for column in columns if column + display_width(text) <= width), _WIDE_CELL_INDENT)
+    head, *rest = _break_cell(text, width - start, is_command=is_command) if os.isatty(STDOUT) else [text]
+
+    lines = list(row)
+    if display_width(lines[-1]) + _COLUMN_GAP > start:
+        lines.append("")
+    padding = " " * (start - display_width(lines[-1]))
+    lines[-1] += padding + head
+    return lines + [" " * start + line for line in rest]
