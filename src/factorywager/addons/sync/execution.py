@@ -142,7 +142,8 @@ class PlanExecutor:
             changes = list(group)
             is_one_file = yield from self._target(changes[0]).is_one_file()
             yield from self._source(changes[0]).read_ahead([change.name for change in changes])
-            for planned in [changes] if is_one_file else _split(changes):
+            batches = [changes] if is_one_file else _split(changes)
+            for planned in batches:
                 failed |= _find_orphaned(planned, failed)
                 batch = [change for change in planned if change.name not in failed]
                 apply_batch = (

@@ -247,7 +247,8 @@ class SyncSide:
                     *left,
                 )
             except PER_ENTRY_ERRORS as error:  # nothing was written; try again without the entry that was the cause
-                for key in [error.name] if error.name is not None and error.name in left else list(left):
+                failed_keys = [error.name] if error.name is not None and error.name in left else list(left)
+                for key in failed_keys:
                     ended[names[key]] = error
                     del left[key]
             else:

@@ -54,12 +54,13 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[Examination]:
     with session.output.showing_warnings(mark_seen=False, fallback_notice=""):  # the report says why the vault is used
         report = session.run(doctor.examine(session.operations, session.settings, session.providers))
-    with suppress(FactoryWagerError):  # the report says why a store cannot be listed
-        for used, other, command in list_duplicate_spellings(session) if report.failure is None else ():
-            detail = f"{used.service} has both {used.name} and {other.name}; `fw run` uses {used.name}"
-            report.sections.setdefault("project", []).append(
-                Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
-            )
+    if report.failure is None:
+        with suppress(FactoryWagerError):  # the report says why a store cannot be listed
+            for used, other, command in list_duplicate_spellings(session):
+                detail = f"{used.service} has both {used.name} and {other.name}; `fw run` uses {used.name}"
+                report.sections.setdefault("project", []).append(
+                    Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
+                )
     for detail, hint in session.run(find_hook_warnings()):
         report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
     for warning in session.run(find_timer_warnings(datetime.now(UTC))):

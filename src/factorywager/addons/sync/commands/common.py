@@ -212,9 +212,11 @@ def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
     """A line that names the project's other profiles in the user's store, because a sync covers one profile."""
     project = current.project(session)
     inventory = current.find_inventory(session) if set(project.profiles) - {"default"} else None
+    if inventory is None:
+        return []
     others = {
         place.ref.service
-        for place in (inventory.places if inventory else ())
+        for place in inventory.places
         if place.ref and place.operations and place.operations.store is session.operations.store
         if place.resolver.project.directory == project.directory and place.ref.service != remote.here
     }
