@@ -217,26 +217,31 @@ def find_common_state(
         before: the entries in sync before each run, of those that it was to change.
         known: the entries in sync after the last one.
     """
-    found = {}
+    common = {}
     for name in {*known, *(name for run in before for name in run)}:
         states = _states(name, before, known)
-        places = [
-            (_find_last_synced_run(states, fingerprint_, reached), fingerprint_)
-            for fingerprint_, reached in (
-                (_get_fingerprint(here.get(name)), seen.here),
-                (_get_fingerprint(there.get(name)), seen.there),
-            )
-        ]
-        if any(at is None for at, _ in places):
+        here_fingerprint = _get_fingerprint(here.get(name))
+        there_fingerprint = _get_fingerprint(there.get(name))
+        here_run = _find_last_synced_run(states, here_fingerprint, seen.here)
+        there_run = _find_last_synced_run(states, there_fingerprint, seen.there)
+        # A side without a mark cannot be dated if its value was never in sync, or was in sync twice.
+        if here_run is None or there_run is None:
             continue
-        (early, fingerprint_), (late, _) = sorted(places, key=lambda place: place[0] or 0)
-        since = [state for at, state in states if at >= (early or 0)]
-        is_later = len(since) > sum(at >= (late or 0) for at, _ in states)
-        # both have written it since then, even if the later one has the same value again
-        state = NO_COMMON_STATE if is_later and fingerprint_ != _get_fingerprint(since[0]) else since[0]
-        if state is not None:
-            found[name] = state
-    return found
+
+        # The last state that both sides have seen is that of the older one, such as a restored backup.
+        older_run, newer_run = sorted((here_run, there_run))
+        older_fingerprint = here_fingerprint if here_run <= there_run else there_fingerprint
+        states_since = [state for run, state in states if run >= older_run]
+        shared_state = states_since[0]
+
+        # The newer side counts as changed if a sync has replaced that state, even if it has the same value again.
+        has_newer_changed = any(older_run <= run < newer_run for run, _ in states)
+        has_older_changed = older_fingerprint != _get_fingerprint(shared_state)
+        if has_newer_changed and has_older_changed:
+            common[name] = NO_COMMON_STATE
+        elif shared_state is not None:
+            common[name] = shared_state
+    return common
 
 
 def state_at(

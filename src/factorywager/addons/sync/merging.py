@@ -222,34 +222,41 @@ def hold_back(
         rotating: entries here whose rotation is not finished.
         total: how many entries were in sync before.
     """
-    deletions = [change for change in changes if change.action.deletes]
+    deletions = sum(change.action.deletes for change in changes)
     limit = max(_MIN_DELETION_LIMIT, total * _DELETION_PERCENT // 100)
-    gone = {  # a side that has lost everything was emptied, or is not the same as before
+    is_source_empty = {
         SyncAction.DELETE_HERE: not any(change.there.revision for change in changes),
         SyncAction.DELETE_THERE: not any(change.here.revision for change in changes),
     }
 
-    def reason(change: EntryChange) -> str | None:
+    def find_reason(change: EntryChange) -> str | None:
         action = change.action
-        if change.held is not None or action in (SyncAction.NONE, SyncAction.CONFLICT):
+        if not change.will_apply:
             return change.held
+        # The new value of an unfinished rotation may not be valid yet.
         if change.name in rotating:
             return "a rotation is in progress"
-        if not (remote.pushes if action.changes_remote else remote.pulls):
-            return f"this remote is {'pull' if action.changes_remote else 'push'}-only"
+        if action.changes_remote and not remote.pushes:
+            return "this remote is pull-only"
+        if not action.changes_remote and not remote.pulls:
+            return "this remote is push-only"
         if change.name in foreign and change.name not in consent.adopt:
             return "created on the remote outside this sync; use --adopt to allow changes"
-        if action.deletes:
-            if consent.deletions == len(deletions):
-                return None
-            if not (remote.deletes or consent.prune):
-                if change.renamed is not None:
-                    return f"renamed to {change.renamed}; use --prune to delete the old name"
-                return "deleted on one side; use --prune to delete it on the other"
-            if gone[action]:
-                return f"one side is empty and may be the wrong store; confirm with --deletions {len(deletions)}"
-            if len(deletions) > limit:
-                return f"bulk deletion of {len(deletions)} secrets; confirm with --deletions {len(deletions)}"
+        if not action.deletes:
+            return None
+
+        # `--deletions 4` allows exactly four deletions, even without --prune.
+        if consent.deletions == deletions:
+            return None
+        if not (remote.deletes or consent.prune):
+            if change.renamed is not None:
+                return f"renamed to {change.renamed}; use --prune to delete the old name"
+            return "deleted on one side; use --prune to delete it on the other"
+        # A store that was emptied or replaced must not empty the other one, however few entries that has.
+        if is_source_empty[action]:
+            return f"one side is empty and may be the wrong store; confirm with --deletions {deletions}"
+        if deletions > limit:
+            return f"bulk deletion of {deletions} secrets; confirm with --deletions {deletions}"
         return None
 
-    return [change._replace(held=reason(change)) for change in changes]
+    return [change._replace(held=find_reason(change)) for change in changes]

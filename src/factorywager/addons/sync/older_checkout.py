@@ -20,18 +20,24 @@ def find_older_changes(
     changes: Sequence[EntryChange], sides: Sequence[SyncSide], project: Project | None
 ) -> Flow[dict[str, str]]:
     """Return the advice for each entry that is not in sync, and about which a newer checkout knows more."""
-    found: dict[str, str] = {}
-    for side in (each for each in sides if each.store == STORE):
-        names = {side.ref(each.name): each.name for each in changes if each.held or each.action is not SyncAction.NONE}
-        older = yield from find_older_entries(side.operations, names)
-        found |= {names[ref]: advice for ref, advice in older.items()}
-    deletions = [each.name for each in changes if _may_delete(each) and each.name not in found]
+    advice_by_name: dict[str, str] = {}
+    unsynced = [change.name for change in changes if change.held or change.action is not SyncAction.NONE]
+
+    # The team file is in git, so an older checkout has older values.
+    for side in sides:
+        if side.store == STORE:
+            names_by_ref = {side.ref(name): name for name in unsynced}
+            older = yield from find_older_entries(side.operations, names_by_ref)
+            advice_by_name |= {names_by_ref[ref]: advice for ref, advice in older.items()}
+
+    # The user's store is the same on every branch, so a secret that only a newer branch declares looks removed here.
+    deletions = [change.name for change in changes if _may_delete(change) and change.name not in advice_by_name]
     if project is not None and deletions:
         from ...project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
         yield from warn_of_unchecked_branches(project, deletions)
-        found |= find_newer_declarations(project, deletions)
-    return found
+        advice_by_name |= find_newer_declarations(project, deletions)
+    return advice_by_name
 
 
 def hold_older(changes: Sequence[EntryChange], older: Mapping[str, str], consent: SyncConsent) -> list[EntryChange]:

@@ -6,7 +6,7 @@ may hold different values, so each is synced under its own name.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from ...model.ref import looks_like_variable, variable_to_entry_name
@@ -47,32 +47,71 @@ def pair_spellings(
     project: ProjectNames, here: SideNames, there: SideNames, known: Mapping[str, SyncedState]
 ) -> MatchedSpellings:
     """Decide which keys of the two sides are the same secret."""
-    declared = {*project.labels, *project.labels.values()}
-    seen = {
-        variable_to_entry_name(name): name for name in (*here.names, *there.names, *known) if looks_like_variable(name)
-    }
-    undeclared = {entry: name for entry, name in seen.items() if entry != name and declared.isdisjoint((entry, name))}
-    keys: tuple[dict[str, str], dict[str, str]] = ({}, {})
-    duplicates, labels, base = {}, {**project.labels}, {**known}
-    for entry, variable in (undeclared | {**project.variables}).items():
+    undeclared = _find_undeclared(project, (*here.names, *there.names, *known))
+    here_keys: dict[str, str] = {}
+    there_keys: dict[str, str] = {}
+    twins = {}
+    labels = dict(project.labels)
+    base = dict(known)
+
+    for entry, variable in {**undeclared, **project.variables}.items():
         is_declared = entry in project.variables
-        found_keys = [_find_keys(side, entry, variable) for side in (here, there)]
-        if any(len(each) > 1 for each in found_keys):
+        stored_here = _find_keys(here, entry, variable)
+        stored_there = _find_keys(there, entry, variable)
+
+        # A side with both db-password and DB_PASSWORD may have two values, so they are not paired.
+        if len(stored_here) > 1 or len(stored_there) > 1:
             if is_declared:
-                duplicates[entry] = labels.pop(entry)
+                twins[entry] = labels.pop(entry)
             continue
-        present = {key for each in found_keys for key in each}
-        recorded = [name for name in (entry, variable) if name in known]
-        fitting = [name for name in recorded if name in present] or recorded
-        name = fitting[0] if fitting else variable if present == {variable} and not is_declared else entry
-        if len(present) > 1 and len({known[each].fingerprint for each in recorded}) > 1:
-            del base[entry], base[variable]  # they were synced separately, so neither is the common state
-        for side, side_keys, found in zip((here, there), keys, found_keys, strict=True):
-            new = (variable if side.prefers_variables else entry) if is_declared else name
-            side_keys[name] = found[0] if found else new
-        if is_declared or len(present) > 1:
+
+        stored = {*stored_here, *stored_there}
+        recorded = [spelling for spelling in (entry, variable) if spelling in known]
+        name = _choose_name(entry, variable, stored, recorded, is_declared=is_declared)
+        is_spelled_differently = len(stored) > 1
+        if is_declared or is_spelled_differently:
             labels[name] = variable
-    return MatchedSpellings(*keys, base, duplicates, labels)
+
+        # If the two spellings were synced separately with different values, neither record is the common state.
+        if is_spelled_differently and len({known[spelling].fingerprint for spelling in recorded}) > 1:
+            del base[entry], base[variable]
+
+        for side, keys, existing in ((here, here_keys, stored_here), (there, there_keys, stored_there)):
+            if existing:
+                # Programs read the key that the store already has, so it must not get a second one.
+                keys[name] = existing[0]
+            elif is_declared:
+                # A new key is DB_PASSWORD in a store whose names become environment variables, such as Doppler.
+                keys[name] = variable if side.prefers_variables else entry
+            else:
+                keys[name] = name
+    return MatchedSpellings(here_keys, there_keys, base, twins, labels)
+
+
+def _find_undeclared(project: ProjectNames, names: Iterable[str]) -> dict[str, str]:
+    """Return the variables among these names that are declared in neither spelling, by their entries' names."""
+    declared = {*project.labels, *project.labels.values()}
+    variables = {variable_to_entry_name(name): name for name in names if looks_like_variable(name)}
+    return {entry: name for entry, name in variables.items() if entry != name and declared.isdisjoint((entry, name))}
+
+
+def _choose_name(entry: str, variable: str, stored: set[str], recorded: Sequence[str], *, is_declared: bool) -> str:
+    """Return the spelling by which the merge and the base know a secret.
+
+    Args:
+        stored: the spellings that the sides have.
+        recorded: those that the base has.
+    """
+    # A secret that was synced before keeps the name of its record, preferably one that a side still uses.
+    for spelling in recorded:
+        if spelling in stored:
+            return spelling
+    if recorded:
+        return recorded[0]
+    # An undeclared name is not respelled: SMTP_KEY is copied as SMTP_KEY.
+    if stored == {variable} and not is_declared:
+        return variable
+    return entry
 
 
 def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
