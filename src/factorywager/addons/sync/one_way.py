@@ -53,18 +53,23 @@ class Transfer(NamedTuple):
             return "protected" if isinstance(change.here, ProtectedState) else "unreadable"
         if change.action is SyncAction.NONE:
             return "unchanged"
+
         source, target = (change.here, change.there) if self.is_push else (change.there, change.here)
-        action = change.action
-        if action is SyncAction.CONFLICT and (is_override or is_outdated):
-            action = SyncAction.PUSH if is_override else SyncAction.PULL
+        action = _settle_conflict(change.action, is_override=is_override, is_outdated=is_outdated)
         is_conflict = action is SyncAction.CONFLICT
+        # The source is ahead if it alone has changed, so that a two-way sync would copy in the same direction.
         is_ahead = not is_conflict and action.changes_remote == self.is_push
         if source == ABSENT:
             return self._judge_deletion(is_conflict=is_conflict, is_ahead=is_ahead)
-        if target == ABSENT and (is_ahead or self.force or (self.is_named and not self.is_push)):
-            return "add"  # pulling a secret by name restores it
-        if is_ahead or self.force:
-            return "update" if is_ahead else "overwrite"
+        if is_ahead:
+            return "add" if target == ABSENT else "update"
+
+        # From here on, copying would discard a change or a deletion on the target.
+        if self.force:
+            return "add" if target == ABSENT else "overwrite"
+        # `fw team pull API_TOKEN` restores a copy that the user has deleted, even without --force.
+        if target == ABSENT and self.is_named and not self.is_push:
+            return "add"
         return "conflict" if is_conflict else "behind"
 
     def is_held_when_older(self, verdict: Verdict) -> bool:
@@ -87,3 +92,14 @@ class Transfer(NamedTuple):
         if is_ahead:
             return "delete" if self.prune else "deleted"
         return "missing"
+
+
+def _settle_conflict(action: SyncAction, *, is_override: bool, is_outdated: bool) -> SyncAction:
+    """Return a push or a pull in place of a conflict, if it is known which value has replaced the other."""
+    if action is not SyncAction.CONFLICT:
+        return action
+    if is_override:
+        return SyncAction.PUSH
+    if is_outdated:
+        return SyncAction.PULL
+    return SyncAction.CONFLICT

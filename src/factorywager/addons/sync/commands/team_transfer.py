@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final
 
@@ -50,43 +50,34 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     with ExitStack() as resources:
         planner = TeamPlanner(session, transfer, resources)
         secrets = planner.plan_secrets(options.names)
-        writes = [each for each in secrets if transfer.choose_action(each.verdict)]
+        writes = [secret for secret in secrets if transfer.choose_action(secret.verdict)]
         files = planner.find_readers(writes)
-        if transfer.is_push and writes:
-            for line in _describe_readers(session, files, writes):
-                session.output.note(line)
-        warn_of_exposed_entries(session, [each.pair.team for each in writes if each.is_exposed])
-        asks = bool(writes) and session.can_prompt_at_terminal and not (options.yes or options.dry_run)
-        if asks:
+        _announce_writes(session, transfer, writes, files)
+
+        will_write = bool(writes) and not options.dry_run
+        should_ask = will_write and session.can_prompt_at_terminal and not options.yes
+        if should_ask:
             _confirm_plan(session, transfer, writes)
-        elif writes and not (options.names or options.dry_run):
+        elif will_write and not options.names:
             _check_unattended(session, transfer, writes, _name_files(files), yes=options.yes)
-        problems: dict[str, str] = {}
-        failures: list[FactoryWagerError] = []
-        for syncer in planner.syncers:
-            own = [each for each in writes if each.syncer is syncer]
-            try:
-                failures += _apply_service(session, transfer, syncer, own, problems)
-            except FactoryWagerError as error:  # the report must still list what was written
-                failures.append(error)
-                problems |= {each.pair.name: error.message for each in own}
-    secrets = [each._replace(reason=problems.get(each.pair.name, each.reason)) for each in secrets]
-    done = [each for each in writes if each.pair.name not in problems]
-    skipped = [each for each in secrets if each.reason is not None]
-    is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous") for each in skipped)
-    has_problems = any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values())
-    needs_attention = has_problems or is_undecided or (transfer.is_named and bool(skipped))
-    rows = [(each.pair.name, each.verdict) for each in done]
-    notes = [_summarize(session, transfer, len(done), files, skips=bool(skipped))]
-    for each in skipped:
+        problems, failures = _apply_services(session, transfer, planner.syncers, writes)
+
+    secrets = [secret._replace(reason=problems.get(secret.pair.name, secret.reason)) for secret in secrets]
+    skipped = [secret for secret in secrets if secret.reason is not None]
+    rows = [(secret.pair.name, secret.verdict) for secret in writes if secret.pair.name not in problems]
+    needs_attention = _needs_attention(transfer, skipped, problems)
+
+    notes = [_summarize(session, transfer, len(rows), files, skips=bool(skipped))]
+    for secret in skipped:
         if needs_attention:
-            session.output.warning(f"skipped {each.pair.name}: {each.reason}")
+            session.output.warning(f"skipped {secret.pair.name}: {secret.reason}")
         else:
-            notes.append(f"Skipped {each.pair.name}: {each.reason}.")
+            notes.append(f"Skipped {secret.pair.name}: {secret.reason}.")
     notes += _describe_omissions(session, transfer, planner.undeclared)
     return Result(
         lambda: _build_document(session, secrets, files[-1].path),
-        table=Table(("NAME", "CHANGE"), rows) if rows and not asks else None,
+        # A user who was asked has already seen the changes above the question.
+        table=Table(("NAME", "CHANGE"), rows) if rows and not should_ask else None,
         note=notes,
         status=EXIT_NEEDS_ATTENTION if needs_attention else 0,
         failure=next(iter(failures), None),
@@ -122,6 +113,16 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
 
 
+def _announce_writes(
+    session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], files: Sequence[Readers]
+) -> None:
+    """Say who can read what is pushed, and which of the values a removed member or an outsider knows."""
+    if transfer.is_push and writes:
+        for line in _describe_readers(session, files, writes):
+            session.output.note(line)
+    warn_of_exposed_entries(session, [secret.pair.team for secret in writes if secret.is_exposed])
+
+
 def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
     """Ask the user. The manifest may not be trusted, so show any entry that is not plainly this project's variable."""
     rows = []
@@ -149,10 +150,28 @@ def _check_unattended(
     Trust().require(current.project(session), consequence)
 
 
+def _apply_services(
+    session: Session, transfer: Transfer, syncers: Sequence[Syncer], writes: Sequence[PlannedSecret]
+) -> tuple[dict[str, str], list[FactoryWagerError]]:
+    """Write the changes of all services. Return the reason for each that was not made, by name, and the errors."""
+    problems: dict[str, str] = {}
+    failures: list[FactoryWagerError] = []
+    for syncer in syncers:
+        service_writes = [secret for secret in writes if secret.syncer is syncer]
+        try:
+            service_problems, service_failures = _apply_service(session, transfer, syncer, service_writes)
+        except FactoryWagerError as error:  # the report must still list what was written to the other services
+            service_problems = {secret.pair.name: error.message for secret in service_writes}
+            service_failures = [error]
+        problems |= service_problems
+        failures += service_failures
+    return problems, failures
+
+
 def _apply_service(
-    session: Session, transfer: Transfer, syncer: Syncer, writes: Sequence[PlannedSecret], problems: dict[str, str]
-) -> list[FactoryWagerError]:
-    """Write one service's changes. Add the reason for each that was not made to ``problems``; return the errors.
+    session: Session, transfer: Transfer, syncer: Syncer, writes: Sequence[PlannedSecret]
+) -> tuple[dict[str, str], list[FactoryWagerError]]:
+    """Write one service's changes. Return the reason for each that was not made, by name, and the errors.
 
     It also runs without changes, to record which secrets are in sync.
     """
@@ -170,6 +189,7 @@ def _apply_service(
         plan, done, failed, failure = outcome.plan, [*outcome.done], {**outcome.failed}, outcome.failure
     reasons = {each.name: each.held for each in plan.changes} | {name: error.message for name, error in failed.items()}
     written = {each.name for each in done}
+    problems: dict[str, str] = {}
     for each in writes:
         error = failed.get(each.change.name)
         if isinstance(error, TooLongError) and _is_read_from_team(transfer, each):
@@ -177,12 +197,24 @@ def _apply_service(
             problems[each.pair.name] = _STAYS_IN_TEAM_FILE
         elif each.change.name not in written:
             problems[each.pair.name] = reasons.get(each.change.name) or "it was not written; run the command again"
-    return [*([failure] if failure else []), *failed.values()]
+    return problems, [*([failure] if failure else []), *failed.values()]
 
 
 def _is_read_from_team(transfer: Transfer, secret: PlannedSecret) -> bool:
     """Whether a pull may leave a secret out: the user has not asked for it by name, and has no copy that hides it."""
     return not (transfer.is_push or transfer.is_named) and secret.change.here == ABSENT
+
+
+def _needs_attention(transfer: Transfer, skipped: Sequence[PlannedSecret], problems: Mapping[str, str]) -> bool:
+    """Return whether the user has to do something about the secrets that were not copied."""
+    # A planned write was not made. That is harmless only if `fw run` reads the value from the team file instead.
+    if any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values()):
+        return True
+    # `fw team push API_TOKEN` has not succeeded if API_TOKEN was skipped, whatever the reason.
+    if transfer.is_named:
+        return bool(skipped)
+    # Without names, other skips are normal, as when a push leaves a value that only the team has changed.
+    return any(secret.verdict in ("conflict", "unreadable", "ambiguous") for secret in skipped)
 
 
 def _name_files(files: Sequence[Readers]) -> str:
