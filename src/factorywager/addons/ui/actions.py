@@ -61,20 +61,31 @@ class ActionContext(NamedTuple):
         """A command about the selected entry, in its own store; ``None`` if no command reaches it there."""
         ref = self.ref or Ref("", "")
         origin = self.overview.origins.get(ref)
+
+        # A value that is in no store, such as one from the environment, can only be read through its variable.
         if origin is not None and origin.store is None:
-            is_read = command == "get" and origin.is_used
-            return self.format_command(command, self.overview.get_name(ref), *options) if is_read else None
-        words, store_options = [command], self.given if origin is None else [f"--store {origin.store}"]
-        name = shlex.quote(self.overview.get_argument(ref))
+            if command == "get" and origin.is_used:
+                return self.format_command(command, self.overview.get_name(ref), *options)
+            return None
+
         if self.has_named_service or ref.service not in self.overview.services[:1]:
-            words.append(f"--service {shlex.quote(ref.service)}")
+            # A service such as shop/staging already names the profile, so --profile is omitted.
+            service_options = [f"--service {shlex.quote(ref.service)}"]
             name = shlex.quote(ref.name)
-        else:  # a service names the profile itself
-            words += [each for each in self.given if "--profile=" in each]
-        words += [*(each for each in store_options if "--profile=" not in each), *options]
-        if ref.name.startswith("-"):
-            return " ".join([*words, "--", name])
-        return " ".join([command, name, *words[1:]])
+        else:
+            service_options = [option for option in self.given if "--profile=" in option]
+            name = shlex.quote(self.overview.get_argument(ref))
+
+        # A row from the team file gets `--store team`, whichever store `fw ui` was started with.
+        if origin is None:
+            store_options = [option for option in self.given if "--profile=" not in option]
+        else:
+            store_options = [f"--store {origin.store}"]
+
+        all_options = [*service_options, *store_options, *options]
+        if ref.name.startswith("-"):  # it would be taken for an option
+            return " ".join([command, *all_options, "--", name])
+        return " ".join([command, name, *all_options])
 
     def format_command(self, *words: str) -> str:
         """Format a command that takes no entry."""

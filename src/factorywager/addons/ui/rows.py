@@ -25,6 +25,7 @@ ALL_SERVICES: Final = ""  # the key of all services in their list
 _EXPIRY_WARNING: Final = timedelta(days=14)
 _COLUMNS: Final = (("age", 6), ("expires", 12), ("last read", 9))  # after the name, with their widths
 _GAP: Final = 2  # columns after a name
+_MIN_NAME_WIDTH: Final = 8
 
 
 class Tone(Enum):
@@ -93,8 +94,10 @@ def fit_to_width(text: str, width: int) -> str:
 def wrap_text(text: str, width: int) -> list[str]:
     """``text`` without control characters, in lines that fit; a longer word is broken."""
     width = max(2, width)
-    lines = wrap_lines(escape_text(text), width)
-    return [part for line in lines for part in (chop_cells(line, width) if width_of(line) > width else [line])]
+    lines: list[str] = []
+    for line in wrap_lines(escape_text(text), width):
+        lines += chop_cells(line, width) if width_of(line) > width else [line]
+    return lines
 
 
 def _wrap_row(key: Ref | str | None, mark: StyledText, text: StyledText, width: int) -> list[ListRow]:
@@ -131,49 +134,72 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
         text: only entries whose name, variable or service contains it.
     """
 
-    def is_wanted(ref: Ref) -> bool:
+    def matches_filter(ref: Ref) -> bool:
         names = fold_text(f"{ref.name}\n{overview.get_name(ref)}\n{_get_service_label(overview, ref.service)}")
         return service in (ALL_SERVICES, ref.service) and fold_text(text) in names
 
-    first: dict[Ref, AttentionItem] = {}
-    for each in overview.needing_attention:
-        if is_wanted(each.ref) and (each.ref not in first or each.why is AttentionReason.LEAKED):
-            first[each.ref] = each
-    infos = [info for info in overview.entries if is_wanted(Ref(info.service, info.name))]
-    names = [
-        *(_mark_protected(overview, ref, overview.get_label(ref)) for ref in first),
-        *(
-            _mark_protected(overview, ref, overview.get_name(ref))
-            for ref in (Ref(each.service, each.name) for each in infos)
-        ),
-    ]
-    max_width = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
-    column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(escape_text(name))) <= max_width)])
+    # A secret has only one row, which shows a leak rather than any other problem.
+    problems: dict[Ref, AttentionItem] = {}
+    for item in overview.needing_attention:
+        if matches_filter(item.ref) and (item.ref not in problems or item.why is AttentionReason.LEAKED):
+            problems[item.ref] = item
+    infos = [info for info in overview.entries if matches_filter(Ref(info.service, info.name))]
+    column = _measure_name_column(overview, problems, infos, width)
+
     sections = []
-    if first:
-        rows = [row for each in first.values() for row in _attention_rows(overview, each, column, width)]
+    if problems:
+        rows = [row for item in problems.values() for row in _attention_rows(overview, item, column, width)]
         sections.append([*_heading("Needs attention", width), *rows])
-    for number, (group, found) in enumerate(_by_service(overview, infos, first)):
-        rows = (
-            _heading(_get_service_label(overview, group), width)
-            if number
-            else _head_columns(overview, group, column, width)
-        )
-        for info in found:
-            ref = Ref(info.service, info.name)
-            cells = partial(_cells, overview, info, width - 2 - column)
-            rows += _name_rows(
-                ref, _NO_MARK, _mark_protected(overview, ref, overview.get_name(ref)), [cells], column, width
-            )
-        sections.append(rows)
+    sections += _build_service_sections(overview, _by_service(overview, infos, problems), column, width)
+
     missing = [name for name in overview.missing if fold_text(text) in fold_text(name)]
     if missing and service in (ALL_SERVICES, *overview.services):
         rows = [row for name in missing for row in _wrap_row(name, _NO_MARK, (name, Tone.SOON), width)]
         sections.append([*_heading("Missing", width), *rows])
+
     if not sections:
         empty = "No matches. Press Esc to clear the filter." if text else "No secrets yet. Press + to add one."
         return _wrap_row(None, _NO_MARK, (empty, Tone.QUIET), width)
-    return [row for section in sections for row in (ListRow(None, ()), *section)][1:]
+    return _join_sections(sections)
+
+
+def _measure_name_column(overview: Overview, with_problems: Iterable[Ref], infos: Iterable[Info], width: int) -> int:
+    """Return the width of the column of names, with the gap after it."""
+    names = {_mark_protected(overview, ref, overview.get_label(ref)) for ref in with_problems}
+    for info in infos:
+        ref = Ref(info.service, info.name)
+        names.add(_mark_protected(overview, ref, overview.get_name(ref)))
+
+    # The names get at most half of the list. A longer name has lines of its own, and does not widen the column.
+    available = width - 2 - _GAP - sum(column_width for _, column_width in _COLUMNS)
+    limit = max(_MIN_NAME_WIDTH, min(width // 2, available))
+    fitting = [name_width for name in names if (name_width := width_of(escape_text(name))) <= limit]
+    return _GAP + max([_MIN_NAME_WIDTH, *fitting])
+
+
+def _build_service_sections(
+    overview: Overview, services: Iterable[tuple[str, list[Info]]], column: int, width: int
+) -> Iterator[list[ListRow]]:
+    """Yield each service's heading and secrets. Only the first heading has the column titles."""
+    for number, (service, infos) in enumerate(services):
+        if number == 0:
+            rows = _head_columns(overview, service, column, width)
+        else:
+            rows = _heading(_get_service_label(overview, service), width)
+        for info in infos:
+            ref = Ref(info.service, info.name)
+            name = _mark_protected(overview, ref, overview.get_name(ref))
+            cells = partial(_cells, overview, info, width - 2 - column)
+            rows += _name_rows(ref, _NO_MARK, name, [cells], column, width)
+        yield rows
+
+
+def _join_sections(sections: Sequence[Sequence[ListRow]]) -> list[ListRow]:
+    """Return the rows of one or more sections, with a blank line between the sections."""
+    rows = list(sections[0])
+    for section in sections[1:]:
+        rows += [ListRow(None, ()), *section]
+    return rows
 
 
 def _mark_protected(overview: Overview, ref: Ref, name: str) -> str:
