@@ -6,7 +6,7 @@ from unittest.mock import Mock, patch
 import pytest
 
 from factorywager import errors
-from factorywager.addons.sync import history, merging, spellings
+from factorywager.addons.sync import history, merging, spellings, syncer
 from factorywager.addons.sync.merging import SyncConsent, SyncedState
 from factorywager.addons.sync.one_way import Transfer
 from factorywager.addons.sync.side import ABSENT, ProtectedState, SideNames, SideState, SyncSide
@@ -219,3 +219,34 @@ def test_a_transfer_rejects_what_it_would_misread(secrets):
 def test_a_value_that_was_synced_twice_does_not_date_a_copy():
     first, second = ({"a": SyncedState(text, text, text)} for text in ("old", "ours"))
     assert history.find_common_state([first, second], first, {"a": OLD}, {"a": THEIRS}, history.RunsSeen(None, 2)) == {}
+
+
+def test_only_a_pull_by_name_restores_a_deleted_copy():
+    assert Transfer(is_push=False, is_named=True).judge_change(compare(ABSENT, OLD)) == "add"
+    assert Transfer(is_push=False).judge_change(compare(ABSENT, OLD)) == "behind"
+    assert Transfer(is_push=False, is_named=True).judge_change(compare(OURS, OLD)) == "behind"
+
+
+@pytest.mark.parametrize(
+    ("is_override", "is_outdated", "push", "pull"),
+    [(False, False, "conflict", "conflict"), (True, False, "update", "behind"), (False, True, "behind", "update")],
+)
+def test_a_value_that_has_replaced_the_other_settles_only_a_conflict(is_override, is_outdated, push, pull):
+    known = {"is_override": is_override, "is_outdated": is_outdated}
+    assert Transfer(is_push=True).judge_change(compare(OURS, THEIRS), **known) == push
+    assert Transfer(is_push=False).judge_change(compare(OURS, THEIRS), **known) == pull
+    assert Transfer(is_push=True).judge_change(compare(OLD, THEIRS), **known) == "behind"
+
+
+@pytest.mark.parametrize(("adopt", "is_written"), [([], False), (["a"], True)])
+def test_an_entry_that_others_maintain_is_overwritten_only_with_adopt(machine, adopt, is_written):
+    (change,) = merging.hold_back([compare(OURS, OLD)], machine.pairing, SyncConsent(adopt=adopt), ["a"], (), 1)
+    assert change.will_apply is is_written
+
+
+def test_an_entry_that_an_undone_import_removed_is_not_deleted_on_the_remote(machine, monkeypatch):
+    fill(machine.store, {"released": "1", "deleted": "1", "set-again": "1"})
+    machine.apply()
+    fill(machine.store, {"released": None, "deleted": None, "set-again": "2"})
+    monkeypatch.setattr(syncer, "was_released", lambda _, ref: ref.name != "deleted")
+    assert machine.actions() == {"released": "pull", "deleted": "delete-there", "set-again": "push"}

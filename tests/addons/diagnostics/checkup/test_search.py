@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import stat
 import threading
 from collections.abc import Mapping
 from pathlib import Path
@@ -198,3 +199,26 @@ def test_a_desktops_own_variables_are_no_secrets() -> None:
     }
     (row,) = examine_environment({**usual, "NPM_TOKEN": VALUE, "OTHER": TOKEN})
     assert row.names == ("NPM_TOKEN", "OTHER")
+
+
+def test_a_file_that_is_only_in_the_cloud_is_not_read(laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    _write_files(laptop, {"a/.env": "API_TOKEN=@", "a/notes.txt": TOKEN})
+    monkeypatch.setattr(search, "is_in_cloud", lambda status: stat.S_ISREG(status.st_mode))
+    result = _search(laptop / "a")
+    assert (result.files, result.gaps) == (0, [(str(laptop / "a/.env"), search.CLOUD_ONLY_REASON)])
+
+
+def test_a_large_file_is_not_read(laptop: Path) -> None:
+    _write_files(laptop, {"a/.env": "", "a/notes.txt": "", "a/small.txt": ""})
+    os.truncate(laptop / "a/.env", search.MAX_FILE_BYTES + 1)
+    os.truncate(laptop / "a/notes.txt", search.SMALL_FILE_BYTES + 1)
+    result = _search(laptop / "a")
+    assert (result.files, result.gaps) == (1, [(str(laptop / "a/.env"), "larger than 16 MB")])
+
+
+@pytest.mark.skipif(os.name == "nt", reason="creating a link needs a privilege")
+def test_a_linked_folder_is_searched_only_at_the_top(laptop: Path) -> None:
+    _write_files(laptop, {"one/.env": "API_TOKEN=@", "two/.env": "API_TOKEN=@", "a/deep/empty": ""})
+    (laptop / "a/link").symlink_to(laptop / "one")
+    (laptop / "a/deep/link").symlink_to(laptop / "two")
+    assert list(_list_kinds(_search(laptop / "a"), laptop)) == ["a/link/.env"]
