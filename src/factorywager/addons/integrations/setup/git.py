@@ -44,20 +44,18 @@ _NO_GIT: Final = (
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The file that `git config --global` writes, and the two of `git credential-store`."""
-    if environment.get("APPDATA"):  # git-for-windows, compat/mingw.c, setup_windows_environment
-        shared = environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", "")
-        is_usable = shared and exists(shared) and not shared.lower().endswith("system32")
-        home = environment.get("HOME") or (shared if is_usable else home)
-    others = f"{environment.get('XDG_CONFIG_HOME') or f'{home}/.config'}/git"
-    roaming = f"{environment.get('APPDATA')}/Git"  # git-for-windows, path.c, xdg_config_home_for
-    if environment.get("APPDATA") and not environment.get("XDG_CONFIG_HOME") and exists(f"{roaming}/config"):
-        others = roaming
-    kept = (f"{home}/.git-credentials", f"{others}/credentials")
+    if environment.get("APPDATA"):
+        home = _find_windows_home(environment, home, exists)
+    xdg_directory = _find_xdg_directory(environment, home, exists)
+    login_files = (f"{home}/.git-credentials", f"{xdg_directory}/credentials")
     if override := environment.get("GIT_CONFIG_GLOBAL"):
-        return (override, *kept)
-    default_path = f"{home}/.gitconfig"
-    other = f"{others}/config"
-    return (other if exists(other) and not exists(default_path) else default_path, *kept)
+        return (override, *login_files)
+
+    default_config = f"{home}/.gitconfig"
+    xdg_config = f"{xdg_directory}/config"
+    if exists(xdg_config) and not exists(default_config):
+        return (xdg_config, *login_files)
+    return (default_config, *login_files)
 
 
 def plan_change(
@@ -93,8 +91,7 @@ def change(
     disabled = git_helpers.find_disabled(known, added)
     _reject_custom_store(disabled, paths)
 
-    values: dict[str, str] = {}
-    left = [_without_logins(logins, urls, host_helpers, values, _asks_by_path(known)) for logins in texts[1:]]
+    left, values = _extract_logins(texts[1:], urls, host_helpers, by_path=_asks_by_path(known))
     text = _pin_default_users(text, values, known.general, paths[0])
 
     # Nobody misses `git credential-store` if each login that git took from it has moved.
@@ -108,41 +105,43 @@ def change(
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    settings = ((yield from read_config(logins.environment)) or GitConfig()).general
-    elsewhere = "".join(
-        _format_section(each.url, [each.value])
-        for each in settings
-        if each.origin != paths[0] and each.key == HELPER_KEY
+    config = yield from read_config(logins.environment)
+    settings = (config or GitConfig()).general
+    helpers_elsewhere = "".join(
+        _format_section(setting.url, [setting.value])
+        for setting in settings
+        if setting.origin != paths[0] and setting.key == HELPER_KEY
     )
-    text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")), elsewhere)
-    kept = list(texts[1:])
-    existing: dict[str, str] = {}
-    for each in kept:
-        _without_logins(each, (), (), existing, by_path=False)
-    accounts = {name: parse_credential_name("git", name) or ("", "") for name in order if name not in existing}
-    lines: dict[tuple[str, str], str] = {}
-    for name, (place, user) in accounts.items():
+    stored_names = yield from logins.list_names("git")
+    text, urls, ordered_names = _without_sections(texts[0] or "", stored_names, helpers_elsewhere)
+
+    login_texts = list(texts[1:])
+    _, logins_in_files = _extract_logins(login_texts, (), (), by_path=False)
+    # Without a journal, any login may have come from a file that exists.
+    may_all_have_moved = logins.moved is None and login_texts != [None, None]
+
+    passwords: dict[tuple[str, str], str] = {}
+    for name in dict.fromkeys(ordered_names):
+        # A login that was written to a file since the setup is kept.
+        if name in logins_in_files:
+            continue
+        # After `fw integrate git a.example`, git never got the store's login for b.example.
+        place, user = parse_credential_name("git", name) or ("", "")
         if not any(covers_url(url, place) for url in urls):
             continue
-        # Plaintext is of use only to `git credential-store`.
-        existed = logins.was_moved(name) or (logins.moved is None and kept != [None, None])
-        if not existed and not _uses_store(place, paths, settings):
+        # A login that was never in a file becomes plaintext only if `git credential-store` will read it.
+        was_in_file = logins.was_moved(name) or may_all_have_moved
+        if not was_in_file and not _uses_store(place, paths, settings):
             logins.omit(name, "git has no file for it, and will prompt")
-        elif (value := (yield from logins.read(name, multiline=True))) is not None:
-            password, *attributes = value.splitlines()
-            if all(each.startswith(("password_expiry_utc=", "oauth_refresh_token=")) for each in attributes):
-                lines[place, user] = password
-            else:
-                logins.omit(name, "git's credentials file cannot hold such a value")
-    used = [path in logins.changed for path in paths[1:]] if logins.moved else [each is not None for each in kept]
-    at = 1 if used == [False, True] else 0
-    for (place, user), password in lines.items():
-        # A line with a path answers for the host too, and was stored under both names.
-        if not any(each[0].startswith(f"{place}/") and (each[1], lines[each]) == (user, password) for each in lines):
-            scheme, _, rest = place.partition("://")
-            login = f"{quote(user or 'x-access-token', safe='')}:{quote(password, safe='')}"
-            kept[at] = append_block(kept[at], f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
-    return text, *kept
+            continue
+
+        password = yield from _read_password(name, logins)
+        if password is not None:
+            passwords[place, user] = password
+
+    target = _choose_login_file(paths[1:], login_texts, logins)
+    login_texts[target] = _append_logins(login_texts[target], passwords)
+    return text, *login_texts
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -159,6 +158,23 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
 
     command = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
     return (LoginCall(command, check_output, request, quiet), LoginCall((PROGRAM, "get"), check_output, request))
+
+
+def _find_windows_home(environment: Mapping[str, str], profile: str, exists: Exists) -> str:
+    """Return the home that Git for Windows uses (its compat/mingw.c, setup_windows_environment)."""
+    shared = environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", "")
+    is_usable = shared and exists(shared) and not shared.lower().endswith("system32")
+    return environment.get("HOME") or (shared if is_usable else profile)
+
+
+def _find_xdg_directory(environment: Mapping[str, str], home: str, exists: Exists) -> str:
+    """Return git's second place for the user's files, usually ``~/.config/git``."""
+    if config_home := environment.get("XDG_CONFIG_HOME"):
+        return f"{config_home}/git"
+    roaming = environment.get("APPDATA")  # git-for-windows, path.c, xdg_config_home_for
+    if roaming and exists(f"{roaming}/Git/config"):
+        return f"{roaming}/Git"
+    return f"{home}/.config/git"
 
 
 def _plan_own_sections(text: str, urls: Sequence[str], program: str, config: GitConfig | None) -> dict[str, list[str]]:
@@ -225,23 +241,89 @@ def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[
     Args:
         elsewhere: the helpers of git's other files.
     """
-    kept, urls, first = "", [], []
+    kept = ""
+    urls: list[str] = []
+    default_names: list[str] = []
     for section in _SECTION_START.split(text):
-        header, lines = _HEADER.match(section), section.splitlines()[1:]
+        header = _HEADER.match(section)
         url = (header and header[1]) or ""
         if header and _OWN_LINES.search(section):
             urls.append(url)
+            # `drop_lines` sees one line at a time, so our one or two lines are first replaced by a marker.
             kept += drop_lines(_OWN_LINES.sub("\0\n", section), lambda line: line == "\0\n")
             continue
-        users = {each[1]: name for name in names if (each := parse_credential_name("git", name)) and each[0] == url}
-        chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
-        helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
-        is_copy = helpers and all(each in kept + elsewhere for each in helpers)
-        if chosen and (_PIN_MARK in section or (urls and len(users) > 1)):  # from `_pin_default_users`
-            first += chosen
-        elif not (urls and url and is_copy):  # a host's own helper, repeated below ours
-            kept += section
-    return kept, urls, sorted(names, key=lambda name: name not in first)
+
+        is_below_ours = bool(urls)
+        if pinned_names := _list_pinned_names(section, url, names, is_below_ours=is_below_ours):
+            default_names += pinned_names
+            continue
+        # `change` has repeated the helper for a single host, such as gh's, below our section.
+        if is_below_ours and url and _repeats_helpers(section, kept + elsewhere):
+            continue
+        kept += section
+
+    # Git takes the first line for a host, so the default accounts must be written back first.
+    return kept, urls, sorted(names, key=lambda name: name not in default_names)
+
+
+def _list_pinned_names(section: str, url: str, names: Sequence[str], *, is_below_ours: bool) -> list[str]:
+    """Return the entries that a section from `_pin_default_users` selects. Any other section selects none."""
+    names_by_user = {}
+    for name in names:
+        account = parse_credential_name("git", name)
+        if account and account[0] == url:
+            names_by_user[account[1]] = name
+
+    # A section without our comment counts only below our helper, and if there are several accounts to choose from.
+    may_be_ours = _PIN_MARK in section or (is_below_ours and len(names_by_user) > 1)
+    if not may_be_ours:
+        return []
+    lines = section.splitlines()[1:]
+    return [name for user, name in names_by_user.items() if lines == [f"\tusername = {_quote(user)}"]]
+
+
+def _repeats_helpers(section: str, other_text: str) -> bool:
+    """Whether a section only resets the helpers, and then lists some that the other text has too."""
+    lines = section.splitlines()[1:]
+    if len(lines) < 2 or lines[0] != "\thelper =":
+        return False
+    return all(line.partition("=")[2] in other_text for line in lines[1:])
+
+
+def _read_password(name: str, logins: StoredLogins) -> Flow[str | None]:
+    """Return an entry's password for git's file, or ``None`` after noting why there is none."""
+    value = yield from logins.read(name, multiline=True)
+    if value is None:
+        return None
+
+    # The file has no place for attributes. A login works without these two, but not without `authtype=Bearer`.
+    password, *attributes = value.splitlines()
+    if all(attribute.startswith(("password_expiry_utc=", "oauth_refresh_token=")) for attribute in attributes):
+        return password
+    logins.omit(name, "git's credentials file cannot hold such a value")
+    return None
+
+
+def _choose_login_file(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> int:
+    """Return the index of the file that gets the logins: ``~/.git-credentials``, unless only the other was in use."""
+    were_in_use = [path in logins.changed for path in paths] if logins.moved else [text is not None for text in texts]
+    return 1 if were_in_use == [False, True] else 0
+
+
+def _append_logins(text: str | None, passwords: Mapping[tuple[str, str], str]) -> str | None:
+    """Return a file of `git credential-store` with lines for these passwords, which are keyed by URL and user."""
+    for (place, user), password in passwords.items():
+        # A line for a.example/team answers for a.example too, so it was stored under both names. It returns only once.
+        has_line_with_path = any(
+            other_place.startswith(f"{place}/") and (other_user, other_password) == (user, password)
+            for (other_place, other_user), other_password in passwords.items()
+        )
+        if has_line_with_path:
+            continue
+        scheme, _, rest = place.partition("://")
+        login = f"{quote(user or 'x-access-token', safe='')}:{quote(password, safe='')}"
+        text = append_block(text, f"{scheme}://{login}@{quote(rest, safe='/:')}\n")
+    return text
 
 
 def _uses_store(url: str, paths: Sequence[str], settings: Sequence[GitSetting]) -> bool:
@@ -272,15 +354,25 @@ def _pin_default_users(text: str, values: Mapping[str, str], settings: Sequence[
     for place, user in filter(None, (parse_credential_name("git", name) for name in values)):
         users.setdefault(place, []).append(user)
     usernames = [setting for setting in settings if setting.key == "credential.username"]
+
+    # Git takes the last section that matches, so that for a.example must end up above that for a.example/team.
     comments, *sections = _SECTION_START.split(text)
-    for place, (first, *more) in sorted(users.items(), reverse=True):  # git takes the last match, so hosts go on top
-        # A login for any user comes first by itself.
-        if more and first and not any(covers_url(setting.url, place) for setting in usernames):
-            for earlier in takewhile(lambda each: each.origin != path, settings):
-                if earlier in usernames and covers_url(place, earlier.url):
-                    problem = f"{earlier.origin}: the default account for {place} would override a `username` there"
-                    raise ConflictError(problem, hint=f"move that setting to {path}, then try again")
-            sections.insert(0, f'[credential "{place}"] {_PIN_MARK}\n\tusername = {_quote(first)}\n')
+    for place, (first_user, *other_users) in sorted(users.items(), reverse=True):
+        if not other_users:
+            continue
+        # A token without a username needs no setting, because the store prefers it anyway.
+        if not first_user:
+            continue
+        # The user has chosen a default account already.
+        if any(covers_url(setting.url, place) for setting in usernames):
+            continue
+
+        # Even at the top of this file, our section would override the files that git reads before it.
+        for earlier in takewhile(lambda setting: setting.origin != path, settings):
+            if earlier in usernames and covers_url(place, earlier.url):
+                problem = f"{earlier.origin}: the default account for {place} would override a `username` there"
+                raise ConflictError(problem, hint=f"move that setting to {path}, then try again")
+        sections.insert(0, f'[credential "{place}"] {_PIN_MARK}\n\tusername = {_quote(first_user)}\n')
     return "".join([comments, *sections])
 
 
@@ -299,34 +391,61 @@ def _has_logins(texts: Sequence[str | None], urls: Sequence[str], others: Collec
     )
 
 
-def _without_logins(
-    kept: str | None, urls: Sequence[str], others: Collection[str], values: dict[str, str], by_path: bool
-) -> str | None:
-    """The rest of a file of `git credential-store`; the logins that leave it are added to ``values``.
-
-    Git takes the first of two logins for the same place, and looks into the first file first.  If it asks without a
-    path, it takes one that has a path, too.
+def _extract_logins(
+    texts: Sequence[str | None], urls: Sequence[str], other_hosts: Collection[str], *, by_path: bool
+) -> tuple[list[str | None], dict[str, str]]:
+    """Return what stays in each file of `git credential-store`, and the passwords that leave, by their entries.
 
     Args:
-        others: the hosts for which git asks another program.
+        urls: the hosts whose logins move; empty for all.
+        other_hosts: the hosts for which git asks another program.
+        by_path: whether git names a repository's path when it asks.
     """
-    left = []
-    for line in (kept or "").splitlines(keepends=True):
-        login = _LOGIN.fullmatch(line.strip())
-        host = "" if login is None else f"{login[1]}{unquote(login[4])}"
-        if login is None or any(covers_url(each, host) for each in others) or (urls and host not in urls):
-            left.append(line)
+    remaining_texts: list[str | None] = []
+    values: dict[str, str] = {}
+    for text in texts:
+        if text is None:
+            remaining_texts.append(None)
             continue
-        user, password = normalize_account(unquote(login[2]), unquote(login[3]))
-        path = unquote(login[5] or "").strip("/")
-        places = dict.fromkeys((f"{host}/{path}" if path else host, *(() if by_path else (host,))))
-        names = [format_credential_name("git", place, user) for place in places]
-        if not password or (not user and values.get(names[0], password) != password):
-            left.append(line)  # a second token for any user would have the first one's name
-            continue
-        for name in names:
-            values.setdefault(name, password)
-    return kept if kept is None or len(left) == len(kept.splitlines()) else "".join(left)
+        remaining_lines = []
+        for line in text.splitlines(keepends=True):
+            entries = _plan_entries(line, urls, other_hosts, values, by_path=by_path)
+            if not entries:
+                remaining_lines.append(line)
+            # Git takes the first of two logins for the same place, and looks into the first file first.
+            for name, password in entries.items():
+                values.setdefault(name, password)
+        remaining_texts.append("".join(remaining_lines))
+    return remaining_texts, values
+
+
+def _plan_entries(
+    line: str, urls: Sequence[str], other_hosts: Collection[str], earlier_values: Mapping[str, str], *, by_path: bool
+) -> dict[str, str]:
+    """Return the entries that replace a line of `git credential-store`. There are none if the line must stay."""
+    login = _LOGIN.fullmatch(line.strip())
+    if login is None:
+        return {}
+    host = f"{login[1]}{unquote(login[4])}"
+    if any(covers_url(other_host, host) for other_host in other_hosts):
+        return {}
+    if urls and host not in urls:
+        return {}
+
+    user, password = normalize_account(unquote(login[2]), unquote(login[3]))
+    path = unquote(login[5] or "").strip("/")
+    places = [f"{host}/{path}" if path else host]
+    # When git asks for a.example without a path, it also takes a line for a.example/team.
+    if not by_path:
+        places.append(host)
+    names = [format_credential_name("git", place, user) for place in places]
+
+    if not password:
+        return {}
+    # Two tokens without a username would have the same entry, so the second one would be lost.
+    if not user and earlier_values.get(names[0], password) != password:
+        return {}
+    return dict.fromkeys(names, password)
 
 
 def _normalize_url(place: str) -> str:

@@ -94,30 +94,42 @@ def describe_second_account(helper: GitSetting, paths: Sequence[str]) -> str:
 
 def find_overrides(config: GitConfig, added: Sequence[GitSetting] = ()) -> list[tuple[str, str]]:
     """The settings that git reads after ours in the current directory, each as a warning and its fix."""
-    earlier = {each.origin for each in (*config.general, *config.conditional)}
-    end = max((at + 1 for at, each in enumerate(config.here) if each.origin in earlier), default=0)
-    settings = [each for each in (*config.here[:end], *added, *config.here[end:]) if each.key == HELPER_KEY]
-    found = []
+    # The added lines will follow the system's and the user's files, and precede a repository's `.git/config`.
+    global_files = {setting.origin for setting in (*config.general, *config.conditional)}
+    end = max((number for number, setting in enumerate(config.here, 1) if setting.origin in global_files), default=0)
+    settings = [setting for setting in (*config.here[:end], *added, *config.here[end:]) if setting.key == HELPER_KEY]
+    added_files = {setting.origin for setting in added}
+
+    overrides = []
     for url in _list_urls(settings):
-        matching = [each for each in settings if covers_url(each.url, url)]
-        if not any(map(is_own, matching)):
-            continue
-        helpers = list_helpers(matching, url)
-        others = [each for each in helpers if not is_own(each)]
-        if len(others) == len(helpers):
-            reset = next(each for each in reversed(matching) if not each.value)
-            if reset.url and reset.origin in (*earlier, *(each.origin for each in added)):
-                continue  # a host that keeps its own helper
-            description = _describe(others) or "no helper"
-            fix = f"remove the empty credential.helper from {_describe_origin(reset)}"
-            found.append(
-                (f"git uses {description} instead of the store{f' for {reset.url}' if reset.url else ''}", fix)
+        matching = [setting for setting in settings if covers_url(setting.url, url)]
+        if any(map(is_own, matching)):
+            overrides += _find_url_overrides(url, matching, global_files | added_files)
+    return list(dict.fromkeys(overrides))
+
+
+def _find_url_overrides(url: str, settings: Sequence[GitSetting], global_files: set[str]) -> list[tuple[str, str]]:
+    """Return the warnings and fixes for one URL, whose helper settings include ours."""
+    helpers = list_helpers(settings, url)
+    if any(map(is_own, helpers)):
+        return [
+            (
+                f"git also uses {_describe([helper])} and saves credentials there",
+                f"remove that helper from {_describe_origin(helper)}",
             )
-        else:
-            for each in others:
-                warning = f"git also uses {_describe([each])} and saves credentials there"
-                found.append((warning, f"remove that helper from {_describe_origin(each)}"))
-    return list(dict.fromkeys(found))
+            for helper in helpers
+            if not is_own(helper)
+        ]
+
+    # Git does not ask our helper, so an empty `helper =` below it has reset the list.
+    reset = next(setting for setting in reversed(settings) if not setting.value)
+    # That is intended for a host that keeps its own helper, as from `gh auth setup-git`.
+    if reset.url and reset.origin in global_files:
+        return []
+    description = _describe(helpers) or "no helper"
+    scope = f" for {reset.url}" if reset.url else ""
+    fix = f"remove the empty credential.helper from {_describe_origin(reset)}"
+    return [(f"git uses {description} instead of the store{scope}", fix)]
 
 
 def _list_urls(settings: Iterable[GitSetting]) -> list[str]:
