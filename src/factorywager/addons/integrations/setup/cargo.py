@@ -82,23 +82,27 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    text, kept = texts
-    config, tokens = _read(text or "", paths[0]), _read(kept or "", paths[1])
-    names = yield from logins.list_names("cargo")
+    config_text = texts[0] or ""
+    tokens_text = texts[1]
+    config = _read(config_text, paths[0])
+    tokens = _read(tokens_text or "", paths[1])
+    stored_names = yield from logins.list_names("cargo")
+
     for table, index in _find_registries(config).items():
+        # The token for crates.io is under [registry], and any other under [registries.NAME].
         existing = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
-        spellings = (
-            format_credential_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/"))
-        )
-        name = next((each for each in spellings if each in names), None)
-        if name and "token" not in (existing or {}) and (token := (yield from logins.read(name))) is not None:
-            line = f"token = {format_toml_value(token)}"
-            headers = _spell_table(table)
-            at = next((at for each in headers if (at := find_section(kept or "", each)) is not None), None)
-            kept = append_block(kept, f"[{headers[0]}]\n{line}\n") if at is None else insert_below(kept or "", at, line)
-    _read(kept or "", paths[1])
-    text = _OWN.sub(lambda found: "" if found[1] is None or found[2] is None else ",", text or "")
-    return drop_lines(text, lambda line: text != texts[0] and _DEFAULT.fullmatch(line.strip())), kept
+        name = _find_entry_name(index, stored_names)
+        if name is None:
+            continue
+        # A token that was written to the file since the setup is kept.
+        if existing and "token" in existing:
+            continue
+        token = yield from logins.read(name)
+        if token is not None:
+            tokens_text = _insert_token(tokens_text or "", table, token)
+
+    _read(tokens_text or "", paths[1])  # raises if the new lines have made the file invalid
+    return _without_provider(config_text), tokens_text
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -124,6 +128,36 @@ def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:
 
 def _spell_table(table: tuple[str, ...]) -> list[str]:
     return [".".join(table), *(f'registries."{name}"' for name in table[1:])]
+
+
+def _find_entry_name(index: str, stored_names: Sequence[str]) -> str | None:
+    """Return a registry's entry. That for ``sparse+https://a.example/`` may be named after ``https://a.example``."""
+    for spelling in (index, index.removeprefix("sparse+").rstrip("/")):
+        name = format_credential_name("cargo", spelling)
+        if name in stored_names:
+            return name
+    return None
+
+
+def _insert_token(text: str, table: tuple[str, ...], token: str) -> str:
+    """Return the file of tokens with one more in this table, which is added if it is missing."""
+    line = f"token = {format_toml_value(token)}"
+    headers = _spell_table(table)
+    for header in headers:
+        line_number = find_section(text, header)
+        if line_number is not None:
+            return insert_below(text, line_number, line)
+    return append_block(text, f"[{headers[0]}]\n{line}\n")
+
+
+def _without_provider(text: str) -> str:
+    """Return the configuration without our provider."""
+    # If ours stands between two others, one of its commas stays.
+    reverted = _OWN.sub(lambda provider: "," if provider[1] and provider[2] else "", text)
+    if reverted == text:
+        return text
+    # A list that is left with only "cargo:token" is Cargo's default, and needs no line.
+    return drop_lines(reverted, lambda line: _DEFAULT.fullmatch(line.strip()))
 
 
 def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:

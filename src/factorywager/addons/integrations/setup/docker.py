@@ -45,63 +45,60 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     document = parse_json_object(texts[0], paths[0])
     logins = document.get("auths") or {}
-    chosen = [_HUB if place in ("docker.io", "index.docker.io") else place for place in places]
-    helpers = dict(document.get("credHelpers") or {})
-    elsewhere = _find_in_creds_store(document, logins, helpers)
+    old_helpers = document.get("credHelpers") or {}
+    helpers = dict(old_helpers)
+    in_creds_store = _find_in_creds_store(document, logins, helpers)
+
     values: dict[str, str] = {}
-    movable = [key for key in logins if _host(key) not in elsewhere and helpers.get(_host(key), _OWN) == _OWN]
-    for registry in dict.fromkeys(map(_host, chosen or movable or logins or (_HUB,))):
+    for registry in dict.fromkeys(_choose_registries(places, logins, helpers, in_creds_store)):
         if helpers.get(registry, _OWN) != _OWN:
             raise setting_conflict_error(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
-        if registry in elsewhere:
+        if registry in in_creds_store:
             raise _other_helper_error(paths[0], document["credsStore"], registry)
         _reject_path_logins(paths[0], registry, logins)
         helpers[registry] = _OWN
-        # as for docker, the host itself counts more than a URL: what is stored last does
-        for key, login in sorted(logins.items(), key=lambda each: each[0] == registry):
-            if isinstance(login, dict) and _host(key) == registry:
-                values |= _extract_login(registry, login, paths[0])
-    added = [registry for registry in helpers if registry not in (document.get("credHelpers") or {})]
+        # Docker prefers a login for `ghcr.io` to one for `https://ghcr.io`. Our helper prefers the one stored last.
+        for key in sorted(logins, key=lambda key: key == registry):
+            if isinstance(logins[key], dict) and _host(key) == registry:
+                values |= _extract_login(registry, logins[key], paths[0])
+    added = [registry for registry in helpers if registry not in old_helpers]
+
+    # Podman and skopeo look for Docker Hub's helper under `docker.io`, and would be logged out without one.
     if helpers.get(_HUB) == _OWN and _HUB_ALIAS not in logins:
         helpers.setdefault(_HUB_ALIAS, _OWN)
     if helpers == document.get("credHelpers") and not values:
         return ToolChange(texts)
-    advice = None
-    # It can have logins that the file does not list, as Docker Desktop's has.
-    if added and document.get("credsStore") not in (None, "", _OWN):
-        advice = (
-            f"docker no longer uses {document['credsStore']} (credsStore) for {', '.join(added)}. If you were "
-            f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`."
-        )
+
+    advice = _describe_bypassed_store(document, added)
     document["credHelpers"] = helpers
     return ToolChange((format_json_like(document, texts[0]),), values, advice=advice)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     document = parse_json_object(texts[0], paths[0])
-    helpers, auths = document.get("credHelpers") or {}, document.get("auths") or {}
-    accounts = {
-        name: parse_credential_name("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))
-    }
+    helpers = document.get("credHelpers") or {}
+    auths = document.get("auths") or {}
+    stored_names = yield from logins.list_names("docker")
+
+    # `change` has added `docker.io` as a second name of Docker Hub, so it gets no login of its own.
     if helpers.get(_HUB) == helpers.get(_HUB_ALIAS) == _OWN and _HUB_ALIAS not in map(_host, auths):
         del helpers[_HUB_ALIAS]
-    for registry in [registry for registry, helper in helpers.items() if helper == _OWN]:
+
+    own_registries = [registry for registry, helper in helpers.items() if helper == _OWN]
+    for registry in own_registries:
         del helpers[registry]
+        # Docker prefers a login for `ghcr.io` to one for `https://ghcr.io`, so that key comes first.
         keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)
-        if any(isinstance(auths[key], dict) and any(map(auths[key].get, _LOGIN)) for key in keys):
+        # A login that was written to the file since the setup is kept.
+        if any(_has_credentials(auths[key]) for key in keys):
             continue
-        question = docker_helper.question(["get"], registry.encode(), {})
-        places = question.places if isinstance(question, CredentialRequest) else ()
-        name = next((name for place in places for name in accounts if accounts[name][0] == place), None)
-        if name is None:
-            logins.omit(format_credential_name("docker", registry), "it is not in the store")
-        elif document.get("credsStore") and not logins.was_moved(name):
-            logins.omit(name, f"docker uses {document['credsStore']} (credsStore) again, and needs a `docker login`")
-        elif (value := (yield from logins.read(name, multiline=True))) is not None:
-            key, user = keys[0] if keys else registry, accounts[name][1]
-            login = {"auth": b64encode(f"{user}:{'' if user == _IDENTITY else value}".encode()).decode()}
-            auths[key] = (auths.get(key) or {}) | login | ({"identitytoken": value} if user == _IDENTITY else {})
+
+        login = yield from _read_login(registry, stored_names, logins, document.get("credsStore"))
+        if login is not None:
+            key = keys[0] if keys else registry
+            auths[key] = (auths.get(key) or {}) | login
             document["auths"] = auths
+
     if not helpers:
         document.pop("credHelpers", None)
     return (format_json_like(document, texts[0]),)
@@ -145,6 +142,67 @@ def find_used_entry(operations: Operations, entry: Entry) -> Flow[Entry]:
 def _host(registry: str) -> str:
     """The name of a registry among the helpers: only a login in the file may have a URL.  Podman has paths in both."""
     return registry if registry == _HUB or "://" not in registry else registry.partition("://")[2].partition("/")[0]
+
+
+def _choose_registries(
+    places: Sequence[str], logins: dict[str, Any], helpers: dict[str, str], in_creds_store: set[str]
+) -> list[str]:
+    """Return the registries to set up: those that the user has named, or else those whose logins can move."""
+    if places:
+        return [_HUB if place in ("docker.io", "index.docker.io") else _host(place) for place in places]
+    hosts = [*map(_host, logins)]
+    movable = [host for host in hosts if host not in in_creds_store and helpers.get(host, _OWN) == _OWN]
+    # If there are logins, but none can move, `change` reports why.
+    return movable or hosts or [_HUB]
+
+
+def _describe_bypassed_store(document: dict[str, Any], added: Sequence[str]) -> str | None:
+    """Return advice about a ``credsStore``, which can have logins that the file does not list, as Docker Desktop's."""
+    if not added or document.get("credsStore") in (None, "", _OWN):
+        return None
+    return (
+        f"docker no longer uses {document['credsStore']} (credsStore) for {', '.join(added)}. If you were "
+        f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`."
+    )
+
+
+def _has_credentials(login: object) -> bool:
+    return isinstance(login, dict) and any(map(login.get, _LOGIN))
+
+
+def _read_login(
+    registry: str, stored_names: Sequence[str], logins: StoredLogins, creds_store: str | None
+) -> Flow[dict[str, str] | None]:
+    """Return a registry's stored login as fields for ``auths``, or ``None`` after noting why there is none."""
+    account = _find_account(registry, stored_names)
+    if account is None:
+        logins.omit(format_credential_name("docker", registry), "it is not in the store")
+        return None
+    name, user = account
+    # With a `credsStore`, a login that was never in the file does not become plaintext.
+    if creds_store and not logins.was_moved(name):
+        logins.omit(name, f"docker uses {creds_store} (credsStore) again, and needs a `docker login`")
+        return None
+
+    value = yield from logins.read(name, multiline=True)
+    if value is None:
+        return None
+    if user == _IDENTITY:
+        return {"auth": b64encode(f"{user}:".encode()).decode(), "identitytoken": value}
+    return {"auth": b64encode(f"{user}:{value}".encode()).decode()}
+
+
+def _find_account(registry: str, stored_names: Sequence[str]) -> tuple[str, str] | None:
+    """Return the entry with which our helper answers for a registry, and its user."""
+    request = docker_helper.question(["get"], registry.encode(), {})
+    if not isinstance(request, CredentialRequest):
+        return None
+    for place in request.places:
+        for name in stored_names:
+            stored_place, user = parse_credential_name("docker", name) or ("", "")
+            if stored_place == place:
+                return name, user
+    return None
 
 
 def _reject_path_logins(path: str, registry: str, logins: dict[str, Any]) -> None:

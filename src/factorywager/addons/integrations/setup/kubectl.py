@@ -65,49 +65,46 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    if all(text is None for text in texts):
-        raise NotFoundError(
-            f"file not found: {paths[0]}", hint="run `kubectl config set-credentials NAME` to create it with a user"
-        )
-    found: dict[str, tuple[int, re.Match[str]]] = {}
-    for at, text in enumerate(texts):
-        for match in _users(text or ""):
-            found.setdefault(match[2].strip("\"'"), (at, match))  # as kubectl: the first file's user counts
-    if not found:
-        error = setting_conflict_error(paths[0], "no users found in kubectl's standard layout")
-        error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
-        raise error
+    users = _index_users(paths, texts)
+    written = list(texts)
     values: dict[str, str] = {}
-    written, entry = list(texts), None
-    for name in places or found:
-        if name not in found:
+    needed_entry = None
+    for name in places or users:
+        if name not in users:
             raise NotFoundError(
                 f"no user named {name} in {paths[0]}", hint="run `kubectl config get-users` to list the users"
             )
-        at, user = found[name]
-        indent, _, block = user.groups()
+        file_number, user = users[name]
+        text = written[file_number] or ""
+        block = user[3]
         plugin, plugin_entry = _find_plugin(block)
         fields = _parse_user_fields(block.replace(plugin, ""))
-        # Newer credentials come from `kubectl config set-credentials`.
+
+        # `kubectl config set-credentials` writes newer credentials beside our plug-in, and those move too.
         has_newer = plugin_entry == name and ("token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]})
-        if (_OWN_COMMAND in block and not has_newer) or not (places or fields):
-            written[at] = _use_v1beta1(written[at] or "", block)
+        if _OWN_COMMAND in block and not has_newer:
+            # Our earlier versions wrote the protocol `v1`, which kubectl before 1.22 does not know.
+            written[file_number] = text.replace(block, _V1_API.sub("v1beta1", block))
             continue
+        # A user without credentials is set up only on request, as in `fw integrate kubectl work`.
+        if not fields and not places:
+            continue
+        # The plug-in replaces the whole block, so another field, such as `as: ada`, would be lost.
         if not fields.keys() <= set(_EMBEDDED_FIELDS):
             if places:
-                raise setting_conflict_error(paths[at], f"user {name} uses an unsupported kind of credentials")
+                problem = f"user {name} uses an unsupported kind of credentials"
+                raise setting_conflict_error(paths[file_number], problem)
             continue
+
         if fields:
-            values[format_credential_name("kubectl", name)] = _build_credential(fields, name, paths[at])
+            values[format_credential_name("kubectl", name)] = _build_credential(fields, name, paths[file_number])
         else:
-            entry = format_credential_name("kubectl", name)
-        plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
-        head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
-        before, _, after = (written[at] or "").partition(user[0])
-        written[at] = f"{before}{head}\n{plugin}{after}"
+            needed_entry = format_credential_name("kubectl", name)
+        written[file_number] = _replace_with_plugin(text, user, name)
+
     if written == list(texts) and not any(_OWN_COMMAND in (text or "") for text in texts):
         raise setting_conflict_error(paths[0], "no user has an embedded token or key")
-    return ToolChange(written, values, entry)
+    return ToolChange(written, values, needed_entry)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -203,9 +200,32 @@ def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
     return {key: b64encode(part.encode()).decode() for key, part in zip(_EMBEDDED_FIELDS[1:], parts, strict=True)}
 
 
-def _use_v1beta1(text: str, block: str) -> str:
-    """A file whose plug-in of ours every kubectl knows."""
-    return text.replace(block, _V1_API.sub("v1beta1", block)) if _OWN_COMMAND in block else text
+def _replace_with_plugin(text: str, user: re.Match[str], name: str) -> str:
+    """Return a kubeconfig with our plug-in in place of a user's fields."""
+    indent, _, block = user.groups()
+    plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
+    # A user without fields is written as `user: {}`.
+    head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
+    before, _, after = text.partition(user[0])
+    return f"{before}{head}\n{plugin}{after}"
+
+
+def _index_users(paths: Sequence[str], texts: Sequence[str | None]) -> dict[str, tuple[int, re.Match[str]]]:
+    """Return each user's file number and lines, by name. Raise if there is no user."""
+    if all(text is None for text in texts):
+        raise NotFoundError(
+            f"file not found: {paths[0]}", hint="run `kubectl config set-credentials NAME` to create it with a user"
+        )
+    users: dict[str, tuple[int, re.Match[str]]] = {}
+    for file_number, text in enumerate(texts):
+        for user in _users(text or ""):
+            # If two files have a user of the same name, kubectl takes the first.
+            users.setdefault(user[2].strip("\"'"), (file_number, user))
+    if not users:
+        error = setting_conflict_error(paths[0], "no users found in kubectl's standard layout")
+        error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
+        raise error
+    return users
 
 
 def _users(text: str) -> Iterator[re.Match[str]]:
