@@ -26,6 +26,7 @@ from .logins import StoredLogins
 PROGRAM: Final = "factorywager-client"
 SETTING: Final = re.compile(rf"^[^#;\n]*{PROGRAM}", re.MULTILINE)
 
+_CONFLICT: Final = "another source of Ansible Vault passwords is already configured"
 _OTHER: Final = re.compile(r"^\s*(vault_identity_list|vault_password_file)\s*=", re.MULTILINE)
 # on one line, without a comment behind it
 _LIST: Final = re.compile(r"^[ \t]*vault_identity_list[ \t]*=([^;\r\n]*)(?=\r?$)(?!\r?\n[ \t]+\S)", re.MULTILINE)
@@ -42,16 +43,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     text = texts[0] or ""
     wanted = {label: f"{label}@{program}" for label in places or ("default",)}
     entry = format_credential_name("ansible", next(iter(wanted)))
-    if match := _LIST.search(text):
-        identities = [each.strip() for each in match[1].split(",") if each.strip()]
-        if any(each.startswith(f"{label}@") and each != one for each in identities for label, one in wanted.items()):
-            raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
-        more = [one for one in wanted.values() if one not in identities]
-        if more:
-            text = f"{text[: match.start(1)]} {', '.join([*identities, *more])}{text[match.end(1) :]}"
-        return ToolChange((text,), entry=entry)
+    if identity_list := _LIST.search(text):
+        return ToolChange((_extend_list(text, identity_list, wanted, paths[0]),), entry=entry)
+    # A `vault_password_file` cannot be extended, nor can a list that has a comment or several lines.
     if _OTHER.search(text):
-        raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
+        raise setting_conflict_error(paths[0], _CONFLICT)
+
     line = f"vault_identity_list = {', '.join(wanted.values())}"
     at = find_section(text, "defaults")
     after = append_block(text, f"[defaults]\n{line}\n") if at is None else insert_below(text, at, line)
@@ -73,3 +70,20 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     match = _LIST.search(texts[0] or "")
     clients = dict(each.strip().split("@", 1) for each in match[1].split(",") if "@" in each) if match else {}
     return (LoginCall((clients[label], "--vault-id", label), expect_output(login.value)),)
+
+
+def _extend_list(text: str, identity_list: re.Match[str], wanted: Mapping[str, str], path: str) -> str:
+    """Return the configuration with the wanted identity of each label in its ``vault_identity_list``."""
+    identities = [identity.strip() for identity in identity_list[1].split(",") if identity.strip()]
+    missing = []
+    for label, own_identity in wanted.items():
+        # With `work@~/password.txt`, the label `work` has another source already.
+        if any(identity.startswith(f"{label}@") and identity != own_identity for identity in identities):
+            raise setting_conflict_error(path, _CONFLICT)
+        if own_identity not in identities:
+            missing.append(own_identity)
+
+    if not missing:
+        return text
+    start, end = identity_list.span(1)
+    return f"{text[:start]} {', '.join([*identities, *missing])}{text[end:]}"

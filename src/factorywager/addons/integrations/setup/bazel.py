@@ -17,6 +17,7 @@ from .windows import use_slashes
 PROGRAM: Final = "factorywager-bazel"
 SETTING: Final = re.compile(rf"^[^#\n]*credential_helper.*{PROGRAM}", re.MULTILINE)
 
+_ALL_HOSTS: Final = ""
 _HOST: Final = re.compile(r"(\*\.)?[\w.-]+")
 _HELPER: Final = re.compile(
     r"""^[^#\n]*?--(?:experimental_)?credential_helper[= ]["']?(?:([\w.*-]+)=)?([^\s"']+)""", re.MULTILINE
@@ -29,19 +30,22 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     text = texts[0]
-    others = [(host, path) for host, path in _HELPER.findall(text or "") if PROGRAM not in path]
+    other_helpers = [(scope, path) for scope, path in _HELPER.findall(text or "") if PROGRAM not in path]
+    hosts = [*map(_parse_host, places)] or [_ALL_HOSTS]
+
     replaced = []
-    for place in places or ("",):
-        host = place.removeprefix("https://").rstrip("/")
-        if place and not _HOST.fullmatch(host):
-            raise ArgumentValueError("expected a host, such as example.com or *.example.com")
-        replaced += [path for scope, path in others if scope == host]  # the last one for a host is used
-        option = f"--credential_helper={host}{'=' if host else ''}{use_slashes(program)}"
-        text = append_block(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
-    host = places[0].removeprefix("https://").rstrip("/") if places else ""
-    entry = format_credential_name("bazel", f"https://{host}") if host and "*" not in host else None
+    for host in hosts:
+        # Bazel uses the last helper for a host, which will be ours.
+        replaced += [path for scope, path in other_helpers if scope == host]
+        text = append_block(text, _format_helper_line(host, program))
+
+    # Only a single host has an entry that is known in advance; `*.example.com` has none.
+    is_single_host = hosts[0] != _ALL_HOSTS and "*" not in hosts[0]
+    entry = format_credential_name("bazel", f"https://{hosts[0]}") if is_single_host else None
+    if not replaced:
+        return ToolChange((text,), entry=entry)
     advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`."
-    return ToolChange((text,), entry=entry, advice=advice if replaced else None)
+    return ToolChange((text,), entry=entry, advice=advice)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -57,3 +61,16 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         return bool(json.loads(output)["headers"]["Authorization"] == [f"Bearer {login.value}"])
 
     return (LoginCall((helpers[-1], "get"), check_output, json.dumps({"uri": url})),)
+
+
+def _parse_host(place: str) -> str:
+    host = place.removeprefix("https://").rstrip("/")
+    if place and not _HOST.fullmatch(host):
+        raise ArgumentValueError("expected a host, such as example.com or *.example.com")
+    return host
+
+
+def _format_helper_line(host: str, program: str) -> str:
+    scope = "" if host == _ALL_HOSTS else f"{host}="
+    option = f"--credential_helper={scope}{use_slashes(program)}"
+    return f'common "{option}"\n' if " " in option else f"common {option}\n"

@@ -78,25 +78,35 @@ def restore_tokens(
     texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
 ) -> Flow[Sequence[str | None]]:
     """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
-    from ....formats.npmrc import quote_npmrc_value as quote
+    from ....formats.npmrc import quote_npmrc_value
 
-    listed, text = (each or "" for each in texts)
-    ours = [each for each in LOGIN_LINE.finditer(listed) if each[4].startswith(SCHEME)]
-    ours += [each for each in LOGIN_LINE.finditer(text) if LEGACY_REFERENCE.fullmatch(each[4])]
-    literal_keys = {each.group(2, 3) for each in LOGIN_LINE.finditer(text) if not LEGACY_REFERENCE.fullmatch(each[4])}
-    for found in ours:
-        place, key = found.group(2, 3)
-        if not is_chosen(place, _entry(place, key)):
+    listed, npmrc = (text or "" for text in texts)
+    references = [login for login in LOGIN_LINE.finditer(listed) if login[4].startswith(SCHEME)]
+    keys_in_npmrc = set()
+    for login in LOGIN_LINE.finditer(npmrc):
+        # Earlier versions wrote their references into the user's file.
+        if LEGACY_REFERENCE.fullmatch(login[4]):
+            references.append(login)
+        else:
+            keys_in_npmrc.add(login.group(2, 3))
+
+    for reference in references:
+        place, key = reference.group(2, 3)
+        name = _entry(place, key)
+        if not is_chosen(place, name):
             continue
-        value = None if (place, key) in literal_keys else (yield from logins.read(_entry(place, key)))
-        line = "" if value is None else f"//{place}/:{key}={quote(value)}\n"
-        literal_keys.add((place, key))
-        listed = listed.replace(f"{found[0]}\n", "")
-        spot = re.search(
-            rf"^(?:; `\w+ run` has {re.escape(f'//{place}/:{key}')}|{re.escape(found[0])})$\n?", text, re.M
-        )
-        text = f"{text[: spot.start()]}{line}{text[spot.end() :]}" if spot else append_block(text, line)
-    return listed or None, text if text or texts[1] is not None else None
+
+        # A token that `npm login` has written since is kept, so only our lines are removed.
+        value = None
+        if (place, key) not in keys_in_npmrc:
+            value = yield from logins.read(name)
+            keys_in_npmrc.add((place, key))
+        line = "" if value is None else f"//{place}/:{key}={quote_npmrc_value(value)}\n"
+        listed = listed.replace(f"{reference[0]}\n", "")
+        npmrc = _replace_placeholder(npmrc, reference, line)
+
+    should_npmrc_exist = bool(npmrc) or texts[1] is not None
+    return listed or None, npmrc if should_npmrc_exist else None
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
@@ -120,6 +130,17 @@ def normalize_registry(place: str) -> str:
 def list_moved_registries(listed: str) -> list[str]:
     """The registries whose logins `run` has."""
     return [place for _, place, _, value, _ in LOGIN_LINE.findall(listed) if value.startswith(SCHEME)]
+
+
+def _replace_placeholder(npmrc: str, reference: re.Match[str], line: str) -> str:
+    """Return the user's file with a line in place of our comment, or of an earlier version's reference."""
+    place, key = reference.group(2, 3)
+    comment = rf"; `\w+ run` has {re.escape(f'//{place}/:{key}')}"
+    placeholder = re.search(rf"^(?:{comment}|{re.escape(reference[0])})$\n?", npmrc, re.MULTILINE)
+    # `npm config set` writes the file anew without comments.
+    if placeholder is None:
+        return append_block(npmrc, line)
+    return f"{npmrc[: placeholder.start()]}{line}{npmrc[placeholder.end() :]}"
 
 
 def _entry(place: str, key: str) -> str:

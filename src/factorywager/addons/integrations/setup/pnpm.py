@@ -82,21 +82,31 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     pnpm_text, listed, shared = (text or "" for text in texts)
-    existing = {place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)}
-    restored = set()
-    for found in _HELPER.finditer(texts[0] or ""):
-        place, name, line = found[1], format_credential_name("npm", found[1]), ""
-        if not found[2].endswith(f" helper pnpm {place}"):
+    places_with_token = {place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)}
+    places_for_npmrc = set()
+    for helper in _HELPER.finditer(pnpm_text):
+        place, command = helper.groups()
+        name = format_credential_name("npm", place)
+        # Another program's helper stays, and so does ours with added options.
+        if not command.endswith(f" helper pnpm {place}"):
             continue
-        is_listed = place in npm.list_moved_registries(listed)
-        if is_listed and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
-            restored.add(place)
-        elif is_listed and not logins.was_moved(name):
+
+        token = None
+        is_listed_for_npm = place in npm.list_moved_registries(listed)
+        if is_listed_for_npm and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
+            # `fw integrate pnpm` took this token from `.npmrc`, so it returns there.
+            places_for_npmrc.add(place)
+        elif is_listed_for_npm and not logins.was_moved(name):
             logins.omit(name, "`fw integrate npm` moved it, and `fw integrate npm --undo` restores it")
-        elif place not in existing and (token := (yield from logins.read(name))) is not None:
-            line = f"//{place}/:_authToken={quote_npmrc_value(token)}\n"
-        pnpm_text = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), pnpm_text)
-    return pnpm_text, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in restored))
+        elif place not in places_with_token:
+            # Neither file has got a token since the setup, so the stored one replaces the helper in `auth.ini`.
+            token = yield from logins.read(name)
+
+        line = "" if token is None else f"//{place}/:_authToken={quote_npmrc_value(token)}\n"
+        pnpm_text = re.sub(rf"(?m)^{re.escape(helper[0])}$\n?", line.replace("\\", "\\\\"), pnpm_text)
+
+    npm_texts = yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in places_for_npmrc)
+    return pnpm_text, *npm_texts
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
