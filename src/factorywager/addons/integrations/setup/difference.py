@@ -18,26 +18,45 @@ def format_diff(before: str, after: str, signs: str = "-+", *, punctuate: bool =
     Args:
         punctuate: show added JSON with its commas and brackets.
     """
-    before, after = _reindent_json(before), _reindent_json(after)
-    old, new = ([line.strip().removesuffix(",") for line in text.splitlines()] for text in (before, after))
-    whole = [line.expandtabs(4) for line in after.splitlines()]
-    written = [line.removesuffix(",") for line in whole]
+    before = _reindent_json(before)
+    after = _reindent_json(after)
+    old = _list_bare_lines(before)
+    new = _list_bare_lines(after)
+    indented_lines = after.splitlines()
     closers = _find_closers(after) if punctuate else {}
-    lines, added = [], set[int]()
-    for opcode, begin, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
+
+    lines = []
+    numbers_to_show: set[int] = set()
+    for opcode, old_start, old_end, new_start, new_end in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
+        numbers = range(new_start, new_end)
         if opcode != "equal":
-            removed = (_mask_value(line) for line in old[begin:end])
+            removed = map(_mask_value, old[old_start:old_end])
             lines += [f"{signs[0]} {line}" for line in removed if _has_words(line)]
-            added |= {at for at in range(first, last) if _has_words(new[at]) or at in closers}
-        for at in range(first, last):
-            if at not in added:
+            numbers_to_show |= {number for number in numbers if _has_words(new[number]) or number in closers}
+
+        for number in numbers:
+            if number not in numbers_to_show:
                 continue
-            if at in closers:
-                added.add(closers[at])
-            is_moved = new[at] in old and at not in closers
-            comma = "," if closers and written[at] != whole[at] else ""
-            lines.append(f"{signs[1]} {_mask_value(written[at]) if is_moved else written[at]}{comma}")
+            # An added `"credHelpers": {` is shown with its `}`, even if the comparison takes that for an old line.
+            opens_bracket = number in closers
+            if opens_bracket:
+                numbers_to_show.add(closers[number])
+            # A line that has only moved is the user's, and may hold a credential.
+            should_mask = new[number] in old and not opens_bracket
+            added = _format_added_line(indented_lines[number], should_mask=should_mask, keeps_comma=bool(closers))
+            lines.append(f"{signs[1]} {added}")
     return lines
+
+
+def _list_bare_lines(text: str) -> list[str]:
+    """Return the lines without indentation and trailing commas, which do not count as changes."""
+    return [line.strip().removesuffix(",") for line in text.splitlines()]
+
+
+def _format_added_line(line: str, *, should_mask: bool, keeps_comma: bool) -> str:
+    content = line.expandtabs(4).removesuffix(",")
+    comma = "," if keeps_comma and line.endswith(",") else ""
+    return (_mask_value(content) if should_mask else content) + comma
 
 
 def _has_words(line: str) -> bool:

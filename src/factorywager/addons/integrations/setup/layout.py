@@ -18,9 +18,13 @@ _ESCAPE: Final = re.compile(r"%[0-9A-F]{2}")
 
 def record_layout(text: str, sources: Sequence[str | None]) -> list[int] | None:
     """Return the layout of a text, or ``None`` if it has a word that the sources lack."""
-    positions = {each: at for at, each in enumerate(_list_vocabulary(sources))}
-    lines = text.splitlines(keepends=True)
-    parts = [part for line in lines for part in ([line] if line in positions else _TOKEN.findall(line))]
+    positions = {part: position for position, part in enumerate(_list_vocabulary(sources))}
+    parts = []
+    for line in text.splitlines(keepends=True):
+        if line in positions:
+            parts.append(line)
+        else:
+            parts += _TOKEN.findall(line)
     return [positions[part] for part in parts] if positions.keys() >= {*parts} else None
 
 

@@ -38,8 +38,9 @@ def list_integration_states(
     Args:
         root: the directory of the project whose agents are meant, too.
     """
-    found = []
-    for tool in INTEGRATION_TOOLS if root is None else (*INTEGRATION_TOOLS, *registry.AGENTS):
+    tools = INTEGRATION_TOOLS if root is None else (*INTEGRATION_TOOLS, *registry.AGENTS)
+    states = []
+    for tool in tools:
         paths = tool_paths(tool, environment, root if tool in registry.AGENTS else None)
         path = find_setting(tool, paths, [*map(read_text, paths)])
         try:
@@ -47,8 +48,8 @@ def list_integration_states(
             exists = True
         except PlatformError:
             exists = False
-        found.append(IntegrationState(tool, path or paths[0], path is not None, exists))
-    return found
+        states.append(IntegrationState(tool, path or paths[0], path is not None, exists))
+    return states
 
 
 def find_integration_problems(

@@ -39,35 +39,28 @@ def plan_undo(
     """
     groups = _group_runs(tool, tuple(paths), runs)
     present = {path: read_text(path) for group in groups for path in group}
-    existed = {item.path: not item.new for run in reversed(runs) for item in run.journal.items}
     undone = dict(present)
     for group, group_runs in groups.items():
-        is_known = group_runs and all(run.layouts is not None for run in group_runs)
-        view = replace(
-            logins,
-            moved={entry for run in group_runs for entry in run.entries} if is_known else None,
-            changed={path for run in group_runs for path in run.changed},
-            originals={path: text for run in reversed(group_runs) for path, text in run.originals.items()},
-            is_partial=group != tuple(paths),
-        )
-        undone |= yield from _revert(tool, group, undone, view)
+        group_logins = _with_journals(logins, group_runs, is_partial=group != tuple(paths))
+        undone |= yield from _revert(tool, group, undone, group_logins)
     if path := _find_remainder(tool, groups, undone):
         raise ConflictError(
             f"cannot restore {path}: the FactoryWager setting has been edited since `fw integrate` wrote it",
             hint="remove the options that were added to that setting, then try again; nothing was changed",
         )
+
+    # A file that the undo empties is removed, unless the journal of its first run says that it was there before.
+    existed = {item.path: not item.new for run in reversed(runs) for item in run.journal.items}
     for path, text in undone.items():
-        if text != present[path] and not existed.get(path) and (text or "").strip() in ("", "{}"):
+        is_emptied = text != present[path] and (text or "").strip() in ("", "{}")
+        if is_emptied and not existed.get(path):
             undone[path] = None
-    exact, inexact = dict(present), set()
-    for run in reversed(runs):
-        rebuilt = yield from rebuild_files(tool, run, exact, logins, fingerprints)
-        exact |= rebuilt
-        inexact |= {*run.changed} - rebuilt.keys()
-    # The earlier file lacks a credential that was stored since.
-    inexact |= {path for path, text in undone.items() if not find_words(text) <= find_words(exact[path])}
-    usable = {path: exact[path] for run in runs for path in run.changed if path in undone and path not in inexact}
-    return present, undone if _find_remainder(tool, groups, undone | usable) else undone | usable
+
+    # Files come back byte for byte where they can, but not if that would bring our setting back.
+    originals = yield from _rebuild_originals(tool, runs, present, undone, logins, fingerprints)
+    if _find_remainder(tool, groups, undone | originals):
+        return present, undone
+    return present, undone | originals
 
 
 def list_credential_files(
@@ -142,6 +135,44 @@ def _group_runs(
             groups.setdefault(run.paths, []).append(run)
     group_runs = groups.pop(paths, [])
     return groups | {paths: group_runs}
+
+
+def _with_journals(logins: StoredLogins, runs: Sequence[IntegrationRun], *, is_partial: bool) -> StoredLogins:
+    """Return a copy that knows what these runs did. It shares its ``values`` and ``omitted`` with the original."""
+    # A journal of 1.4.0 or earlier has no layouts, and does not list its entries either.
+    are_entries_known = runs and all(run.layouts is not None for run in runs)
+    return replace(
+        logins,
+        moved={entry for run in runs for entry in run.entries} if are_entries_known else None,
+        changed={path for run in runs for path in run.changed},
+        originals={path: text for run in reversed(runs) for path, text in run.originals.items()},
+        is_partial=is_partial,
+    )
+
+
+def _rebuild_originals(
+    tool: str,
+    runs: Sequence[IntegrationRun],
+    present: Texts,
+    undone: Texts,
+    logins: StoredLogins,
+    fingerprints: Fingerprints | None,
+) -> Flow[Texts]:
+    """Return the files exactly as they were before the first run, where that loses nothing that ``undone`` has."""
+    originals = dict(present)
+    unusable: set[str] = set()
+    for run in reversed(runs):
+        rebuilt = yield from rebuild_files(tool, run, originals, logins, fingerprints)
+        originals |= rebuilt
+        unusable |= {*run.changed} - rebuilt.keys()
+
+    # An original lacks a credential that was stored since, as by `docker login`.
+    for path, text in undone.items():
+        if not find_words(text) <= find_words(originals[path]):
+            unusable.add(path)
+
+    usable = undone.keys() - unusable
+    return {path: originals[path] for run in runs for path in run.changed if path in usable}
 
 
 def _revert_run(
