@@ -40,6 +40,7 @@ from ..verification_report import describe_verifications, make_unverified_prompt
 
 if TYPE_CHECKING:
     from ..setup.integrations import IntegrationOutcome, Integrations
+    from ..setup.states import IntegrationState
     from .documents import Integrable, Integrated, IntegratedFile
 
 _TOOLS: Final = (*INTEGRATION_TOOLS, *RUNTIMES, *AGENTS)
@@ -130,7 +131,9 @@ def change_start_hook(
 
 def update_start_hooks(session: Session) -> None:
     """Replace the hooks that 1.6.0 has installed. `running.changes` calls it when one of them asks."""
-    for runtime in () if session.dry_run else RUNTIMES:
+    if session.dry_run:
+        return
+    for runtime in RUNTIMES:
         try:
             load_hook(runtime).update_hooks()
         except FactoryWagerError as error:
@@ -234,28 +237,49 @@ def _report_outcome(
 
 def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
     from ..setup.agents import check_server
+
+    states = _list_configurations(session)
+    # All agents start the same MCP server, so one check covers them.
+    if any(state.tool in AGENTS and state.integrated for state in states):
+        try:
+            session.run(check_server(os.environ))
+        except FactoryWagerError as error:
+            session.output.warning(join_hint(error))
+            states = [state._replace(startable=False) if state.tool in AGENTS else state for state in states]
+    for runtime in RUNTIMES:
+        states += load_hook(runtime).list_states(session)
+
+    show_path = shorten_path if os.isatty(STDOUT) else str
+    rows = [
+        (state.tool, _describe_state(state.tool, state.integrated, state.startable), show_path(state.path))
+        for state in states
+    ]
+    table = Table(("TOOL", "USES THE STORE", "FILE"), rows)
+    return Result(lambda: [state._asdict() for state in states], table=table)  # type: ignore[misc]
+
+
+def _list_configurations(session: Session) -> list[IntegrationState]:
+    """Return the state of each tool and agent here, and then the other files that were set up."""
     from ..setup.states import list_integration_states
 
     root = _find_project(session)
-    found = list_integration_states(root=root or _find_checkout())
+    states = list_integration_states(root=root or _find_checkout())
     try:
         recorded = session.run(_open_integrations(session).list_recorded())
     except FactoryWagerError as error:
         recorded = []
         session.output.warning(f"cannot list the integrations in other projects: {error.message}")
-    here = {each.tool: each for each in found}
-    found += [here[tool]._replace(path=path, integrated=True) for tool, path in recorded if path != here[tool].path]
-    found = [each for each in found if root or each.integrated or each.tool not in AGENTS]
-    if any(each.tool in AGENTS and each.integrated for each in found):
-        try:
-            session.run(check_server(os.environ))
-        except FactoryWagerError as error:
-            session.output.warning(join_hint(error))
-            found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
-    found += [state for runtime in RUNTIMES for state in load_hook(runtime).list_states(session)]
-    show = shorten_path if os.isatty(STDOUT) else str
-    rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), show(each.path)) for each in found]
-    return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
+
+    # Only the journals know of another project's agent, or of a file that `KUBECONFIG` no longer names.
+    states_here = {state.tool: state for state in states}
+    for tool, path in recorded:
+        if path != states_here[tool].path:
+            states.append(states_here[tool]._replace(path=path, integrated=True))
+
+    if root:
+        return states
+    # Outside a project no agent can be set up, so only those that already are get a row.
+    return [state for state in states if state.integrated or state.tool not in AGENTS]
 
 
 def _describe_state(tool: str, integrated: bool, startable: bool) -> str:

@@ -45,33 +45,12 @@ def reads(words: Sequence[str]) -> bool:
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     prompt = " ".join(words)
-    for tool, shape in _PROMPTS if not environment.get("SSH_ASKPASS_PROMPT") else ():
-        if found := shape.fullmatch(prompt if prompt.endswith(" ") else f"{prompt} "):
-            parts = found.groupdict()
-            place, user = parts["place"], parts.get("user", "")
-            places: tuple[str, ...] = (place,)
-            if tool == "git":
-                places = list_url_prefixes(unquote(f"{parts['scheme']}{place}"))
-                user = unquote(user) if user else None
-            elif tool == "ssh-key" and environment.get("APPDATA"):  # Windows
-                places = (normalize_key_path(place),)
-            elif tool == "ssh-key" and not place.startswith("/"):
-                places = (f"{environment.get('PWD', '')}/{place}",)
-            elif not place:
-                places = (environment.get("USER") or environment.get("LOGNAME", ""),)
-            cut = tool == "ssh-key" and len(place.encode(errors="surrogateescape")) == _MAX_KEY_PATH
-            form, hidden = parts.get("asked", ""), tool == "git" and is_token(user)
-            return CredentialRequest(
-                tool,
-                "get",
-                places,
-                user,
-                required=True,
-                reply_format=form,
-                is_place_truncated=cut,
-                is_user_secret=hidden,
-            )
-    if (found := _SUDO.fullmatch(prompt)) and (name := _find_sudo_user(found[1].split(), environment)):
+    # ssh sets this variable when it wants no password, as for a confirmation.
+    if not environment.get("SSH_ASKPASS_PROMPT"):
+        for tool, shape in _PROMPTS:
+            if match := shape.fullmatch(prompt if prompt.endswith(" ") else f"{prompt} "):
+                return _build_request(tool, match.groupdict(), environment)
+    if (match := _SUDO.fullmatch(prompt)) and (name := _find_sudo_user(match[1].split(), environment)):
         return CredentialRequest("sudo", "get", (name,), required=True)
     raise ArgumentValueError(
         "unsupported prompt: only git, ssh and sudo credential prompts are answered",
@@ -83,6 +62,35 @@ def normalize_key_path(path: str) -> str:
     r"""One spelling of a key's path on Windows: ssh shows ``C:\Users\a/.ssh/id``, and Git's ``/c/Users/a/.ssh/id``."""
     path = re.sub(r"(?<=[^/])/+", "/", path.replace("\\", "/"))
     return re.sub(r"^(?:/([a-zA-Z])|([a-zA-Z]):)/", lambda drive: f"{(drive[1] or drive[2]).upper()}:/", path)
+
+
+def _build_request(tool: str, parts: Mapping[str, str], environment: Mapping[str, str]) -> CredentialRequest:
+    """Return the request for one of `_PROMPTS`, given the named groups of its pattern."""
+    place = parts["place"]
+    user: str | None = parts.get("user", "")
+    places: tuple[str, ...]
+    if tool == "git":
+        places = list_url_prefixes(unquote(f"{parts['scheme']}{place}"))
+        user = unquote(user) if user else None
+    elif tool == "ssh-key" and environment.get("APPDATA"):  # Windows
+        places = (normalize_key_path(place),)
+    elif tool == "ssh-key" and not place.startswith("/"):
+        places = (f"{environment.get('PWD', '')}/{place}",)
+    elif not place:  # sudo-rs does not name the user
+        places = (environment.get("USER") or environment.get("LOGNAME", ""),)
+    else:
+        places = (place,)
+
+    return CredentialRequest(
+        tool,
+        "get",
+        places,
+        user,
+        required=True,
+        reply_format=parts.get("asked", ""),
+        is_place_truncated=tool == "ssh-key" and len(place.encode(errors="surrogateescape")) == _MAX_KEY_PATH,
+        is_user_secret=tool == "git" and is_token(user),
+    )
 
 
 def _find_sudo_user(words: Sequence[str], environment: Mapping[str, str]) -> str | None:

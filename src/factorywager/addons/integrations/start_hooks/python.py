@@ -105,23 +105,18 @@ def update_hooks() -> None:
 
 
 def remove_hook(session: Session, places: Sequence[str]) -> HookChange:
-    roots = _list_roots(session)
-    named = [identify_path(place) for place in places]
-    found = [(hook, root) for root in roots for hook in list_python_hooks(root)]
-    found = [(hook, root) for hook, root in found if not named or hook.environment in named]
-    for environment in named or filter(None, [find_environment(get_current_directory())]):
-        if named and not is_environment(environment) and all(hook.environment != environment for hook, _ in found):
-            raise ArgumentValueError(f"{format_path(environment)} is not a virtual environment")
-        if read_record(locate_record(environment)) is None:  # it was moved or copied, or the record was deleted
-            with suppress(PlatformError):
-                hook = PythonHook(environment, _describe_environment(environment)[1], program="", checkouts=())
-                found += [(hook, environment)] if list_hook_files(hook.site_packages) else []
+    verb = "Would turn" if session.dry_run else "Turned"
     changed = []
     notes = []
-    for hook, root in found:
-        paths = list_hook_files(hook.site_packages) if len(hook.checkouts) <= 1 else []
-        changed += [(path, "- the start hook") for path in paths] or [(locate_record(hook.environment), f"- {root}")]
-        verb = "Would turn" if session.dry_run else "Turned"
+    for hook, root in _find_hooks_to_remove(session, places):
+        # While another checkout uses the environment, the hook's files stay, and only its record changes.
+        is_shared = len(hook.checkouts) > 1
+        removed_paths = [] if is_shared else list_hook_files(hook.site_packages)
+        if removed_paths:
+            changed += [(path, "- the start hook") for path in removed_paths]
+        else:
+            changed.append((locate_record(hook.environment), f"- {root}"))
+
         notes.append(f"{verb} off the hook in {format_path(hook.environment)} for this project.")
         if not session.dry_run:
             remove_python_hook(hook, root)
@@ -153,6 +148,36 @@ def _list_roots(session: Session) -> list[str]:
     with suppress(FactoryWagerError):
         return [current.project(session).root]
     return list_search_path(get_current_directory())
+
+
+def _find_hooks_to_remove(session: Session, places: Sequence[str]) -> list[tuple[PythonHook, str]]:
+    """Return this project's hooks in the named environments, or in all, each with the root to turn it off for."""
+    roots = _list_roots(session)
+    named = [identify_path(place) for place in places]
+    recorded = [(hook, root) for root in roots for hook in list_python_hooks(root)]
+    if not named:
+        if current_environment := find_environment(get_current_directory()):
+            return recorded + _list_unrecorded_hooks(current_environment)
+        return recorded
+
+    hooks = [(hook, root) for hook, root in recorded if hook.environment in named]
+    for environment in named:
+        # A deleted `.venv` can still be named while it has a record.
+        if not is_environment(environment) and all(hook.environment != environment for hook, _ in hooks):
+            raise ArgumentValueError(f"{format_path(environment)} is not a virtual environment")
+        hooks += _list_unrecorded_hooks(environment)
+    return hooks
+
+
+def _list_unrecorded_hooks(environment: str) -> list[tuple[PythonHook, str]]:
+    """Return the hook, if any, of an environment that was moved or copied, or whose record was deleted."""
+    if read_record(locate_record(environment)) is not None:
+        return []
+    with suppress(PlatformError):
+        _, site_packages = _describe_environment(environment)
+        if list_hook_files(site_packages):
+            return [(PythonHook(environment, site_packages, program="", checkouts=()), environment)]
+    return []
 
 
 def _choose_environment(project: Project, places: Sequence[str]) -> str:
