@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from ...errors import NotFoundError, StoreError
@@ -39,6 +39,7 @@ from .records import RECORD_KINDS, RecordStore
 from .retention import hash_entry
 
 if TYPE_CHECKING:
+    from ...model import Info
     from ...operations import Operations
     from ...stores.store import Store, Terms
 
@@ -77,7 +78,8 @@ class BackupCollector:
         store = run(self._operations.serving(self._operations.terms()))
         for name in RECORD_KINDS:
             yield from self._collect_records(name)
-        for entry in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
+        entries = self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store)
+        for entry in entries:
             if is_reserved(entry.ref.service) and entry.ref.service not in _INCLUDED_RESERVED_SERVICES:
                 continue
             if entry.current is None:
@@ -135,20 +137,31 @@ class BackupCollector:
         """The entries of any other store, each as it is when it is read."""
         infos = {Ref(info.service, info.name): info for info in run(self._operations.list())}
         for service in sorted({ref.service for ref in infos}):
-            all_names = sorted(ref.name for ref in infos if ref.service == service)
-            for names in (all_names[start : start + _BATCH_SIZE] for start in range(0, len(all_names), _BATCH_SIZE)):
-                found = run(self._operations.get_readable(service, names))
-                previous = read_previous_versions(self._operations, store, service, names)
-                for name in names:
-                    info = infos[Ref(service, name)]
-                    value = None if name in found.unreadable else found.get(name)
-                    if value is None and name not in found.unreadable:
-                        continue  # it has just been deleted
-                    older = [each for each in previous.get(name, ()) if each.value != value]
-                    if older and not (older[0].written and older[0].written.timestamp()):
-                        older[0] = older[0]._replace(written=info.created)  # when it came, no history was kept
-                    present = None if value is None else Former(value, info.modified or info.created)
-                    yield FullEntry(Ref(service, name), present, older, info.created, info.expires)
+            names = sorted(ref.name for ref in infos if ref.service == service)
+            for start in range(0, len(names), _BATCH_SIZE):
+                yield from self._read_batch(store, service, names[start : start + _BATCH_SIZE], infos)
+
+    def _read_batch(
+        self, store: Store, service: str, names: Sequence[str], infos: Mapping[Ref, Info]
+    ) -> Iterator[FullEntry]:
+        """Yield some entries of one service. One that cannot be read has no current value."""
+        values = run(self._operations.get_readable(service, names))
+        previous = read_previous_versions(self._operations, store, service, names)
+        for name in names:
+            is_readable = name not in values.unreadable
+            value = values.get(name) if is_readable else None
+            # Another process has deleted the entry since it was listed.
+            if is_readable and value is None:
+                continue
+
+            info = infos[Ref(service, name)]
+            older = [version for version in previous.get(name, ()) if version.value != value]
+            # A keyring entry's first value has no date, because no history was kept yet. It is as old as the entry.
+            if older and not (older[0].written and older[0].written.timestamp()):
+                older[0] = older[0]._replace(written=info.created)
+
+            present = None if value is None else Former(value, info.modified or info.created)
+            yield FullEntry(Ref(service, name), present, older, info.created, info.expires)
 
 
 def _drop_unsafe_versions(entry: FullEntry) -> FullEntry:

@@ -95,8 +95,9 @@ def _merge_versions(
         present: the present value.
     """
     latest: dict[Secret, datetime] = {}
-    for each in existing if present is None else (*existing, present):
-        latest[each.value] = max(_get_date(each), latest.get(each.value, _LONG_AGO))
+    own_versions = existing if present is None else (*existing, present)
+    for version in own_versions:
+        latest[version.value] = max(_get_date(version), latest.get(version.value, _LONG_AGO))
     more: list[Former] = []
     for each in sorted(others, key=_get_date, reverse=True):
         if latest.get(each.value, _LONG_AGO) < _get_date(each) or each.value not in latest:

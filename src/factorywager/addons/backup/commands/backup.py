@@ -135,6 +135,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
 
 def _prepare_destination(session: Session, options: Options) -> tuple[str, bool]:
     """Return the path of the new backup, and whether FILE is its directory."""
+    # A trailing slash, as in `fw store backup backups/`, asks for the directory to be created.
     is_new_folder = options.file.endswith(("/", os.sep)) and not os.path.lexists(os.path.dirname(options.file))
     is_folder = is_new_folder or os.path.isdir(options.file)
     if not is_folder and (options.keep is not None or options.install_timer is not None):
@@ -143,10 +144,15 @@ def _prepare_destination(session: Session, options: Options) -> tuple[str, bool]
             hint="--keep and --install-timer need a directory; to create it, end its name with a slash",
         )
     session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
-    if is_folder and not options.dry_run:
+    if not is_folder:
+        check_backup_path(options.file, overwrite=options.force)
+        return options.file, is_folder
+
+    if not options.dry_run:
         local_backups.ensure_identity()
-    path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
-    check_backup_path(os.path.dirname(path) if is_new_folder else path, overwrite=options.force and not is_folder)
+    # In a directory each backup gets a new name, so `--force` overwrites nothing there.
+    path = os.path.join(options.file, local_backups.new_name(session.store))
+    check_backup_path(os.path.dirname(path) if is_new_folder else path, overwrite=False)
     if is_new_folder and not options.dry_run:
         make_private_directory(os.path.dirname(path))
     return path, is_folder
