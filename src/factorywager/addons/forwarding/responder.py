@@ -61,21 +61,28 @@ class Responder:
 
     def _read_values(self, refs: Sequence[Ref]) -> dict[str, Any]:
         snapshot = self._snapshot
-        found = {ref: snapshot.values[ref] for ref in refs if ref in snapshot.values}
+        values = {ref: snapshot.values[ref] for ref in refs if ref in snapshot.values}
         rejected = [ref for ref in refs if snapshot.is_rejected(ref)]
-        by_service: dict[str, dict[str, Secret]] = {}
-        for ref, value in found.items():
-            service, name = snapshot.origins.get(ref, ref)
-            by_service.setdefault(service, {})[name] = value
-        for service, values in by_service.items():
-            self._record_read(service, values)
+
+        # If the audit log cannot be written, these raise, and no value is sent.
+        for service, service_values in self._group_by_origin(values).items():
+            self._record_read(service, service_values)
         self._record_rejection([ref for ref in rejected[:_MAX_REJECTED] if Ref.possible(*ref)])
+
         encoded = {}
-        for ref, value in found.items():
+        for ref, value in values.items():
             with value.bytes as view:
                 encoded[ref.name] = {"value": b64encode(view).decode(), "expires": _format_expiry(value)}
         held_back = [ref.name for ref in refs if ref in snapshot.held_back]
         return {"values": encoded, "refused": [ref.name for ref in rejected], "held_back": held_back}
+
+    def _group_by_origin(self, values: Mapping[Ref, Secret]) -> dict[str, dict[str, Secret]]:
+        """Group values by service and name for the audit log, which lists a variable under its entry in the store."""
+        by_service: dict[str, dict[str, Secret]] = {}
+        for ref, value in values.items():
+            service, name = self._snapshot.origins.get(ref, ref)
+            by_service.setdefault(service, {})[name] = value
+        return by_service
 
     def _record_read(self, service: str, values: Mapping[str, Secret]) -> None:
         def copy_values(store: Store, terms: Terms) -> Flow[PartialValues[Secret]]:
