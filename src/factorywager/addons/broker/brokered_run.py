@@ -22,12 +22,13 @@ from ...running.shared_servers import avoid_multiplexers
 from .process import BrokerProcess
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ...cli.session import Session
     from ...flow import Flow
     from ...project.dotenv.delivery import DeliveryRequest
     from ...project.manifest.compiled import Declaration
+    from ...project.manifest.requests import AllowedRequest
     from ...project.project import Project
     from ...project.resolver import Resolver
     from ...running.child_environment import ChildEnvironment
@@ -93,33 +94,48 @@ class BrokeredRun:
         self._project = project
         declarations = project.manifest.declarations
         with_rules = [name for name in names if declarations[name].secret and declarations[name].requests]
-        if with_rules or project.manifest.agents:
-            from ...project.trust import Trust
+        _require_trust(project, has_rules=bool(with_rules))
+        self._plan_mounts(project)
 
-            Trust().require(project, "its broker rules are not in effect")
-        elif sys.platform == "linux":
-            from ..sandbox.manifests import check_manifests
-
-            check_manifests(project)
-        if self._sandbox is not None:
-            words = self._options.command
-            if words[0].startswith("@"):
-                words = (*project.manifest.commands[words[0][1:]]["run"], *words[1:])
-            for text in self._sandbox.plan_mounts(project, words):
-                warn_once(self._session.output, text)
-        kept = [name for name in names if not declarations[name].allows_delivery("run")]
-        if conflicting := [name for name in kept if name in self.revealed_names]:
-            raise ArgumentValueError(
-                f'cannot pass the real value of {conflicting[0]}: it is declared with `deliver = "broker"`',
-                hint=f"remove {conflicting[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
-            )
-        revealed = [
-            name for name in names if name in self.revealed_names or not (declarations[name].secret or name in kept)
-        ]
+        revealed = self._select_revealed(declarations, names)
+        # A command that is started again keeps its placeholders. An empty one is generated when its value is read.
         self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in revealed}
+
         admitted = {*revealed, *self._placeholders}
         self._without_rule = [name for name in names if name not in admitted]
         return [name for name in names if name in admitted]
+
+    def _plan_mounts(self, project: Project) -> None:
+        """Decide which files the sandbox shows, if there is one."""
+        if self._sandbox is None:
+            return
+        words = self._options.command
+        # For `@dev`, the sandbox needs the program that the manifest's command `dev` runs.
+        if words[0].startswith("@"):
+            words = (*project.manifest.commands[words[0][1:]]["run"], *words[1:])
+        for text in self._sandbox.plan_mounts(project, words):
+            warn_once(self._session.output, text)
+
+    def _select_revealed(self, declarations: Mapping[str, Declaration], names: Sequence[str]) -> list[str]:
+        """Return the variables whose real values the command gets.
+
+        Raises:
+            ArgumentValueError: the user gives the command a value that only requests may have.
+        """
+        given = self.revealed_names
+        revealed = []
+        for name in names:
+            declaration = declarations[name]
+            if declaration.allows_delivery("run"):
+                # A secret needs --give or `give`. A setting with `secret = false`, such as PORT, does not.
+                if name in given or not declaration.secret:
+                    revealed.append(name)
+            elif name in given:
+                raise ArgumentValueError(
+                    f'cannot pass the real value of {name}: it is declared with `deliver = "broker"`',
+                    hint=f"remove {name} from --give and `give`, or change its `deliver` in factorywager.toml",
+                )
+        return revealed
 
     def resolve_declared(
         self, resolver: Resolver, names: Sequence[str], *, ask: bool, imported: DeliveryRequest | None
@@ -167,26 +183,18 @@ class BrokeredRun:
         from .environment import build_proxy_environment
         from .runtimes import configure_runtimes
 
+        assert self._project is not None
         prepared = self._replace_copies(prepared, parent)
         environment = dict(prepared.environment)
-        revealed = {*map(encode_name, self.revealed_names)}
-        assert self._project is not None
-        declarations = self._project.manifest.declarations
-        known = {*environment, *map(encode_name, declarations)}  # the value of a declaration may be in a file
-        if unknown := [name for name in self._options.give if encode_name(name) not in known]:
-            near = suggest_name(unknown[0], declarations)
-            hint = f"did you mean {near}?" if near else "run `fw check` to see the project's variables"
-            raise ArgumentValueError(f"unknown variable in --give: {unknown[0]}", hint=hint)
-        left = [*map(encode_name, self._without_rule), *prepared.unresolved]
-        for name, value in prepared.file_literals.items():
-            if name not in revealed and looks_secret(name, value):
-                left.append(name)
-                environment.pop(name, None)
-        suspects = [
-            name
-            for name, value in environment.items()
-            if value == parent.get(name) and name not in revealed and looks_secret(name, value)
-        ]
+        self._check_given_names(environment)
+
+        # A secret in plaintext in a dotenv file is withheld. One from the caller's shell stays, and gets a warning.
+        file_secrets = self._list_suspected_secrets(prepared.file_literals)
+        for name in file_secrets:
+            environment.pop(name, None)
+        from_shell = {name: value for name, value in environment.items() if value == parent.get(name)}
+        shell_secrets = self._list_suspected_secrets(from_shell)
+
         tls_variables = select_tls_variables({**parent, **prepared.environment})
         document = {**self._build_broker_config(program), "tls_variables": tls_variables}
         if self._sandbox is not None:
@@ -194,39 +202,60 @@ class BrokeredRun:
         answer = self._broker.hand_over(document)  # last, because the broker takes a while to start
         self._ca_file = answer.file
         self._broker.detach()
-        rules = [rule for name in self._placeholders for rule in declarations[name].requests]
+
+        rules = self._list_rules(self._placeholders)
         environment = build_proxy_environment(environment, answer.proxy, answer.file, answer.replaced, rules)
         for_https = [name for name in self._placeholders if parse_database_url(self._values.get(name)) is None]
-        environment |= configure_runtimes(
-            environment, [rule for name in for_https for rule in declarations[name].requests]
-        )
+        environment |= configure_runtimes(environment, self._list_rules(for_https))
+
         warnings = list(answer.warnings)
         if self._sandbox is None and sys.platform != "win32":
+            # A running tmux or screen server has the environment of its first client, which may hold real values.
             environment = avoid_multiplexers(environment, os.path.dirname(answer.file))
             warnings += [
                 f"{program} can read real secrets from {path}; stop the `fw project env-file` that serves it"
                 for path in find_unguarded_files([get_current_directory(), self._project.root])
             ]
+
+        # A variable such as DATABASE_URL gets a URL that leads to the broker.
         for variable, placeholder in self._placeholders.items():
-            if url := rewrite_database_url(
-                self._values.get(variable), placeholder, answer.proxy, tls_variables, answer.file
-            ):
-                # its reference has the placeholder too, and may be the only variable that does
+            real_value = self._values.get(variable)
+            if url := rewrite_database_url(real_value, placeholder, answer.proxy, tls_variables, answer.file):
+                # Search by value: the placeholder may also, or only, be in the variable that a line of .env refers to.
                 environment |= {
                     name: url.encode() for name, value in environment.items() if value == placeholder.encode()
                 }
+
         if not self._has_reported:
             self._has_reported = True
-            inherited = [name for name in suspects if environment[name] == parent[name]]
-            self._report(program, _decode_names(left), _decode_names(inherited), warnings)
-        current_values = {*environment.values()}
-        secret = {
-            name: value
-            for name, value in prepared.secret_values.items()
-            if name in environment or value in current_values
-        }
+            withheld = [*map(encode_name, self._without_rule), *prepared.unresolved, *file_secrets]
+            inherited = [name for name in shell_secrets if environment[name] == parent[name]]
+            self._report(program, _decode_names(withheld), _decode_names(inherited), warnings)
+
+        secret_values = _select_delivered(prepared.secret_values, environment)
         self._add_recovery(environment, prepared, parent)
-        return prepared._replace(environment=environment, secret_values=secret)
+        return prepared._replace(environment=environment, secret_values=secret_values)
+
+    def _check_given_names(self, environment: Mapping[bytes, bytes]) -> None:
+        """Reject a name after ``--give`` that is neither set nor declared."""
+        assert self._project is not None
+        declarations = self._project.manifest.declarations
+        known = {*environment, *map(encode_name, declarations)}  # the value of a declaration may be in a file
+        for name in self._options.give:
+            if encode_name(name) not in known:
+                near = suggest_name(name, declarations)
+                hint = f"did you mean {near}?" if near else "run `fw check` to see the project's variables"
+                raise ArgumentValueError(f"unknown variable in --give: {name}", hint=hint)
+
+    def _list_suspected_secrets(self, variables: Mapping[bytes, bytes]) -> list[bytes]:
+        """Return the variables that look like secrets, except those that the user has given to the command."""
+        revealed = {*map(encode_name, self.revealed_names)}
+        return [name for name, value in variables.items() if name not in revealed and looks_secret(name, value)]
+
+    def _list_rules(self, names: Iterable[str]) -> list[AllowedRequest]:
+        assert self._project is not None
+        declarations = self._project.manifest.declarations
+        return [rule for name in names for rule in declarations[name].requests]
 
     def _replace_copies(self, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]) -> ChildEnvironment:
         """Put placeholders into the caller's other variables that contain a real value."""
@@ -352,6 +381,25 @@ class BrokeredRun:
         if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark_seen=True):
             remedy = "; use `fw agent run --sandbox` to prevent that" if sys.platform == "linux" else ""
             output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")
+
+
+def _require_trust(project: Project, *, has_rules: bool) -> None:
+    """Require `fw allow` for a manifest that has broker settings, or that a sandbox may have changed."""
+    if has_rules or project.manifest.agents:
+        from ...project.trust import Trust
+
+        Trust().require(project, "its broker rules are not in effect")
+    elif sys.platform == "linux":
+        from ..sandbox.manifests import check_manifests
+
+        # An earlier sandboxed command may have added `secret = false`, which would hand it the real value now.
+        check_manifests(project)
+
+
+def _select_delivered(secrets: Mapping[bytes, bytes], environment: Mapping[bytes, bytes]) -> dict[bytes, bytes]:
+    """Return the secrets whose variable is in an environment, or whose value is there under another name."""
+    values = {*environment.values()}
+    return {name: value for name, value in secrets.items() if name in environment or value in values}
 
 
 def _make_placeholder(declaration: Declaration, value: bytes | None) -> str:
