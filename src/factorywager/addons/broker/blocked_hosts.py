@@ -73,16 +73,23 @@ class BlockedHosts:
 
 def redact_host(host: str, secrets: Iterable[str]) -> str:
     """A host name with ``*`` in place of each label that may be a secret, or a part of one."""
-    lowered = [each.lower() for each in secrets if len(each) >= _MIN_SECRET_LENGTH]
+    lowered = [secret.lower() for secret in secrets if len(secret) >= _MIN_SECRET_LENGTH]
     for secret in lowered:
         host = host.replace(secret, "*")
 
-    def is_suspect(label: str) -> bool:
-        is_part = len(label) >= 2 * _MIN_SECRET_LENGTH and any(label in each for each in lowered)
-        return bool(
-            "*" in label or is_part or _RANDOM.search(label) or identify_token(label) or identify_token(label.upper())
-        )
-
-    labels = ["*" if is_suspect(label) else label for label in host.split(".")]
+    labels = ["*" if _may_be_secret(label, lowered) else label for label in host.split(".")]
     name = ".".join(labels)
     return name if len(name) <= _MAX_NAME_LENGTH else f"*.{name[-_MAX_NAME_LENGTH:].partition('.')[2]}"
+
+
+def _may_be_secret(label: str, secrets: Sequence[str]) -> bool:
+    # `redact_host` has found a whole secret in this label.
+    if "*" in label:
+        return True
+    # A secret may be split over several labels.
+    if len(label) >= 2 * _MIN_SECRET_LENGTH and any(label in secret for secret in secrets):
+        return True
+    if _RANDOM.search(label):
+        return True
+    # The host is in lower case, but a token such as AWS's AKIA... is recognized only in upper case.
+    return bool(identify_token(label) or identify_token(label.upper()))

@@ -305,17 +305,21 @@ def _build_request_fields(
     Args:
         uncompressed: whether the answer must be one in which a value can be seen.
     """
-    known = {each: each for each in fields}  # a field knows whether its client wants that, too
-    for each in fields:
-        if each[0] == b":path" and head.target != request.target:
+    # HTTP/2 requires the pseudo-headers first. A path that the broker has changed holds a real value.
+    for field in fields:
+        if field[0] == b":path" and head.target != request.target:
             yield NeverIndexedHeaderTuple(b":path", head.target.encode())
-        elif each[0].startswith(b":") and each[0] != b":authority":
-            yield each
+        elif field[0].startswith(b":") and field[0] != b":authority":
+            yield field
+    # `_parse_request` has turned :authority into a Host header.
     for name, value in head.headers:
         if name.lower() == b"host":
             yield b":authority", value
+
+    # An unchanged header is sent as the client's own object, which keeps the client's never-indexed mark.
+    originals = {field: field for field in fields}
     for name, value in head.headers:
         if name.lower() != b"host" and not (uncompressed and name in _ENCODING_HEADERS):
-            yield known.get((name, value)) or NeverIndexedHeaderTuple(name, value)
+            yield originals.get((name, value)) or NeverIndexedHeaderTuple(name, value)
     if uncompressed and not _is_grpc(fields):
         yield b"accept-encoding", b"identity"

@@ -68,24 +68,59 @@ def is_public_segment(segment: str) -> bool:
 
 
 def _find_url_parts(url: re.Match[str]) -> Iterator[SecretSpan]:
-    text, user, password = url.string, url["user"] or "", url["password"] or ""
-    parameters = [*re.compile(r"([^&=]+)=([^&]+)").finditer(text, *url.span("query"))] if url["query"] else []
+    user, password = url["user"], url["password"] or ""
+    parameters = _find_in_group(url, "query", r"(?P<name>[^&=]+)=(?P<value>[^&]+)")
     # Without a recognizable credential, any word could be the secret, such as the topic in ntfy.sh/TOPIC.
-    has_credential = bool(user or password) or any(_SECRET_PARAMETER.fullmatch(each[1]) for each in parameters)
-    if user and not (len(password) >= 8 and password != "x-oauth-basic" and _WORDS.fullmatch(user)):  # noqa: S105
+    has_credential = bool(user or password) or any(_SECRET_PARAMETER.fullmatch(pair["name"]) for pair in parameters)
+
+    if user and _is_secret_user(user, password):
         yield SecretSpan(USER, *url.span("user"))
     if password:
         yield SecretSpan(PASSWORD, *url.span("password"))
+
+    # The path has one secret part, from its first secret segment to its last.
     segments = [
-        each
-        for each in (re.compile("[^/]+").finditer(text, *url.span("path")) if url["path"] else ())
-        if not is_public_segment(each[0])
-        and not (has_credential and _WORDS.fullmatch(each[0]))
-        and not (user and each[0].isdigit())  # the project in a Sentry DSN
+        segment
+        for segment in _find_in_group(url, "path", "[^/]+")
+        if _is_secret_segment(segment[0], has_credential=has_credential, has_user=bool(user))
     ]
     if segments:
         yield SecretSpan(PATH, segments[0].start(), segments[-1].end())
-    for each in parameters:
-        is_plain = has_credential and _PLAIN_VALUE.fullmatch(each[2]) and not _SECRET_PARAMETER.fullmatch(each[1])
-        if not is_plain and not _PUBLIC_PARAMETER.fullmatch(each[1]):
-            yield SecretSpan(f"?{each[1]}", *each.span(2))
+
+    for pair in parameters:
+        if _is_secret_parameter(pair["name"], pair["value"], has_credential=has_credential):
+            yield SecretSpan(f"?{pair['name']}", *pair.span("value"))
+
+
+def _find_in_group(url: re.Match[str], group: str, pattern: str) -> list[re.Match[str]]:
+    """Return a pattern's matches in one group of `URL`, with their offsets in the whole URL."""
+    if not url[group]:
+        return []
+    return [*re.compile(pattern).finditer(url.string, *url.span(group))]
+
+
+def _is_secret_user(user: str, password: str) -> bool:
+    # Beside a dummy password, the user is the token, as in https://TOKEN:x@host.
+    if len(password) < 8 or password == "x-oauth-basic":  # noqa: S105
+        return True
+    # Beside a real password, an ordinary name such as `elastic` is public.
+    return not _WORDS.fullmatch(user)
+
+
+def _is_secret_segment(segment: str, *, has_credential: bool, has_user: bool) -> bool:
+    if is_public_segment(segment):
+        return False
+    # An ordinary word is public if the secret is elsewhere, as in /daily?key=KEY.
+    if has_credential and _WORDS.fullmatch(segment):
+        return False
+    # The number in a Sentry DSN, https://KEY@host/4507654321, only names the project.
+    return not (has_user and segment.isdigit())
+
+
+def _is_secret_parameter(name: str, value: str, *, has_credential: bool) -> bool:
+    if _PUBLIC_PARAMETER.fullmatch(name):
+        return False
+    if _SECRET_PARAMETER.fullmatch(name):
+        return True
+    # A short word or number is public if the secret is elsewhere, as in ?units=metric&key=KEY.
+    return not (has_credential and _PLAIN_VALUE.fullmatch(value))

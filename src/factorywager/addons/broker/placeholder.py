@@ -38,19 +38,27 @@ def make_placeholder(
         issuer: who issues it, as the manifest names the type.
     """
     shown = (value or example or "").strip()
+    # A value that clients parse, such as a webhook's URL, keeps its structure.
     if imitation := imitate_structure(shown):
         return imitation
+
+    # A known issuer's token keeps its format and its prefix, such as xoxb-.
     for sample in filter(None, (example, value)):
         token = identify_token(sample)
         if token is not None and token not in GENERIC_TOKENS and re.fullmatch(token.pattern, sample):
             return _imitate_token(token.pattern, sample)
+
+    # A key without an issuer's prefix, such as a UUID, keeps its format.
     if imitation := imitate_key(shown):
         return imitation
+
+    # Otherwise the manifest decides: first by its example, then by the issuer in its type.
     if example and _EXAMPLE.fullmatch(example):
         return example[:-_RANDOM_LENGTH] + token_hex(_RANDOM_LENGTH // 2)
     for token in TOKENS:
         if token not in GENERIC_TOKENS and parse_issuer(token.name) == issuer:
             return _imitate_token(token.pattern, "")
+
     return _pad_to_length(f"fw_{re.sub('[^a-z0-9]+', '_', name.lower())}_{token_hex(20)}", value or "")
 
 
@@ -74,22 +82,32 @@ def _pad_to_length(text: str, sample: str) -> str:
 
 def _generate_match(pattern: str) -> tuple[str, int]:
     """Return a random text that matches a pattern, and the length of its fixed prefix."""
-    flat = f"(?:{pattern})"
-    while found := _GROUP.search(flat):
-        inner = "".join(choice(_ALTERNATION.split(found["inner"])) for _ in range(_count_repetitions(found)))
-        flat = flat[: found.start()] + inner + flat[found.end() :]
-    text, mark = "", None
-    for piece in _PIECE.finditer(flat):
+    text, prefix_length = "", None
+    for piece in _PIECE.finditer(_expand_groups(pattern)):
         if piece["set"] is None:
             text += piece["letter"] * _count_repetitions(piece)
             continue
-        if mark is None and piece["least"]:
-            mark = len(text)
-        members = re.compile(piece["set"])
-        alphabet = [each for each in ascii_letters + digits if members.match(each)]
-        alphabet = alphabet or [each for each in punctuation if members.match(each)]
+        # The prefix ends at the first repeated set. In gh[pousr]_[A-Za-z0-9]{36}, it has four characters.
+        if prefix_length is None and piece["least"]:
+            prefix_length = len(text)
+        alphabet = _list_alphabet(piece["set"])
         text += "".join(choice(alphabet) for _ in range(_count_repetitions(piece)))
-    return text, len(text) if mark is None else mark
+    return text, len(text) if prefix_length is None else prefix_length
+
+
+def _expand_groups(pattern: str) -> str:
+    """Replace each group, from the inside out, with a random alternative: ``sk_(?:live|test)`` may give ``sk_test``."""
+    flat = f"(?:{pattern})"
+    while group := _GROUP.search(flat):
+        inner = "".join(choice(_ALTERNATION.split(group["inner"])) for _ in range(_count_repetitions(group)))
+        flat = flat[: group.start()] + inner + flat[group.end() :]
+    return flat
+
+
+def _list_alphabet(character_set: str) -> list[str]:
+    """Return the letters and digits in a set such as ``[a-f0-9_]``, or its punctuation if it has neither."""
+    is_member = re.compile(character_set).match
+    return [*filter(is_member, ascii_letters + digits)] or [*filter(is_member, punctuation)]
 
 
 def _count_repetitions(piece: re.Match[str]) -> int:
