@@ -154,9 +154,8 @@ def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
     kind, options = parse_type(declaration.type)
     issuer = options.get("issuer") if kind.name == "token" else None
     words = declaration.variable.lower().split("_")
-    api = next(
-        (ISSUER_API_PATTERNS[word] for word in ([issuer] if issuer else words) if word in ISSUER_API_PATTERNS), None
-    )
+    possible_issuers = [issuer] if issuer else words
+    api = next((ISSUER_API_PATTERNS[name] for name in possible_issuers if name in ISSUER_API_PATTERNS), None)
     # Reading a value can prompt or start a lease, so only where the name is not enough.
     needs_value = api is None or not {"url", "uri", "webhook", "hook", "sid"}.isdisjoint(words)
     if needs_value and (rule := _suggest_for_value(session, declaration.variable)):

@@ -35,34 +35,62 @@ class Options(ProjectOptions):
 def run(session: Session, options: Options) -> Result[RulesListed]:
     project = current.project(session)
     rules = {
-        name: each.requests for name, each in project.manifest.declarations.items() if each.allows_delivery("broker")
+        name: declaration.requests
+        for name, declaration in project.manifest.declarations.items()
+        if declaration.allows_delivery("broker")
     }
+    all_rules = [rule for requests in rules.values() for rule in requests]
+
     uses = RuleUsageLog(project.root).read_all()
-    found = _count_rule_uses(rules, [use for use in uses if use.outcome in ("used", "refused")])
-    hosts = _list_hosts(
-        project.manifest.agents.get("hosts", ()), [rule for each in rules.values() for rule in each], uses
+    rule_rows = _count_rule_uses(rules, [use for use in uses if use.outcome in ("used", "refused")])
+    hosts = _list_hosts(project.manifest.agents.get("hosts", ()), all_rules, uses)
+    # These are the servers for which a client has rejected the broker's certificate within the last day.
+    untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]
+
+    rows = _format_rows(rule_rows, hosts)
+    table: Table | None
+    if rows:
+        table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, droppable=("LATEST",))
+        notes = []
+    else:
+        table = None
+        notes = ["This project has no rules; run `fw agent rule add NAME` to add one."]
+    notes += _explain_failures(rule_rows, hosts, untrusted)
+
+    allowed = Trust().is_allowed(project)
+    if all_rules and not allowed:
+        notes.append("These rules are not in effect yet; review factorywager.toml, then run `fw allow`.")
+    return Result(
+        lambda: {"allowed": allowed, "rules": rule_rows, "hosts": hosts, "untrusted": untrusted},
+        table=table,
+        note=notes,
     )
-    rows = [(each["name"], each["request"], _format_usage(each), _format_time(each["last"])) for each in found]
+
+
+def _format_rows(rules: Sequence[RuleShown], hosts: Sequence[HostShown]) -> list[tuple[str, str, str, str]]:
+    rows = [(rule["name"], rule["request"], _format_usage(rule), _format_time(rule["last"])) for rule in rules]
     for host in hosts:
         usage = "allowed host" if host["listed"] else f"host blocked {_format_times(host['blocked'])}"
         rows.append(("-", host["host"], usage, _format_time(host["last"])))
-    notes = [] if rows else ["This project has no rules; run `fw agent rule add NAME` to add one."]
-    if commands := [each["command"] for each in hosts if each["command"]]:
+    return rows
+
+
+def _explain_failures(rules: Sequence[RuleShown], hosts: Sequence[HostShown], untrusted: Sequence[str]) -> list[str]:
+    """Return notes about why requests may have failed, and what to do about it."""
+    notes = []
+    if commands := [host["command"] for host in hosts if host["command"]]:
         notes.append(f"To allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
-    untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]
-    notes += [line for server in untrusted for line in explain_rejection(server)]
-    if not untrusted and (unused := _list_unused(found)):
+
+    # A client that rejects the certificate sends no request, which already explains an unused rule.
+    if untrusted:
+        for server in untrusted:
+            notes.extend(explain_rejection(server))
+    elif unused := _list_unused(rules):
         notes.append(
             f"No request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
             "that the client uses HTTPS_PROXY."
         )
-    allowed = Trust().is_allowed(project)
-    if any(rules.values()) and not allowed:
-        notes.append("These rules are not in effect yet; review factorywager.toml, then run `fw allow`.")
-    table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, droppable=("LATEST",)) if rows else None
-    return Result(
-        lambda: {"allowed": allowed, "rules": found, "hosts": hosts, "untrusted": untrusted}, table=table, note=notes
-    )
+    return notes
 
 
 def _count_rule_uses(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[RuleUse]) -> list[RuleShown]:

@@ -13,7 +13,7 @@ from ....model.settings import BROKER_ENV
 from .mcp_protocol import McpServer, ToolCall
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ....cli.output import Output
     from .mcp import Options
@@ -180,17 +180,31 @@ def _check_arguments(call: ToolCall) -> dict[str, Any]:
     arguments = {
         name: value for name, value in call.arguments.items() if value is not None and name != "wait_for_previous"
     }
+
     for name in schema["required"]:
         if name not in arguments:
             raise ArgumentValueError(f"missing argument: `{name}`")
     for name, value in arguments.items():
         if name not in known:
             raise ArgumentValueError(f"unknown argument: `{name}`", hint=f"use only: {', '.join(known) or 'none'}")
-        kind = known[name]["type"]
-        items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-        if type(value) not in _TYPES[kind] or not all(isinstance(each, str) for each in items):
-            expected = f"an {kind} of strings" if kind in ("array", "object") else f"a {kind}"
-            raise ArgumentValueError(f"`{name}` must be {expected}")
+        _check_type(name, value, known[name]["type"])
+
     if not 0 < arguments.get("timeout", DEFAULT_TIMEOUT) <= MAX_TIMEOUT:
         raise ArgumentValueError(f"`timeout` is in seconds, and must be more than 0 and at most {MAX_TIMEOUT}")
     return arguments
+
+
+def _check_type(name: str, value: object, kind: str) -> None:
+    """Reject an argument that is not of this JSON Schema type. Arrays and objects may hold only strings."""
+    items: Iterable[object]
+    if isinstance(value, dict):
+        items = value.values()
+    elif isinstance(value, list):
+        items = value
+    else:
+        items = ()
+
+    # The exact type is compared, because `isinstance` would take `true` for a number.
+    if type(value) not in _TYPES[kind] or not all(isinstance(item, str) for item in items):
+        expected = f"an {kind} of strings" if kind in ("array", "object") else f"a {kind}"
+        raise ArgumentValueError(f"`{name}` must be {expected}")
