@@ -15,7 +15,7 @@ import h11
 
 from ....project.manifest.requests import AllowedRequest
 from ...broker.credential import BrokerCredential
-from ...broker.exchange import AdmittedRequest, ClientRequest
+from ...broker.exchange import AdmittedRequest, ClientRequest, Headers
 from ...broker.forwarding import HttpPeer
 from ...broker.hosts import HTTP, LOOPBACK_NAMES, HostPolicy, format_server, is_listed
 from ...broker.injector import CredentialInjector
@@ -94,21 +94,39 @@ class _DownloadInjector(CredentialInjector):
     """Puts credentials only into the ``Authorization`` header of a download."""
 
     async def admit(self, request: ClientRequest) -> AdmittedRequest:
-        logins = [each for each in request.headers if each[0].lower() == b"authorization"]
-        others = [each for each in request.headers if each[0].lower() != b"authorization"]
         path, _, query = request.target.partition("?")
+        others = [header for header in request.headers if header[0].lower() != b"authorization"]
+        # `npm audit` is not a download, but it is sent without its login instead of being rejected.
         if request.method == "POST" and _AUDIT.search(path):
             logins = []
-        is_download = request.method in ("GET", "HEAD") or (request.method == "POST" and path.endswith(_FETCH[3:]))
-        if any(name.lower() in _OVERRIDES for name, _ in others) or re.search("_method=|=git-receive-pack", query):
-            is_download = False
+        else:
+            logins = [header for header in request.headers if header[0].lower() == b"authorization"]
+
+        # Any other request with one of our placeholders, such as that of `npm publish`, is rejected.
+        is_download = _is_download(request.method, path, query, others)
         if not is_download and any(b"fw_registry_" in _decode_login(value) for _, value in logins):
             raise Rejection(403, f"--sandbox allows only downloads with your credentials for {request.server}")
-        # Only the Authorization header is given a value, so nothing else is shown to `admit`.
-        host = [each for each in others if each[0].lower() in (b"host", b"content-length", b"transfer-encoding")]
-        head = await super().admit(request._replace(target=path, headers=[*host, *logins], body=b""))
-        rest = [each for each in others if each not in host and not each[0].lower().startswith(b"proxy-")]
+
+        # Only the Authorization header may get a value, so the query, the body and most headers bypass `admit`.
+        framing = [
+            header for header in others if header[0].lower() in (b"host", b"content-length", b"transfer-encoding")
+        ]
+        head = await super().admit(request._replace(target=path, headers=[*framing, *logins], body=b""))
+        rest = [header for header in others if header not in framing and not header[0].lower().startswith(b"proxy-")]
         return head._replace(target=request.target, headers=[*head.headers, *rest], body=request.body)
+
+
+def _is_download(method: str, path: str, query: str, headers: Headers) -> bool:
+    # A header such as X-HTTP-Method can turn a GET into a PUT.
+    if any(name.lower() in _OVERRIDES for name, _ in headers):
+        return False
+    # So can ?_method=PUT, and a GET with ?service=git-receive-pack starts a `git push`.
+    if re.search("_method=|=git-receive-pack", query):
+        return False
+    # `git fetch` downloads with a POST.
+    if method == "POST":
+        return path.endswith(_FETCH[3:])
+    return method in ("GET", "HEAD")
 
 
 def _decode_login(header: bytes) -> bytes:

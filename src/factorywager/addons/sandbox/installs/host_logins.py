@@ -40,19 +40,40 @@ def load_git_logins(registries: Registries, servers: set[RegistryServer]) -> Non
     """Let git fetch from these servers with the credentials in the store or in ``~/.git-credentials``."""
     if not servers:
         return
-    files = (f"{registries.home}/.gitconfig", f"{registries.config_home}/git/config")
-    uses_store = any("factorywager" in registries.read_user_file(path) for path in files)
-    files = (f"{registries.home}/.git-credentials", f"{registries.config_home}/git/credentials")
-    urls = [line for path in files for line in registries.read_user_file(path).split()]
+    # The store is read only if the user's git is set up to use our credential helper.
+    config_files = (f"{registries.home}/.gitconfig", f"{registries.config_home}/git/config")
+    uses_store = any("factorywager" in registries.read_user_file(path) for path in config_files)
+    login_files = (f"{registries.home}/.git-credentials", f"{registries.config_home}/git/credentials")
+    saved_urls = [url for path in login_files for url in registries.read_user_file(path).split()]
+
     sections = []
     for server in sorted(servers):
-        scheme = "http" if server in registries.plain else "https"
-        place = f"{scheme}://{server.host}{'' if server.port in (80, 443) else f':{server.port}'}"
-        saved = (urlsplit(url) for url in urls if parse_server(url) == server)
-        login = next(((unquote(each.username or ""), unquote(each.password or "")) for each in saved), None)
-        if login := login or (registries.stored.helper("git", (place,)) if uses_store else None):
-            user, password = (registries.add_literal(each, server) for each in (login[0] or "git", login[1]))
-            helper = f"!echo username={user}; echo password={password}; :"
-            sections.append(f'[credential "{place}"]\n\thelper = "{helper}"\n')
+        origin = _format_origin(registries, server)
+        login = _find_saved_login(saved_urls, server)
+        if login is None and uses_store:
+            login = registries.stored.helper("git", (origin,))
+        if not login:
+            continue
+
+        # The user gets a placeholder too, because it may be the token, as in https://TOKEN@host.
+        user = registries.add_literal(login[0] or "git", server)
+        password = registries.add_literal(login[1], server)
+        helper = f"!echo username={user}; echo password={password}; :"
+        sections.append(f'[credential "{origin}"]\n\thelper = "{helper}"\n')
     if sections:
         registries.home_files[".gitconfig"] = "".join(sections)
+
+
+def _format_origin(registries: Registries, server: RegistryServer) -> str:
+    scheme = "http" if server in registries.plain else "https"
+    port = "" if server.port in (80, 443) else f":{server.port}"
+    return f"{scheme}://{server.host}{port}"
+
+
+def _find_saved_login(urls: list[str], server: RegistryServer) -> tuple[str, str] | None:
+    """Return the user and the password in the first of these URLs that leads to a server."""
+    for url in urls:
+        if parse_server(url) == server:
+            parts = urlsplit(url)
+            return unquote(parts.username or ""), unquote(parts.password or "")
+    return None

@@ -41,19 +41,17 @@ def load_node_tool_settings(registries: Registries, root: str) -> None:
 
 
 def _load_yarn_file(registries: Registries) -> None:
-    """Copy ``~/.yarnrc.yml``.  A token belongs to the registry that its mapping names, or else to the default one."""
+    """Copy ``~/.yarnrc.yml``, with placeholders for its logins, and without comments and other secrets."""
     if not (text := registries.read_user_file(f"{registries.home}/.yarnrc.yml")):
         return
     lines = _parse_yaml_lines(expand_variables(re.sub(r"(?m)(?:^|[ \t])#.*", "", text), registries))
     addresses = {keys[:-1]: value for _, keys, value in lines if keys[-1:] == ("npmRegistryServer",) and value}
+
     kept = []
     for line, keys, value in lines:
         key = keys[-1] if keys else ""
-        if keys[:1] == ("npmRegistries",) and len(keys) > 1:
-            url = f"https:{keys[1]}" if keys[1].startswith("//") else keys[1]
-        else:
-            url = addresses.get(keys[:-1]) or addresses.get((), _YARN_REGISTRY)
         if key in ("npmAuthToken", "npmAuthIdent"):
+            url = _find_yarn_registry(keys, addresses)
             registries.trust(url)
             concealed = _conceal_yarn_login(registries, key, value, url)
             kept.append(f"{line[: len(line) - len(line.lstrip())]}{key}: {json.dumps(concealed)}")
@@ -61,11 +59,41 @@ def _load_yarn_file(registries: Registries) -> None:
             registries.add_ca_file(value, registries.home, is_for_npm=True)
         elif key in ("httpsProxy", "httpProxy"):
             registries.proxy = registries.proxy or value
-        elif _INLINE_LOGIN.search(value) or any(map(_EXCLUDED_YARN_KEYS.fullmatch, [*keys[:1], key])):
+        elif _should_omit_yarn_line(keys, key, value):
             continue
-        elif key == "npmAlwaysAuth" or not (has_secret_name(key) and value):
-            kept.append(registries.trust_and_conceal(line) if key == "npmRegistryServer" else remove_logins(line))
+        elif key == "npmRegistryServer":
+            kept.append(registries.trust_and_conceal(line))
+        else:
+            kept.append(remove_logins(line))
     registries.home_files[".yarnrc.yml"] = "\n".join([*kept, ""])
+
+
+def _find_yarn_registry(keys: tuple[str, ...], addresses: dict[tuple[str, ...], str]) -> str:
+    """Return the URL of the registry that a login belongs to.
+
+    Args:
+        keys: those that lead to the login, such as ``("npmScopes", "corp", "npmAuthToken")``.
+        addresses: each ``npmRegistryServer``, by the keys of its mapping.
+    """
+    # Below npmRegistries, the next key is the address, which may lack its scheme: //npm.example.com.
+    if keys[0] == "npmRegistries":
+        return f"https:{keys[1]}" if keys[1].startswith("//") else keys[1]
+    # Any other login belongs to the registry that its own mapping names, or else to the default one.
+    return addresses.get(keys[:-1]) or addresses.get((), _YARN_REGISTRY)
+
+
+def _should_omit_yarn_line(keys: tuple[str, ...], key: str, value: str) -> bool:
+    # A login in a mapping on one line, `{ npmAuthToken: ... }`, is not parsed, and so cannot get a placeholder.
+    if _INLINE_LOGIN.search(value):
+        return True
+    # An excluded key at the top level, such as `plugins`, also excludes the lines below it.
+    if any(map(_EXCLUDED_YARN_KEYS.fullmatch, [*keys[:1], key])):
+        return True
+    # This is a switch, and no credential.
+    if key == "npmAlwaysAuth":
+        return False
+    # A key without a value only opens a mapping, such as that of a scope named `auth`.
+    return has_secret_name(key) and bool(value)
 
 
 def _parse_yaml_lines(text: str) -> list[tuple[str, tuple[str, ...], str]]:

@@ -96,7 +96,8 @@ def _load_pip_files(registries: Registries) -> bool:
 def _load_uv_files(registries: Registries) -> dict[str, Any]:
     override = registries.environment.get("UV_CONFIG_FILE")
     merged: dict[str, Any] = {}
-    for path in [override] if override else ["/etc/uv/uv.toml", f"{registries.config_home}/uv/uv.toml"]:
+    paths = [override] if override else ["/etc/uv/uv.toml", f"{registries.config_home}/uv/uv.toml"]
+    for path in paths:
         for key, value in read_user_toml(registries, path).items():
             before = merged.get(key)
             merged[key] = [*value, *before] if isinstance(value, list) and isinstance(before, list) else value
