@@ -23,6 +23,7 @@ _LOCAL_PATH: Final = re.compile(r"(?:file|link|portal):(?://)?([^\0]+)|((?:\.\.?
 _INSTALL_COMMANDS: Final = frozenset(
     {"add", "ci", "dedupe", "i", "install", "remove", "uninstall", "up", "update", "upgrade"}
 )
+_PROJECT_FILES: Final = {"poetry": "poetry.lock", "pipenv": "Pipfile"}
 _HOOK_INSTALLERS: Final = ("husky", "lefthook", "simple-git-hooks")
 _OFF: Final = ("0", "false", "no", "off")
 
@@ -40,24 +41,38 @@ def check_differences(
     """
     root, ecosystems = installation.root, installation.ecosystems
     installer, words = identify_installer(installation.command)
-    plain = [word for word in words if not word.startswith("-")]
-    problems: list[tuple[bool, str, str]] = []
+    errors = []
+    warnings = []
+
     if NODE in ecosystems:
-        is_install = bool(_INSTALL_COMMANDS.intersection(plain[:2])) or (installer == "yarn" and not plain)
-        problems += [
-            (is_install and not installation.is_generic, text, OUTSIDE_SOURCE_HINT)
-            for text in _find_outside_dependencies(root, packages)
-        ]
+        # `npm install` certainly installs packages. `npm test` or `make install` only may.
+        is_install = not installation.is_generic and _is_node_install(installer, words)
+        for text in _find_outside_dependencies(root, packages):
+            if is_install:
+                errors.append(ArgumentValueError(text, hint=OUTSIDE_SOURCE_HINT))
+            else:
+                warnings.append(f"{text}; {OUTSIDE_SOURCE_HINT}")
+
     if PYTHON in ecosystems:
-        problems += [
-            (installer == tool, f"{tool} is set not to use the project's .venv, but --sandbox installs there", hint)
-            for tool, hint in _find_outside_environments(root, environment)
-            if installer == tool or os.path.exists(f"{root}/{'poetry.lock' if tool == 'poetry' else 'Pipfile'}")
-        ]
-    for is_certain, text, hint in problems:
-        if is_certain:
-            raise ArgumentValueError(text, hint=hint)
-    return [f"{text}; {hint}" for _, text, hint in problems]
+        for tool, hint in _find_outside_environments(root, environment):
+            text = f"{tool} is set not to use the project's .venv, but --sandbox installs there"
+            if installer == tool:
+                errors.append(ArgumentValueError(text, hint=hint))
+            elif os.path.exists(f"{root}/{_PROJECT_FILES[tool]}"):
+                # The project uses the tool, so a command such as `make` may start it.
+                warnings.append(f"{text}; {hint}")
+
+    if errors:
+        raise errors[0]
+    return warnings
+
+
+def _is_node_install(installer: str, words: Sequence[str]) -> bool:
+    operands = [word for word in words if not word.startswith("-")]
+    # `yarn` alone means `yarn install`.
+    if not operands:
+        return installer == "yarn"
+    return not _INSTALL_COMMANDS.isdisjoint(operands[:2])
 
 
 def list_skipped_hooks(root: str) -> list[str]:
@@ -78,16 +93,31 @@ def list_skipped_hooks(root: str) -> list[str]:
 
 
 def _find_outside_dependencies(root: str, packages: Sequence[str]) -> Iterator[str]:
-    """npm would link to such a package, write an incomplete lock file, and report success."""
+    """Yield a message for each dependency, such as ``file:../lib``, that is outside the project.
+
+    npm would link to such a package, write an incomplete lock file, and report success.
+    """
     for file in packages:
-        directory, document = os.path.dirname(file), read_json(file)
-        tables = [table for key in _DEPENDENCIES if isinstance(table := get_nested(document, key), dict)]
-        for value in (value for table in tables for value in table.values() if isinstance(value, str)):
-            if found := _LOCAL_PATH.fullmatch(value):
-                path = os.path.realpath(os.path.join(directory, os.path.expanduser(found[1] or found[2])))
-                is_outside = os.path.exists(path) and not is_within(path, root)
-                if is_outside and (directory == root or has_member(root, directory, NODE)):
-                    yield f"--sandbox cannot install {value} from {os.path.relpath(file)}: it is outside the project"
+        directory = os.path.dirname(file)
+        for specifier, path in _find_local_dependencies(file):
+            if not os.path.exists(path) or is_within(path, root):
+                continue
+            # Only the root package and its workspace's members are installed, and no other package.json below it.
+            if directory == root or has_member(root, directory, NODE):
+                yield f"--sandbox cannot install {specifier} from {os.path.relpath(file)}: it is outside the project"
+
+
+def _find_local_dependencies(file: str) -> Iterator[tuple[str, str]]:
+    """Yield each dependency of a ``package.json`` that is a path: as it is written, and its real path."""
+    document = read_json(file)
+    for key in _DEPENDENCIES:
+        table = get_nested(document, key)
+        if not isinstance(table, dict):
+            continue
+        for specifier in table.values():
+            if isinstance(specifier, str) and (match := _LOCAL_PATH.fullmatch(specifier)):
+                path = os.path.expanduser(match[1] or match[2])
+                yield specifier, os.path.realpath(os.path.join(os.path.dirname(file), path))
 
 
 def _find_outside_environments(root: str, environment: Mapping[str, str]) -> Iterator[tuple[str, str]]:

@@ -70,30 +70,49 @@ def check_destination(command: Sequence[str], environment: Mapping[str, str], wr
     """
     installer, words = identify_installer(command)
     words = words[: words.index("--")] if "--" in words else words
-    plain = [word for word in words if not word.startswith(("-", "+"))]
-    if installer in ("npx", "pnpx", "bunx", "uvx") or plain[:1] in (["run"], ["exec"], ["dlx"]):
-        return  # the options are another program's
-    if installer in _PROGRAMS and {"install", "i", "add"}.intersection(plain[:2]):
+    operands = [word for word in words if not word.startswith(("-", "+"))]
+    # In `npx tool -g` or `uv run tool --user`, the options are another program's.
+    if installer in ("npx", "pnpx", "bunx", "uvx") or operands[:1] in (["run"], ["exec"], ["dlx"]):
+        return
+
+    if installer in _PROGRAMS and {"install", "i", "add"}.intersection(operands[:2]):
         _check_sources(words, writable)
-    pairs = _pair_options(words)
-    destinations = [value for option, value in pairs if option in _DESTINATION_OPTIONS.get(installer, ())]
+
+    destination_options = _DESTINATION_OPTIONS.get(installer, ())
+    destinations = [value for option, value in _pair_options(words) if option in destination_options]
+    # With a destination, as in `conda create --prefix ./env`, an otherwise global command installs there.
     if not destinations:
-        spellings = {*words, *map("=".join, pairs)}
-        for option in _GLOBAL_OPTIONS.get(_PROGRAMS.get(installer, ""), ()):
-            if option in spellings:
-                _reject_global(f"{installer} {option}")
-        for subcommand in _GLOBAL_COMMANDS.get(installer, ()):
-            if subcommand in (" ".join(plain[:1]), " ".join(plain[:2])):
-                _reject_global(f"{installer} {subcommand}")
+        _check_not_global(installer, words, operands)
+
     destinations += filter(None, map(environment.get, _DESTINATION_VARIABLES.get(installer, ())))
-    if installer == "uv" and plain[:1] in (["venv"], ["init"]):
-        destinations += [word for word in plain[1:] if "/" in word and not os.path.isfile(word)]
+    # `uv venv ../env` names its directory without an option. A file, as in `--python /usr/bin/python3`, is not one.
+    if installer == "uv" and operands[:1] in (["venv"], ["init"]):
+        destinations += [word for word in operands[1:] if "/" in word and not os.path.isfile(word)]
+
     for path in destinations:
-        if not any(is_within(os.path.realpath(path), each) for each in writable):
+        if not _is_writable(path, writable):
             raise ArgumentValueError(
                 f"--sandbox cannot install into {path}: it is outside the project",
                 hint="choose a directory in the project, or run the command from that directory",
             )
+
+
+def _check_not_global(installer: str, words: Sequence[str], operands: Sequence[str]) -> None:
+    """Reject an option or a subcommand that installs for the whole user or system."""
+    # `--location global` means the same as `--location=global`.
+    spellings = {*words, *map("=".join, _pair_options(words))}
+    for option in _GLOBAL_OPTIONS.get(_PROGRAMS.get(installer, ""), ()):
+        if option in spellings:
+            _reject_global(f"{installer} {option}")
+
+    # A subcommand has one word, as in `cargo install`, or two, as in `uv tool install`.
+    for subcommand in _GLOBAL_COMMANDS.get(installer, ()):
+        if subcommand in (" ".join(operands[:1]), " ".join(operands[:2])):
+            _reject_global(f"{installer} {subcommand}")
+
+
+def _is_writable(path: str, writable: Collection[str]) -> bool:
+    return any(is_within(os.path.realpath(path), directory) for directory in writable)
 
 
 def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
@@ -101,7 +120,7 @@ def _check_sources(words: Sequence[str], writable: Collection[str]) -> None:
     for before, word in pairwise(words):
         path = word.removeprefix("file:")
         is_package = path.startswith(("/", "..")) and (before in _FLAGS_OF_PACKAGES or not before.startswith("-"))
-        if is_package and os.path.isdir(path) and not any(is_within(os.path.realpath(path), e) for e in writable):
+        if is_package and os.path.isdir(path) and not _is_writable(path, writable):
             raise ArgumentValueError(
                 f"--sandbox cannot install from {path}: it is outside the project",
                 hint=OUTSIDE_SOURCE_HINT,

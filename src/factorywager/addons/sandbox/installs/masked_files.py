@@ -109,33 +109,57 @@ def _unmask_committed(root: str, covers: MaskedFiles, home: str) -> None:
 def _mask_directory(root: str, covers: MaskedFiles, registries: Registries) -> None:
     entries = [*_walk(root)]
     covers.packages.extend(entry.path for entry in entries if entry.name == "package.json")
+
     for entry in entries:
-        name = entry.name
+        name, path = entry.name, entry.path
         is_read_only = name in _READ_ONLY or is_team_file(name)
-        is_notable = is_read_only or name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in entry.path
+        # Nearly all of a project is ordinary files, which skip the slower tests below.
+        is_notable = is_read_only or name[0] == "." or name in _NAMES or "env" in name.lower() or "/.git/" in path
         if not is_notable and entry.is_file(follow_symlinks=False):
-            continue  # nearly all of a project
-        path = entry.path
-        if is_read_only or (name == PYPROJECT and "tool.factorywager" in read_text(path)):
-            covers.read_only.extend(filter(None, [_resolve(root, path)]))
-        if entry.is_symlink() and (is_read_only or _is_hidden(name, path)):
-            covers.read_only.append(path)  # without the link, the next run would not find its target
+            continue
+
+        covers.read_only.extend(_list_protected_paths(root, entry, has_read_only_name=is_read_only))
         if entry.is_dir(follow_symlinks=False):
             if name in ("node_modules", "site-packages"):
                 covers.installed.append(path)
-            continue
-        if not (entry.is_file(follow_symlinks=False) or entry.is_symlink()):  # a socket or a pipe
+        elif entry.is_file(follow_symlinks=False) or entry.is_symlink():
+            _mask_file(root, entry, covers, registries)
+        else:  # a socket or a pipe
             covers.replaced[path] = ""
-        elif _is_hidden(name, path):
-            if (real := _resolve(root, path)) and not os.path.isdir(real) and not is_example(real):
-                covers.replaced[real] = "{}\n" if name.endswith(".json") else ""
-                if _is_dotenv(name):
-                    covers.dotenv_files.append(real)
-        elif _has_settings(name, path) and (real := _resolve(root, path)):
-            text = read_text(real)
-            if (concealed := _conceal(path, text, registries)) != text:
-                covers.replaced.setdefault(real, concealed)
+
     _mask_hard_links(entries, covers)
+
+
+def _list_protected_paths(root: str, entry: os.DirEntry[str], *, has_read_only_name: bool) -> list[str]:
+    """Return what must be read-only because of an entry: its real path, the link to that, both or neither."""
+    paths: list[str] = []
+    is_pyproject_manifest = entry.name == PYPROJECT and "tool.factorywager" in read_text(entry.path)
+    if has_read_only_name or is_pyproject_manifest:
+        paths.extend(filter(None, [_resolve(root, entry.path)]))
+
+    # If the command could remove a link such as .env -> keys.txt, the next run would not know to hide keys.txt.
+    if entry.is_symlink() and (has_read_only_name or _is_hidden(entry.name, entry.path)):
+        paths.append(entry.path)
+    return paths
+
+
+def _mask_file(root: str, entry: os.DirEntry[str], covers: MaskedFiles, registries: Registries) -> None:
+    """Empty a file such as ``.env``, or conceal the credentials in one such as ``.npmrc``; for a link, its target."""
+    name, path = entry.name, entry.path
+    if _is_hidden(name, path):
+        real = _resolve(root, path)
+        # A link named .env has nothing to hide if it leads out of the project, to a directory or to .env.example.
+        if real is None or os.path.isdir(real) or is_example(real):
+            return
+        covers.replaced[real] = "{}\n" if name.endswith(".json") else ""
+        if _is_dotenv(name):
+            covers.dotenv_files.append(real)
+    elif _has_settings(name, path) and (real := _resolve(root, path)):
+        text = read_text(real)
+        concealed = _conceal(path, text, registries)
+        if concealed != text:
+            # If .npmrc is a link to a file that is already emptied, that file stays empty.
+            covers.replaced.setdefault(real, concealed)
 
 
 def _mask_hard_links(entries: Sequence[os.DirEntry[str]], covers: MaskedFiles) -> None:
