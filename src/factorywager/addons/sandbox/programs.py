@@ -148,37 +148,57 @@ class ProgramSearch:
             is_chosen: whether the user asked to run it.
             is_trusted: false if an untrusted script names it.
         """
-        found = resolve_path(path)
-        real = found.real
-        if not os.path.isfile(real) or real.startswith(self._private):
+        resolved = resolve_path(path)
+        if not os.path.isfile(resolved.real) or resolved.real.startswith(self._private):
             return
-        if not (is_trusted and self.is_trusted(found)):
-            if parts := self.installations.find_python(real):
-                self._share(found, parts)
-            else:
-                for link, target in found.links.items() if is_trusted else ():  # its target may be shared anyway
-                    self.links[link] = target
-                    if self.is_in_project(link):
-                        break
-                self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
+
+        if is_trusted and self.is_trusted(resolved):
+            self._add_trusted_program(path, resolved, is_chosen=is_chosen)
+        elif parts := self.installations.find_python(resolved.real):
+            # An untrusted path, such as .venv/bin/python, can add a Python installation and nothing else.
+            self._share(resolved, parts)
+        else:
+            if is_trusted:
+                self._add_links_into_project(resolved)
+            self.withheld[path] = "is a link in a project, which a sandboxed command may have changed"
+
+    def _add_links_into_project(self, resolved: ResolvedPath) -> None:
+        """Add a path's links, up to the first one in a project, without sharing their target.
+
+        The sandbox may see that anyway, as when ~/bin/codex leads into the writable ~/.codex.
+        """
+        for link, target in resolved.links.items():
+            self.links[link] = target
+            if self.is_in_project(link):
+                break
+
+    def _add_trusted_program(self, path: str, resolved: ResolvedPath, *, is_chosen: bool) -> None:
+        real = resolved.real
+        # A file such as cli.js need not be executable, because a launcher passes it to its interpreter.
+        has_script_suffix = real.endswith(_SCRIPT_SUFFIXES)
+        if not (os.access(real, os.X_OK) or has_script_suffix):
             return
-        if not (os.access(real, os.X_OK) or real.endswith(_SCRIPT_SUFFIXES)):
-            return
-        self.links |= found.links
+        self.links |= resolved.links
         if real in self._seen:
             return
         self._seen.add(real)
+
         head = _read_start(real, 4)
-        text = os.fsdecode(_read_start(real, _MAX_SCRIPT_BYTES)) if head.startswith(b"#!") else ""
-        self._add_installation(found, os.path.dirname(real))
+        script = os.fsdecode(_read_start(real, _MAX_SCRIPT_BYTES)) if head.startswith(b"#!") else ""
+        self._add_installation(resolved, os.path.dirname(real))
+
+        # A file outside any known installation is shared alone.
         if not self.is_shared(real):
-            if not (text or head == b"\x7fELF" or real.endswith(_SCRIPT_SUFFIXES) or is_chosen):
-                return
-            if not is_chosen and has_secret(text):
-                self.withheld[path] = "seems to contain a secret"
-                return
-            self._share(found, [real])
-        for launched in _list_launched_programs(text, path):
+            # Unless the user asked to run it, it must be a real program, without a line such as NPM_TOKEN=...
+            if not is_chosen:
+                if not (script or head == b"\x7fELF" or has_script_suffix):
+                    return
+                if has_secret(script):
+                    self.withheld[path] = "seems to contain a secret"
+                    return
+            self._share(resolved, [real])
+
+        for launched in _list_launched_programs(script, path):
             self.add_program(launched, is_trusted=not self.is_in_project(real))
 
     def find_checkout(self, command: str) -> str | None:
@@ -273,14 +293,24 @@ def _list_launched_programs(script: str, path: str) -> Iterator[str]:
     first_line, _, body = script.partition("\n")
     interpreters = _list_interpreters(first_line)
     yield from (word for word in interpreters if word.startswith("/"))
+    # Only the body of a shell script (sh, bash, zsh) is searched.
     if not interpreters or not interpreters[-1].endswith("sh"):
         return
+
+    # A launcher starts its program with `exec`, or in its last line.
     lines = [line for line in body.splitlines() if line.strip() and not line.lstrip().startswith("#")]
-    for line in [*(each for each in lines if "exec" in each), *lines[-1:]]:
-        expanded = _OWN_DIRECTORY.sub(lambda _: os.path.dirname(os.path.join(get_current_directory(), path)), line)
-        expanded = _HOME.sub(lambda _: user_home() or "", expanded)
-        for quoted, bare in _PATH_IN_SCRIPT.findall(re.sub(r'(?<=\w)"/', "/", expanded)):
-            yield quoted or bare
+    exec_lines = [line for line in lines if "exec" in line]
+    for line in [*exec_lines, *lines[-1:]]:
+        yield from _list_paths_in_line(line, path)
+
+
+def _list_paths_in_line(line: str, script_path: str) -> list[str]:
+    """Return the absolute paths in a line of a shell script, with ``$(dirname "$0")`` and ``$HOME`` expanded."""
+    line = _OWN_DIRECTORY.sub(lambda _: os.path.dirname(os.path.join(get_current_directory(), script_path)), line)
+    line = _HOME.sub(lambda _: user_home() or "", line)
+    # A quote may end in the middle of a path, as in "$HOME"/bin/tool.
+    line = re.sub(r'(?<=\w)"/', "/", line)
+    return [quoted or bare for quoted, bare in _PATH_IN_SCRIPT.findall(line)]
 
 
 def _list_upward(path: str) -> Iterator[str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 
 from ...errors import FactoryWagerError, PlatformError
@@ -71,25 +71,37 @@ class Workspace:
         """
         mounts = self._mounts
         shared = [path for path in mounts.list_writable() if os.path.isdir(path)]
+        # Manifests in the working tree stay writable, because git must be able to replace them.
         for path in self._files:
             if not is_within(path, self._top):
                 mounts.protect(path)
-        for path in shared:
-            if not is_within(path, self._top):
-                mounts.protect(f"{path}/.envrc")
-            if self._git is None or not os.path.isdir(f"{path}/.git"):
-                mounts.protect(f"{path}/.git")
-            elif os.path.islink(f"{path}/.git"):
-                mounts.pin_link(f"{path}/.git")
-        candidates = [each for path in shared for each in (path, f"{path}/.git") if "HEAD" in list_names(each)]
-        self._roots += sorted({each for each in candidates if not is_within(each, self._top)})
+        for directory in shared:
+            self._protect_shared_directory(directory)
+
+        # A shared directory may be a git directory itself, or have one in .git.
+        git_directories = [
+            path for directory in shared for path in (directory, f"{directory}/.git") if "HEAD" in list_names(path)
+        ]
+        self._roots += sorted({path for path in git_directories if not is_within(path, self._top)})
         self._policy = GitConfigPolicy(self._roots, [*shared, os.path.realpath(state_directory() or "/")])
         try:
             with self._state.update(running=True):
                 self._is_started = True
-                self._start(candidates)
+                self._start(git_directories)
         except OSError as error:
             raise PlatformError(f"cannot prepare the sandbox: {error}") from None
+
+    def _protect_shared_directory(self, directory: str) -> None:
+        # direnv runs .envrc. In the working tree, a change to it is reported instead of prevented.
+        if not is_within(directory, self._top):
+            self._mounts.protect(f"{directory}/.envrc")
+
+        # .git stays writable only if it can get a `PrivateGitCopy`, which needs git and a directory.
+        git_entry = f"{directory}/.git"
+        if self._git is None or not os.path.isdir(git_entry):
+            self._mounts.protect(git_entry)
+        elif os.path.islink(git_entry):
+            self._mounts.pin_link(git_entry)
 
     def attach(self, arguments: Sequence[str]) -> list[str]:
         """Take all of bubblewrap's mount arguments, and return them with the private directories."""
@@ -171,21 +183,37 @@ class Workspace:
         warnings = [*GitSweeper(self._git, self._policy).disable_changes(tree, record["git"])]
         for path in sorted({*tree.unreadable} - {*record["unreadable"]}):
             warnings.append(f"cannot check {format_path(path)} for git hooks, because the sandbox made it unreadable")
+
         before = record[manifests.START_HASHES]
         now = record[manifests.START_HASHES] = self._hash_files([*before, *tree.manifests])
         changed = sorted(path for path in now if now[path] != before.get(path))
-        record[manifests.ORIGINAL_HASHES] = {path: before.get(path) for path in changed} | record.get(
-            manifests.ORIGINAL_HASHES, {}
-        )
-        # A worktree that is added or removed inside the project has copies of the same files.
+        # If an earlier sandbox has changed a file too, the hash from before that first change is kept.
+        earlier_hashes = record.get(manifests.ORIGINAL_HASHES, {})
+        record[manifests.ORIGINAL_HASHES] = {path: before.get(path) for path in changed} | earlier_hashes
+
+        return warnings + self._describe_changes(self._omit_copies(changed, before, now))
+
+    def _omit_copies(
+        self, changed: Sequence[str], before: Mapping[str, str | None], now: Mapping[str, str | None]
+    ) -> list[str]:
+        """Return the changed files, except those with the name and the hash of an unchanged file.
+
+        A worktree that is added or removed inside the project has such copies.
+        """
         unchanged = {(os.path.basename(path), now[path]) for path in now if path not in changed}
-        changed = [
-            path
-            for path in changed
-            if path in self._files
-            or (is_team_file(path) and is_within(self._root, os.path.dirname(path)))
-            or (os.path.basename(path), now[path] or before.get(path)) not in unchanged
-        ]
+        to_review = []
+        for path in changed:
+            digest = now[path] or before.get(path)  # a removed file has only its old hash
+            is_copy = (os.path.basename(path), digest) in unchanged
+            # The project's own manifests and team files take effect even if they were copied from another folder.
+            is_in_use = path in self._files or (is_team_file(path) and is_within(self._root, os.path.dirname(path)))
+            if is_in_use or not is_copy:
+                to_review.append(path)
+        return to_review
+
+    def _describe_changes(self, changed: Sequence[str]) -> list[str]:
+        """Return one warning for each kind of changed file."""
+        warnings = []
         config_files = [path for path in changed if path in self._files or path.endswith(".toml")]
         if config_files:
             warnings.append(

@@ -46,26 +46,29 @@ class GitSweeper:
 
     def disable_changes(self, tree: ScannedTree, snapshot: dict[str, Any]) -> Iterator[str]:
         """Disable what is new since the snapshot and not harmless, and yield a warning for each file."""
+        # A .git file may lead where it did before, or to one of the git directories that are checked below.
         for path in tree.pointers:
-            if (target := read_pointer(path)) not in (None, snapshot.get(path), *tree.git_directories):
+            if read_pointer(path) not in (None, snapshot.get(path), *tree.git_directories):
                 yield _disable_file(path)
+
         for directory in tree.git_directories:
-            path, above = f"{directory}/commondir", os.path.dirname(directory)
-            target = read_pointer(path)
-            is_worktree = above == f"{target}/worktrees" and target in tree.git_directories
-            if os.path.lexists(path) and not is_worktree and (target is None or target != snapshot.get(path)):
-                yield _disable_file(path)
-            intact = [
-                each for each in _list_covered(directory) if snapshot.get(f"inode {each}") == _read_inode(each) != 0
-            ]
-            for name, path in _list_configs(directory):
-                digest, before = snapshot.get(name, (None, None))
-                if os.path.dirname(path) not in intact and hash_entry(path) not in (None, digest):
-                    yield from self._filter_config(directory, path, before or {})
-            if f"{directory}/hooks" not in intact:
-                yield from (
-                    _disable_file(each) for each in _list_hooks(directory) if hash_entry(each) != snapshot.get(each)
-                )
+            if _has_unsafe_commondir(directory, tree, snapshot):
+                yield _disable_file(f"{directory}/commondir")
+            yield from self._disable_settings_and_hooks(directory, snapshot)
+
+    def _disable_settings_and_hooks(self, directory: str, snapshot: dict[str, Any]) -> Iterator[str]:
+        # The command saw private copies of the covered folders. Unless one was replaced, its changes are the user's.
+        intact = [path for path in _list_covered(directory) if snapshot.get(f"inode {path}") == _read_inode(path) != 0]
+
+        for name, path in _list_configs(directory):
+            digest, before = snapshot.get(name, (None, None))
+            if os.path.dirname(path) not in intact and hash_entry(path) not in (None, digest):
+                yield from self._filter_config(directory, path, before or {})
+
+        if f"{directory}/hooks" not in intact:
+            for hook in _list_hooks(directory):
+                if hash_entry(hook) != snapshot.get(hook):
+                    yield _disable_file(hook)
 
     def _filter_config(self, directory: str, path: str, before: dict[str, list[str]]) -> Iterator[str]:
         data = untrusted.read_file(path)
@@ -89,6 +92,22 @@ class GitSweeper:
                 f"undid git settings that were changed while the sandbox ran: {', '.join(undone)}; if you trust them, "
                 f"run: mv {format_path(saved_path)} {format_path(path)}"
             )
+
+
+def _has_unsafe_commondir(directory: str, tree: ScannedTree, snapshot: dict[str, Any]) -> bool:
+    """Whether a git directory's ``commondir`` file may lead git to settings and hooks that nobody has checked."""
+    path = f"{directory}/commondir"
+    target = read_pointer(path)
+    if not os.path.lexists(path):
+        return False
+    # The file exists, but we cannot tell where it leads.
+    if target is None:
+        return True
+    # `git worktree add` writes .git/worktrees/NAME/commondir, which leads back to a .git that is checked too.
+    if os.path.dirname(directory) == f"{target}/worktrees" and target in tree.git_directories:
+        return False
+    earlier_target: str | None = snapshot.get(path)
+    return target != earlier_target
 
 
 def _disable_file(path: str) -> str:
