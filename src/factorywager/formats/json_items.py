@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Final, NamedTuple
 
 from .columns import is_password_name
@@ -41,64 +41,111 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
         values: every text and number of a document.
         fields: the fields beside them; see `nested.find_field_labels`.
     """
-    # the nearest element of a marked value is its field, and the item is around that
-    owners = {
-        path: _find_item(_find_item(path[:-1])[:-1]) for path in values if fields.get(path, UNLABELLED_FIELD).secret
-    }
-    passwords = {
-        path: _find_item(path[:-1])
-        for path in values
-        if path and path not in owners and is_password_name(str(path[-1]))
-    }
-    if not (owners or passwords or any(map(_is_proton_pass, values))):
+    # Both map the path of a value to the path of its item.
+    marked: dict[KeyPath, KeyPath] = {}
+    passwords: dict[KeyPath, KeyPath] = {}
+    for path in values:
+        if fields.get(path, UNLABELLED_FIELD).secret:
+            # In `items[3].fields[1].value`, the nearest list element is the field, and the item is the one around it.
+            field = _find_item(path[:-1])
+            marked[path] = _find_item(field[:-1])
+        elif path and is_password_name(str(path[-1])):
+            passwords[path] = _find_item(path[:-1])
+    if not (marked or passwords or any(map(_is_proton_pass, values))):
         return ExportItems({}, frozenset(), {})
-    item_titles: dict[KeyPath, str] = {}
-    sites: dict[KeyPath, str] = {}
-    members: dict[KeyPath, dict[KeyPath, str]] = {}  # the labels of each item's values
-    for path, text in values.items():
-        item = _find_item(path[:-1])
-        members.setdefault(item, {})[path] = fold_label(path[-1]) if path else ""
-        if path and path[-1] in _TITLES and text and len(text) <= _MAX_TITLE_LENGTH:
-            item_titles.setdefault(item, text)
-        elif "://" in text and (site := _SITE.match(text)) is not None:
-            sites.setdefault(item, site["host"])
-    owners |= {path: item for path, item in passwords.items() if item and item in sites}
-    # a list of logins is an export, and not a program's configuration, if they have notes
-    exports = {
-        item[:-1] for item in owners.values() if item and not NOTE_LABELS.isdisjoint(members.get(item, {}).values())
-    }
-    secrets = {
-        path: item
-        for item, labels in members.items()
-        if item and (item[:-1] in exports or (len(item) == 4 and _is_proton_pass(item)))
-        for known in [list_secret_labels(labels.values()) | {"privatekey"}]
-        for path, label in labels.items()
-        if values[path] and (label in known or path in passwords)
-    }
-    secrets |= {  # a Proton Pass item has further seeds among its extra fields
-        path: path[:4] for path in values if _is_proton_pass(path) and path[-1] == "totpUri" and values[path]
-    }
-    owners |= secrets
-    ordered = (owners[path] for path in values if path in owners)
-    names = {item: item_titles.get(item) or sites.get(item) or "" for item in ordered}
-    names = {item: name for item, name in names.items() if name and not may_be_secret(name)}
-    numbered = dict(zip(names, make_unique_paths(names.values()), strict=True))
-    labels = {
-        path: fields.get(path, UNLABELLED_FIELD).name or str(path[-1]) for path, item in owners.items() if item in names
-    }
-    # `az keyvault secret show` has the name of the secret beside its value, and no other title
-    titles = {
-        path: join_key_path(
-            numbered[item] if labels[path] == item_titles.get(item) else (*numbered[item], labels[path])
-        )
-        for path, item in owners.items()
-        if item in names
-    }
-    accounts = {
-        numbered[item]: find_account({label: values[path] for path, label in members.get(item, {}).items()})
-        for item in names
-    }
-    return ExportItems(titles, frozenset(secrets), accounts)
+
+    index = _ItemIndex(values)
+    site_passwords = {path: item for path, item in passwords.items() if item and item in index.sites}
+    login_secrets = marked | site_passwords
+    exported_items = index.list_exported_items(logins=login_secrets.values())
+    export_secrets = index.find_secrets(exported_items, passwords) | _find_proton_pass_seeds(values)
+
+    item_by_secret = login_secrets | export_secrets
+    item_names = index.name_items(item_by_secret[path] for path in values if path in item_by_secret)
+    titles: dict[KeyPath, str] = {}
+    for path, item in item_by_secret.items():
+        if item not in item_names:
+            continue
+        label = fields.get(path, UNLABELLED_FIELD).name or str(path[-1])
+        if label == index.titles.get(item):
+            # In the output of `az keyvault secret show`, one name is both title and label: `db`, and not `db.db`.
+            titles[path] = join_key_path(item_names[item])
+        else:
+            titles[path] = join_key_path((*item_names[item], label))
+
+    accounts = {name: index.find_user_name(item) for item, name in item_names.items()}
+    return ExportItems(titles, frozenset(export_secrets), accounts)
+
+
+class _ItemIndex:
+    """A document's values, grouped by item. An item is the path of a list element, or ``()`` for the document itself.
+
+    Attributes:
+        titles: the first title of each item that has one.
+        sites: the host of the first URL of each item that has one.
+    """
+
+    def __init__(self, values: Mapping[KeyPath, str]) -> None:
+        self.titles: dict[KeyPath, str] = {}
+        self.sites: dict[KeyPath, str] = {}
+        self._values = values
+        self._labels: dict[KeyPath, dict[KeyPath, str]] = {}  # by item, and then by the path of the value
+
+        for path, text in values.items():
+            item = _find_item(path[:-1])
+            member = path[-1] if path else ""
+            self._labels.setdefault(item, {})[path] = fold_label(member)
+            if member in _TITLES and 0 < len(text) <= _MAX_TITLE_LENGTH:
+                self.titles.setdefault(item, text)
+            elif "://" in text and (site := _SITE.match(text)) is not None:
+                self.sites.setdefault(item, site["host"])
+
+    def list_exported_items(self, logins: Iterable[KeyPath]) -> list[KeyPath]:
+        """Return the items that belong to a password manager's export, and not to a program's configuration."""
+        # A whole list counts as an export if one of its logins has a field for notes.
+        exported_lists = set()
+        for login in logins:
+            labels = self._labels.get(login, {}).values()
+            if login and not NOTE_LABELS.isdisjoint(labels):
+                exported_lists.add(login[:-1])
+
+        exported_items = []
+        for item in self._labels:
+            is_in_exported_list = bool(item) and item[:-1] in exported_lists
+            is_proton_pass_item = len(item) == 4 and _is_proton_pass(item)
+            if is_in_exported_list or is_proton_pass_item:
+                exported_items.append(item)
+        return exported_items
+
+    def find_secrets(self, items: Iterable[KeyPath], passwords: Container[KeyPath]) -> dict[KeyPath, KeyPath]:
+        """Return the paths of these items' passwords, notes, seeds, card numbers and keys, each with its item."""
+        secrets = {}
+        for item in items:
+            labels = self._labels[item]
+            secret_labels = list_secret_labels(labels.values()) | {"privatekey"}
+            for path, label in labels.items():
+                if self._values[path] and (label in secret_labels or path in passwords):
+                    secrets[path] = item
+        return secrets
+
+    def name_items(self, items: Iterable[KeyPath]) -> dict[KeyPath, KeyPath]:
+        """Return the name of each item that has one which is safe to show. Equal names are numbered in this order."""
+        names = {}
+        for item in dict.fromkeys(items):
+            name = self.titles.get(item) or self.sites.get(item)
+            if name and not may_be_secret(name):
+                names[item] = name
+        return dict(zip(names, make_unique_paths(names.values()), strict=True))
+
+    def find_user_name(self, item: KeyPath) -> str:
+        """Return an item's user name, which is empty if it has none."""
+        labels = self._labels.get(item, {})
+        return find_account({label: self._values[path] for path, label in labels.items()})
+
+
+def _find_proton_pass_seeds(values: Mapping[KeyPath, str]) -> dict[KeyPath, KeyPath]:
+    """Return the path of each seed with its item, including the seeds in an item's list of extra fields."""
+    return {path: path[:4] for path, text in values.items() if _is_proton_pass(path) and path[-1] == "totpUri" and text}
 
 
 def _is_proton_pass(path: KeyPath) -> bool:

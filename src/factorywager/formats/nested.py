@@ -117,21 +117,57 @@ def find_field_labels(values: Mapping[KeyPath, str], true_paths: Iterable[KeyPat
 
 def _field(path: KeyPath, siblings: Mapping[KeyPath, Mapping[str | int, str]]) -> NestedField:
     """The field beside the value at this path, or beside a member that holds only the value."""
+    texts = _find_sibling_texts(path, siblings)
+
+    # The file marks the value as a secret, as in `{label: spare, type: CONCEALED, value: …}`, so any label names it.
+    if any(_marks_secret(str(member), text) for member, text in texts.items()):
+        name = _find_first_text(texts, (*_NAMES, *_LABEL_MEMBERS)) or _find_password_name(texts)
+        return NestedField(name, secret=True)
+
+    # Without such a mark, `content`, `data` and `text` do not count as the value of a field.
+    if str(path[-1]).lower() not in _VALUES:
+        return UNLABELLED_FIELD
+
+    # An environment has variables such as `{name: DB_HOST, value: …}`.
+    if name := _find_first_text(texts, _NAMES):
+        return NestedField(name, secret=None)
+
+    # Any other text names the value only if it shows whether that is a secret, as `{label: API token}` does.
+    name = _find_conclusive_label(texts) or _find_password_name(texts)
+    if name is None:
+        return UNLABELLED_FIELD
+    # The later check of the name would miss `Contraseña`, so such a password is marked here.
+    if is_password_name(name) and not says_secret(name, ""):
+        return NestedField(name, secret=True)
+    return NestedField(name, secret=None)
+
+
+def _find_sibling_texts(path: KeyPath, siblings: Mapping[KeyPath, Mapping[str | int, str]]) -> dict[str | int, str]:
+    """The other members of the field that has the value at this path."""
     holder = path[:-1]
+    # Proton Pass has the value one level below its name: `{fieldName: spare, data: {content: …}}`.
     if holder and isinstance(holder[-1], str) and holder[-1].lower() in _CONTENTS:
         holder = holder[:-1]
-    texts = {member: text for member, text in siblings.get(holder, {}).items() if (*holder, member) != path}
-    is_secret = any(_marks_secret(str(member), text) for member, text in texts.items())
-    if not is_secret and str(path[-1]).lower() not in _VALUES:
-        return UNLABELLED_FIELD
-    name = next(
-        (texts[member] for member in (*_NAMES, *(_LABEL_MEMBERS if is_secret else ())) if texts.get(member)), None
-    )
-    if name is None:
-        labels = (texts[member] for member in _LABEL_MEMBERS if says_secret(texts.get(member, ""), "") is not None)
-        name = next(labels, None) or next(filter(is_password_name, texts.values()), None)
-        is_secret = is_secret or (name is not None and is_password_name(name) and not says_secret(name, ""))
-    return NestedField(name, is_secret or None)
+    return {member: text for member, text in siblings.get(holder, {}).items() if (*holder, member) != path}
+
+
+def _find_first_text(texts: Mapping[str | int, str], members: Iterable[str]) -> str | None:
+    """The text of the first of these members that is present and not empty."""
+    return next((texts[member] for member in members if texts.get(member)), None)
+
+
+def _find_conclusive_label(texts: Mapping[str | int, str]) -> str | None:
+    """The first label that is recognizably the name of a secret, or of a setting."""
+    for member in _LABEL_MEMBERS:
+        label = texts.get(member, "")
+        if says_secret(label, "") is not None:
+            return label
+    return None
+
+
+def _find_password_name(texts: Mapping[str | int, str]) -> str | None:
+    """A word for "password" in any member, as in ``{etiqueta: Contraseña}``."""
+    return next(filter(is_password_name, texts.values()), None)
 
 
 def _marks_secret(member: str, text: str) -> bool:
