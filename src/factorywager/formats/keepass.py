@@ -208,30 +208,57 @@ def _read_titled_entries(entries: Sequence[Any], origin: ValueOrigin | None, con
 def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[FoundValue]:
     for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
-        entry_fields = content.entries[element]
-        protected = {each.findtext("Key") for each in element.iterfind("String/Value[@Protected='True']/..")}
-        for label, value in entry_fields.fields.items():
-            if value and label != "Title":
-                is_secret = _is_secret(label) or (label in protected and label not in _STANDARD)
-                secret = False if label in OTP_SETTING_FIELDS else is_secret or None
-                found = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
-                yield found if origin else _resolve(found, label, entry_fields, content.placeholders)
-        attached = element.findall("Binary")
-        for file, each in zip(
-            make_unique_paths(each.findtext("Key") or "" for each in attached), attached, strict=True
-        ):
-            number = each.xpath("string(Value/@Ref)")
-            data = content.binaries[int(number)] if number.isdecimal() and int(number) < len(content.binaries) else None
-            yield read_attachment(join_key_path((*path, "attachments", *file)), data, origin)
-        known = set(entry_fields.fields.values())
-        for at, previous in enumerate(element.iterfind("History/Entry")):
-            for label, value in _read_fields(previous).fields.items():
-                if value and label != "Title" and value not in known:
-                    known.add(value)
-                    secret = _is_secret(label) or None
-                    yield FoundValue(
-                        join_key_path((*path, _FORMER, at, label)), value, secret=secret, origin=origin or _OLD
-                    )
+        yield from _read_current_values(path, element, origin, content)
+        yield from _read_attachments(path, element, origin, content)
+        yield from _read_former_values(path, element, origin or _OLD, content)
+
+
+def _read_current_values(
+    path: KeyPath, element: Any, origin: ValueOrigin | None, content: _Content
+) -> Iterator[FoundValue]:
+    entry = content.entries[element]
+    protected = {string.findtext("Key") for string in element.iterfind("String/Value[@Protected='True']/..")}
+    protected_custom_labels = protected.difference(_STANDARD)
+
+    for label, value in _list_filled_fields(entry):
+        secret: bool | None
+        if label in OTP_SETTING_FIELDS:
+            secret = False
+        elif _is_secret(label) or label in protected_custom_labels:
+            secret = True
+        else:
+            secret = None  # the field is judged by its name and its value
+        field = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
+        # An entry with an origin is in the recycle bin. It is only reported, so its placeholders stay as they are.
+        yield field if origin else _resolve(field, label, entry, content.placeholders)
+
+
+def _read_attachments(
+    path: KeyPath, element: Any, origin: ValueOrigin | None, content: _Content
+) -> Iterator[FoundValue]:
+    attachments = element.findall("Binary")
+    names = make_unique_paths(attachment.findtext("Key") or "" for attachment in attachments)
+    for file_name, attachment in zip(names, attachments, strict=True):
+        number = attachment.xpath("string(Value/@Ref)")
+        has_content = number.isdecimal() and int(number) < len(content.binaries)
+        data = content.binaries[int(number)] if has_content else None
+        yield read_attachment(join_key_path((*path, "attachments", *file_name)), data, origin)
+
+
+def _read_former_values(path: KeyPath, element: Any, origin: ValueOrigin, content: _Content) -> Iterator[FoundValue]:
+    """The values that only earlier versions of an entry have, each of them once."""
+    seen_values = set(content.entries[element].fields.values())
+    for number, version in enumerate(element.iterfind("History/Entry")):
+        for label, value in _list_filled_fields(_read_fields(version)):
+            if value not in seen_values:
+                seen_values.add(value)
+                key = join_key_path((*path, _FORMER, number, label))
+                yield FoundValue(key, value, secret=_is_secret(label) or None, origin=origin)
+
+
+def _list_filled_fields(entry: EntryFields) -> list[tuple[str, str]]:
+    """The label and value of each field that is not empty, except for the title, which is part of the keys."""
+    return [(label, value) for label, value in entry.fields.items() if value and label != "Title"]
 
 
 def _resolve(found: FoundValue, label: str, entry: EntryFields, placeholders: KeePassPlaceholders) -> FoundValue:

@@ -5,7 +5,7 @@ Its CSV export is read like any CSV file.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from io import BytesIO
 from typing import TYPE_CHECKING, Any, Final
@@ -45,69 +45,94 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is not such an archive.
         TooLongError: it is larger than any export.
     """
-    import json
-
     document = Document(_export(raw, file), file)
-    try:
-        root = json.loads(document.text, parse_int=str)
-    except json.JSONDecodeError:
-        raise CorruptError(f"{file}: export.data in this archive is not valid JSON") from None
-    except RecursionError:
-        raise CorruptError(f"{file}: values are nested too deeply") from None
-    items: dict[str, list[Any]] = {_ACTIVE: []}
-    for account in get_list(root, "accounts"):
-        for vault in get_list(account, "vaults"):
-            for item in get_list(vault, "items"):
-                items.setdefault(get_str(item, "state") or _ACTIVE, []).append(item)
+    items_by_state = _parse_items(document)
+    reader = _ItemReader(document, _read_files(raw, file))
+
     found_values: list[FoundValue] = []
-    keys: set[str] = set()
-    files = _read_files(raw, file)
-
-    def claim_key(path: KeyPath) -> str:
-        check_value_limits(path, len(found_values), document)
-        key = join_key_path(path)
-        while key in keys:  # two fields with one name
-            key += "'"
-        keys.add(key)
-        return key
-
-    for state, state_items in items.items():
-        prefix = () if state == _ACTIVE else (state,)
-        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", is_external=True)
-        start, accounts = len(found_values), dict[KeyPath, str]()
-        for title, item in zip(
-            make_unique_paths(get_str(get_dict(item, "overview"), "title") for item in state_items),
-            state_items,
-            strict=True,
-        ):
-            details = get_dict(item, "details")
-            seeds = {get_str(value, "totp") for value in _list_values(details)}
-            fields = list(_fields(details))
-            accounts[title] = find_account(
-                {fold_label(path[-1]): value for path, value, secret in fields if not secret}
-            )
-            for path, value, secret in fields:
-                key = claim_key((*prefix, *title, *path))
-                if has_surrogate(value):
-                    raise CorruptError(f"{file}: {make_display_key(key)} is not valid Unicode (unpaired surrogate)")
-                found = FoundValue(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin)
-                found_values.append(mark_seed(found) if value in seeds else found)
-            attached = [
-                get_dict(details, "documentAttributes"),
-                *(get_dict(field_value, "file") for field_value in _list_values(details)),
-            ]
-            for each in filter(None, attached):
-                key = claim_key((*prefix, *title, "attachments", get_str(each, "fileName") or "file"))
-                found_values.append(read_attachment(key, files.get(get_str(each, "documentId")), origin))
-        found_values[start:] = add_accounts_to_titles(
-            found_values[start:], accounts, f"{join_key_path(prefix)}." if prefix else ""
-        )
+    for state, items in items_by_state.items():
+        found_values += reader.read_items(state, items)
     return found_values
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
     return {found.key: found.value for found in read(raw, file, environment)}
+
+
+def _parse_items(document: Document) -> dict[str, list[Any]]:
+    """The items of all accounts and vaults, by their state; the active ones come first."""
+    import json
+
+    try:
+        root = json.loads(document.text, parse_int=str)
+    except json.JSONDecodeError:
+        raise CorruptError(f"{document.file}: export.data in this archive is not valid JSON") from None
+    except RecursionError:
+        raise CorruptError(f"{document.file}: values are nested too deeply") from None
+
+    items: dict[str, list[Any]] = {_ACTIVE: []}
+    for account in get_list(root, "accounts"):
+        for vault in get_list(account, "vaults"):
+            for item in get_list(vault, "items"):
+                items.setdefault(get_str(item, "state") or _ACTIVE, []).append(item)
+    return items
+
+
+class _ItemReader:
+    """Reads the items of one export, and gives each value a key that no other has."""
+
+    def __init__(self, document: Document, files: Mapping[str, bytes]) -> None:
+        self._document = document
+        self._files = files
+        self._keys: set[str] = set()
+
+    def read_items(self, state: str, items: Sequence[Any]) -> list[FoundValue]:
+        """The fields and attachments of the items that have this state."""
+        prefix = () if state == _ACTIVE else (state,)
+        # The origin makes an import report the values of a deleted item, instead of storing them.
+        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", is_external=True)
+        titles = make_unique_paths(get_str(get_dict(item, "overview"), "title") for item in items)
+
+        found_values: list[FoundValue] = []
+        accounts: dict[KeyPath, str] = {}
+        for title, item in zip(titles, items, strict=True):
+            details = get_dict(item, "details")
+            found_values += self._read_fields((*prefix, *title), details, origin)
+            found_values += self._read_attachments((*prefix, *title), details, origin)
+            # The account may become part of a title, so it must not come from a secret field.
+            plain_fields = {fold_label(path[-1]): value for path, value, secret in _fields(details) if not secret}
+            accounts[title] = find_account(plain_fields)
+        return add_accounts_to_titles(found_values, accounts, f"{join_key_path(prefix)}." if prefix else "")
+
+    def _read_fields(self, item: KeyPath, details: dict[str, Any], origin: ValueOrigin | None) -> Iterator[FoundValue]:
+        seeds = {get_str(value, "totp") for value in _list_values(details)}
+        for path, value, secret in _fields(details):
+            key = self._claim_key((*item, *path))
+            if has_surrogate(value):
+                raise CorruptError(
+                    f"{self._document.file}: {make_display_key(key)} is not valid Unicode (unpaired surrogate)"
+                )
+            field = FoundValue(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin)
+            yield mark_seed(field) if value in seeds else field
+
+    def _read_attachments(
+        self, item: KeyPath, details: dict[str, Any], origin: ValueOrigin | None
+    ) -> Iterator[FoundValue]:
+        document_file = get_dict(details, "documentAttributes")
+        field_files = [get_dict(value, "file") for value in _list_values(details)]
+        for attachment in filter(None, [document_file, *field_files]):
+            key = self._claim_key((*item, "attachments", get_str(attachment, "fileName") or "file"))
+            yield read_attachment(key, self._files.get(get_str(attachment, "documentId")), origin)
+
+    def _claim_key(self, path: KeyPath) -> str:
+        """Reserve the key of one value. A second field named ``Bank.pin`` gets ``Bank.pin'``."""
+        check_value_limits(path, len(self._keys), self._document)
+        key = join_key_path(path)
+        while key in self._keys:
+            key += "'"
+        self._keys.add(key)
+        return key
 
 
 def _export(raw: bytes, file: str) -> bytes:
