@@ -256,15 +256,24 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
     what = describe_indirect_value(text)
     if what is not None:
         return Judgement(None, what, must_stay=True)
+
     token = identify_token(text)
-    if secret is not None and not example and (secret or token is not None):
-        return Judgement(Suspicion("the file's format" if token is None else token.name, token))
+    if secret is not None and not example:
+        # A known token is a secret even in a field that the format calls harmless, such as a netrc file's login.
+        if token is not None:
+            return Judgement(Suspicion(token.name, token))
+        # In a real file, a password field holds a password, even if that looks like a placeholder.
+        if secret:
+            return Judgement(Suspicion("the file's format"))
+
     if _is_reference_or_placeholder(text, token, example=example):
+        # A word such as `false` is a setting, unless its name is that of a secret.
         is_switch = text.lower() in _SWITCHES and not classify_name(key, text)
         return Judgement(None, CONFIGURATION if is_switch else PLACEHOLDER)
-    if secret is not None:
-        return Judgement(Suspicion("the file's format")) if secret else Judgement(None, CONFIGURATION)
-    return _judge_by_content(key, text, token)
+
+    if secret is None:
+        return _judge_by_content(key, text, token)
+    return Judgement(Suspicion("the file's format")) if secret else Judgement(None, CONFIGURATION)
 
 
 def is_literal_value(key: str, value: str) -> bool:
@@ -324,19 +333,25 @@ def _find_suspicion(key: str, text: str, token: TokenKind | None) -> Suspicion |
 
 
 def _check_name_and_randomness(key: str, text: str) -> str | None:
-    is_named = classify_name(key, text)
-    if (is_named is None or key.endswith('"')) and (container := _CONTAINER.match(key)) is not None:
-        is_named = classify_name(container[1], text)
-    if is_named:
+    has_secret_name = classify_name(key, text)  # `None` if the name is inconclusive
+    # In `api_keys.openai` and `bearer."example.org"`, the last part names a service, so the part before it decides.
+    if (has_secret_name is None or key.endswith('"')) and (container := _CONTAINER.match(key)) is not None:
+        has_secret_name = classify_name(container[1], text)
+
+    if has_secret_name:
         return None if is_short_number_or_path(text) else "name"
-    if is_named is None:
+    if has_secret_name is None:
         return "random" if _is_random(text) else None
+    return "random" if _is_too_random_for_setting(key, text) else None
+
+
+def _is_too_random_for_setting(key: str, text: str) -> bool:
+    """Whether a value contradicts its harmless name: ``PRIMARY_KEY`` may name a column, but not a long random one."""
     if not _ONE_PIECE.fullmatch(text) or name_implies_random_value(key):
-        return None
+        return False
     from ..detection.heuristics import Appearance, classify_value
 
-    # PRIMARY_KEY may name a column, but not with such a value
-    return "random" if _is_random(text) or (text.isalnum() and classify_value(text) is Appearance.RANDOM) else None
+    return _is_random(text) or (text.isalnum() and classify_value(text) is Appearance.RANDOM)
 
 
 def _find_in_json(key: str, text: str) -> str | None:

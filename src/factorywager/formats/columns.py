@@ -119,14 +119,22 @@ def is_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
     Args:
         chosen: the names of columns that the user gave.
     """
-    if any(cell.strip().casefold() in chosen for cell in cells if cell.strip()):
+    filled_cells = list(filter(None, map(str.strip, cells)))
+    if any(cell.casefold() in chosen for cell in filled_cells):
         return True
-    names = [strip_decoration(cell.strip()) for cell in cells if cell.strip()]
+
+    # It is enough that most cells are usual headings, as in `name,url,token`.
+    names = [strip_decoration(cell) for cell in filled_cells]
     if sum(map(has_known_words, names)) * 2 > len(names):
         return True
+
+    # Other headings, as in `Sitio,Usuario,Contraseña`, need a password column, and must not look like a row of data.
+    if not any(_is_password_column(name, is_header=False) for name in names):
+        return False
+    if any("://" in name for name in names):
+        return False
     name_count = sum(has_known_words(name) or looks_like_name(name) for name in names)
-    has_password = any(_is_password_column(name, is_header=False) for name in names)
-    return has_password and name_count * 2 > len(names) and not any("://" in name for name in names)
+    return name_count * 2 > len(names)
 
 
 class Columns(NamedTuple):
@@ -161,17 +169,31 @@ class Columns(NamedTuple):
 def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
     """The columns of a table, from the row that names them."""
     names = [cell.strip() for cell in cells]
-    numbers = {int(each) - 1 for each in chosen if each.isdecimal()}
-    selected = {at for at, name in enumerate(names) if name.casefold() in chosen or at in numbers}
-    passwords = frozenset(selected | {at for at, name in enumerate(names) if _is_password_column(name, is_header=True)})
-    # any other text is not shown, because it may be a value
-    shown = [
-        name if at in passwords or has_known_words(name) or looks_like_name(strip_decoration(name)) else ""
-        for at, name in enumerate(names)
-    ]
+    chosen_indexes = {int(column) - 1 for column in chosen if column.isdecimal()}
+
+    shown_names = []
+    password_indexes = []
+    for at, name in enumerate(names):
+        is_chosen = name.casefold() in chosen or at in chosen_indexes
+        if is_chosen or _is_password_column(name, is_header=True):
+            password_indexes.append(at)
+            shown_names.append(name)
+        elif has_known_words(name) or looks_like_name(strip_decoration(name)):
+            shown_names.append(name)
+        else:
+            # Any other text is not shown, because it may be a value.
+            shown_names.append("")
+
+    passwords = frozenset(password_indexes)
     lowered = [name.lower() for name in names]
-    others = frozenset(at for at, name in enumerate(lowered) if name.endswith(("_element", " element")))
-    return Columns(shown, passwords, others, _find_title_column(lowered), _find_first_plain_column(lowered, passwords))
+    return Columns(
+        names=shown_names,
+        passwords=passwords,
+        # `password_element` has the name of a web form's field, and not a password.
+        password_metadata=frozenset(at for at, name in enumerate(lowered) if name.endswith(("_element", " element"))),
+        title=_find_title_column(lowered),
+        fallback_title=_find_first_plain_column(lowered, passwords),
+    )
 
 
 def make_numbered_columns(chosen: Sequence[str]) -> Columns | None:
@@ -228,17 +250,25 @@ class LabelledValue(NamedTuple):
 
 def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
     """The first row of values in a table of pairs; ``None`` for any other table.  A title may stand above it."""
-    begin = next((at for at, row in enumerate(rows) if sum(map(bool, row)) > 1), len(rows))
-    rows = rows[begin:]
-    if not rows:
+    begin = next((at for at, row in enumerate(rows) if sum(map(bool, row)) > 1), None)
+    if begin is None:
         return None
-    if [cell.strip().lower() for cell in rows[0][1:3]] == ["field", "value"]:
+    first_row, *other_rows = rows[begin:]
+
+    # The table may have a header such as `Title,Field,Value,Field,Value`.
+    if [cell.strip().lower() for cell in first_row[1:3]] == ["field", "value"]:
         return begin + 1
-    labels = [cell.strip() for cell in _labels(rows[0])]
+
+    # Enpass marks the labels of secrets: `GitHub,Username,alice,*Password,…`.
+    labels = [cell.strip() for cell in _labels(first_row)]
     if any(label.startswith(_MARK) and is_password_name(label.lstrip(_MARK)) for label in labels):
         return begin
-    is_repeated = len(rows) > 1 and len(labels) > 1 and all(_labels(row) == _labels(rows[0]) for row in rows)
-    return begin if is_repeated and any(map(is_password_name, labels)) else None
+
+    # Without that mark, the row could be an ordinary header, unless all other rows repeat its labels.
+    if not other_rows or len(labels) < 2:
+        return None
+    are_labels_repeated = all(_labels(row) == _labels(first_row) for row in other_rows)
+    return begin if are_labels_repeated and any(map(is_password_name, labels)) else None
 
 
 def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:

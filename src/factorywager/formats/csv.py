@@ -169,27 +169,49 @@ def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
     previews = preview_table(document.text, tabs=document.file.lower().endswith(".tsv"))
     if not previews:
         return None
+
+    # There is one preview for each possible separator. Enpass's `TITLE,FIELD,VALUE,…` rows need no header.
     for layout, rows in previews:
         if (first := find_first_pair_row(rows)) is not None:
             return _Table(layout, first, None)
+
+    # With the wrong separator, every row is a single cell, so a header of several cells shows the right one.
     for layout, rows in previews:
-        at = next((at for at, row in enumerate(rows) if len(row) > 1 and is_header_row(row, chosen)), None)
-        if at is not None:
-            if any(sum(map(bool, map(str.strip, row))) > 1 for row in rows[:at]):
-                document.reject(layout.begin, "unexpected data above the header row", "remove this line")
-            columns, header_names = parse_header_row(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
-            if absent := [each for each in chosen if not each.isdecimal() and each not in header_names]:
-                hint = f"available columns: {', '.join(filter(None, columns.names))}"
-                document.reject(layout.begin, f"column not found: {', '.join(absent)}", hint)
-            return _Table(layout, at + 1, columns)
-    layout, rows = max(previews, key=lambda each: len(each.rows[0]))
+        for at, row in enumerate(rows):
+            if len(row) > 1 and is_header_row(row, chosen):
+                _reject_data_above_header(document, layout, rows[:at])
+                return _Table(layout, at + 1, _read_header(document, layout, row, chosen))
+
+    # If no separator splits the first row, the table may have a single column, such as `password`.
+    layout, rows = max(previews, key=lambda preview: len(preview.rows[0]))
     if len(rows[0]) == 1 and is_header_row(rows[0], chosen):
         return _Table(layout, 1, parse_header_row(rows[0], chosen))
+
+    # Without a header, the user has to give the number of the password column.
     numbered_columns = make_numbered_columns(chosen)
     if numbered_columns is None:
         what = f"column not found: {', '.join(chosen)}" if chosen else "no header row found"
         document.reject(layout.begin, what, _HINT)
     return _Table(layout, 0, numbered_columns)
+
+
+def _reject_data_above_header(document: Document, layout: Layout, rows_above: Sequence[Sequence[str]]) -> None:
+    """Allow only title lines, which have one cell, because the rows above the header are not imported."""
+    for row in rows_above:
+        filled_cells = list(filter(str.strip, row))
+        if len(filled_cells) > 1:
+            document.reject(layout.begin, "unexpected data above the header row", "remove this line")
+
+
+def _read_header(document: Document, layout: Layout, header: Sequence[str], chosen: Sequence[str]) -> Columns:
+    """The columns of a header row, which must include all that the user has chosen by name."""
+    columns = parse_header_row(header, chosen)
+    header_names = [cell.strip().casefold() for cell in header]
+    absent = [column for column in chosen if not column.isdecimal() and column not in header_names]
+    if absent:
+        hint = f"available columns: {', '.join(filter(None, columns.names))}"
+        document.reject(layout.begin, f"column not found: {', '.join(absent)}", hint)
+    return columns
 
 
 def _is_empty(document: Document, row: Sequence[Cell]) -> bool:

@@ -140,55 +140,68 @@ def _has_assignments(raw: bytes, file: str) -> bool:
 def _guess_formats(document: Document) -> list[str]:
     """The formats that a text looks like."""
     text = document.text
-    lines = [line.strip() for line in text.splitlines() if line.strip() and line.strip()[0] not in "#;"]
+    lines = [line for line in map(str.strip, text.splitlines()) if line and line[0] not in "#;"]
     if not lines:
         return []
+
+    # These formats show in how the text begins. A `[` may also begin an INI section, which is not valid JSON.
     if text.lstrip()[:1] in "{[" and (name := _detect_json_format(document)) is not None:
         return [name]
-    by_first_line = "shell" if _SHELL.match(text) else "netrc" if _NETRC.match(lines[0]) else None
-    if by_first_line is not None or authenticator.is_url_list(lines):
-        return [by_first_line or authenticator.name]
+    if _SHELL.match(text):
+        return ["shell"]
+    if _NETRC.match(lines[0]):
+        return ["netrc"]
+
+    # These formats are lists of records, such as `otpauth://…` or `https://USER:PASSWORD@HOST`.
+    if authenticator.is_url_list(lines):
+        return [authenticator.name]
     for name, pattern in _LINES.items():
         if all(map(pattern.fullmatch, lines)):
             return [name]
     if csv.has_header(text) and len(lines) > 1:
         return ["csv"]
-    return list(_guess_line_formats(document, lines))
+    return _guess_line_formats(document, lines)
 
 
-def _guess_line_formats(document: Document, lines: list[str]) -> Iterator[str]:
+def _guess_line_formats(document: Document, lines: list[str]) -> list[str]:
+    """The formats that a text of settings, such as ``NAME=VALUE`` or ``NAME: VALUE``, looks like."""
     raw, file = document.text.encode(), document.file
-    if any(_REGISTRY.match(line) for line in lines):
-        yield "npmrc"
-        return
+    if any(map(_REGISTRY.match, lines)):
+        return ["npmrc"]
+
+    # `[[servers]]` is TOML's syntax, whereas both INI and TOML files can begin with `[client]`.
     if any(line.startswith("[[") for line in lines) and _values("toml", raw, file):
-        yield "toml"
-        return
+        return ["toml"]
     if _SECTION.fullmatch(lines[0]):
-        yield from (name for name in ("ini", "toml") if _values(name, raw, file))
-        return
-    exports = any(map(_EXPORT.match, lines))
+        return [name for name in ("ini", "toml") if _values(name, raw, file)]
+
     if _is_dotenv(document):
-        yield "dotenv"
-        if exports and _is_for_a_shell(raw, file):
-            yield "shell"
-        spaced = any(assignment["space"] for assignment in map(_ASSIGNMENT.match, lines) if assignment)
-        has_lowercase = any(
-            not assignment["name"].isupper() for assignment in map(_ASSIGNMENT.match, lines) if assignment
-        )
-        if (spaced or has_lowercase) and _values("toml", raw, file):
-            yield "toml"
-        return
-    if exports and _values("shell", raw, file):
-        yield "shell"
-        return
-    if (
-        any(map(_YAML_PAIR.match, lines))
-        and not any(map(_SECTION.fullmatch, lines))
-        and (name := _detect_yaml_format(document)) is not None
-    ):
-        yield name
+        return ["dotenv", *_guess_dotenv_alternatives(raw, file, lines)]
+
+    # A script need not have a `#!` line: direnv's files mix `export A=b` with commands such as `source_up`.
+    if any(map(_EXPORT.match, lines)) and _values("shell", raw, file):
+        return ["shell"]
+
+    names = []
+    looks_like_yaml = any(map(_YAML_PAIR.match, lines)) and not any(map(_SECTION.fullmatch, lines))
+    if looks_like_yaml and (yaml_format := _detect_yaml_format(document)) is not None:
+        names.append(yaml_format)
+    # A TOML file can have values such as `title = "x"` above its first section.
     if _ASSIGNMENT.match(lines[0]) and _values("toml", raw, file):
+        names.append("toml")
+    return names
+
+
+def _guess_dotenv_alternatives(raw: bytes, file: str, lines: list[str]) -> Iterator[str]:
+    """The other formats that a valid ``.env`` file may be meant as, so that the user has to choose."""
+    # A shell drops the backslash of `export A=b\&c`, and python-dotenv keeps it.
+    if any(map(_EXPORT.match, lines)) and _is_for_a_shell(raw, file):
+        yield "shell"
+
+    # `PASSWORD="a"` is valid TOML too, but only a style such as `password = "a"` suggests that it is meant so.
+    assignments = filter(None, map(_ASSIGNMENT.match, lines))
+    has_toml_style = any(assignment["space"] or not assignment["name"].isupper() for assignment in assignments)
+    if has_toml_style and _values("toml", raw, file):
         yield "toml"
 
 
@@ -224,15 +237,23 @@ def _detect_json_format(document: Document) -> str | None:
         root, _ = parse_json(document)
     except CorruptError:
         return None
-    if not isinstance(root, (dict, list)):
+
+    if isinstance(root, dict):
+        if get_dict(root, "auths") or get_dict(root, "credHelpers"):
+            return "docker"
+        if "encrypted" in root and ("items" in root or "data" in root):
+            return "bitwarden"
+        if _is_kubeconfig(root):
+            return "kube"
+    elif isinstance(root, list):
+        if not root:
+            return "json"
+        # Bitwarden's command lists items without the object that an export has around them.
+        if all(get_dict(item, "login") or get_str(item, "object") == "item" for item in root):
+            return "bitwarden"
+    else:
         return None
-    if isinstance(root, dict) and (get_dict(root, "auths") or get_dict(root, "credHelpers")):
-        return "docker"
-    if isinstance(root, dict) and "encrypted" in root and ("items" in root or "data" in root):
-        return "bitwarden"
-    if isinstance(root, list) and all(get_dict(item, "login") or get_str(item, "object") == "item" for item in root):
-        return "bitwarden" if root else "json"
-    return "kube" if _is_kubeconfig(root) else authenticator.name if authenticator.is_export(root) else "json"
+    return authenticator.name if authenticator.is_export(root) else "json"
 
 
 def _detect_yaml_format(document: Document) -> str | None:
@@ -248,5 +269,5 @@ def _detect_yaml_format(document: Document) -> str | None:
     return "kube" if paths.get(("kind",)) == "Config" and {"users", "clusters"} & members else "yaml"
 
 
-def _is_kubeconfig(root: Any) -> bool:
-    return isinstance(root, dict) and root.get("kind") == "Config" and ("users" in root or "clusters" in root)
+def _is_kubeconfig(root: dict[str, Any]) -> bool:
+    return root.get("kind") == "Config" and ("users" in root or "clusters" in root)
