@@ -26,14 +26,27 @@ def list_copied_files(files: Iterable[str], dockerfile: str, context: str, read:
     Args:
         read: returns the text of a file, which is empty if the file is missing.
     """
+    patterns = _list_source_patterns(read(dockerfile))
+    # A Dockerfile's own rules, as in `Dockerfile.dockerignore`, replace those of the build context.
+    ignore_rules = read(f"{dockerfile}.dockerignore") or read(os.path.join(context, ".dockerignore"))
+    relative_paths = {file: make_relative_path(file, context) for file in files if file.startswith(context + os.sep)}
+
+    copied = []
+    for file, relative in relative_paths.items():
+        is_source = any(pattern == "." or _matches(relative, pattern) for pattern in patterns)
+        if is_source and not _is_ignored(relative, ignore_rules):
+            copied.append(file)
+    return copied
+
+
+def _list_source_patterns(dockerfile_text: str) -> list[str]:
+    """What ``COPY`` and ``ADD`` take from the build context: ``.env*`` for ``COPY --chown=app ./.env* /app/``."""
     patterns = []
-    for arguments in _COPY.findall(read(dockerfile).replace("\\\n", " ")):
-        words = [word for word in re.findall(r"""[^\s"',\[\]]+""", arguments) if not word.startswith("--")]
-        patterns += [posixpath.normpath(word.lstrip("/")) for word in words[:-1]]
-    rules = read(f"{dockerfile}.dockerignore") or read(os.path.join(context, ".dockerignore"))
-    names = {file: make_relative_path(file, context) for file in files if file.startswith(context + os.sep)}
-    copied = [file for file in names if any(pattern == "." or _matches(names[file], pattern) for pattern in patterns)]
-    return [file for file in copied if not _is_ignored(names[file], rules)]
+    for arguments in _COPY.findall(dockerfile_text.replace("\\\n", " ")):
+        paths = [word for word in re.findall(r"""[^\s"',\[\]]+""", arguments) if not word.startswith("--")]
+        sources = paths[:-1]  # the last path is the destination
+        patterns += [posixpath.normpath(source.lstrip("/")) for source in sources]
+    return patterns
 
 
 def _is_ignored(relative: str, rules: str) -> bool:

@@ -82,17 +82,32 @@ def _find_assignments(document: Document) -> Iterator[_Assignment]:
     for count, words in enumerate(_split_commands(document)):
         if count > MAX_VALUES:
             document.reject(0, f"too many values (the limit is {MAX_VALUES:,})")
-        first = next((at for at, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
-        command, *rest = words[first:]
+        # Keywords may precede the command, as in `and set TOKEN value`.
+        command_at = next((at for at, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
+        command, *arguments = words[command_at:]
         if command[0] == "export":
-            for word in rest:
-                variable, sign, _ = word[0].partition("=")
-                if sign and _VARIABLE.fullmatch(variable):
-                    yield _read_value(text, variable, word.start() + len(variable) + 1, word.end())
+            yield from _read_export_command(text, arguments)
         elif command[0] == "set":
-            rest = rest[next((at for at, word in enumerate(rest) if not _SCOPE.fullmatch(word[0])), 0) :]
-            if len(rest) > 1 and _VARIABLE.fullmatch(rest[0][0]):
-                yield _read_value(text, rest[0][0], rest[1].start(), rest[-1].end())
+            yield from _read_set_command(text, arguments)
+
+
+def _read_export_command(text: str, arguments: list[re.Match[str]]) -> Iterator[_Assignment]:
+    """The assignments of ``export A=one B=two``."""
+    for word in arguments:
+        variable, sign, _ = word[0].partition("=")
+        if sign and _VARIABLE.fullmatch(variable):
+            yield _read_value(text, variable, word.start() + len(variable) + 1, word.end())
+
+
+def _read_set_command(text: str, arguments: list[re.Match[str]]) -> Iterator[_Assignment]:
+    """The assignment of ``set -gx TOKEN value``; nothing for other uses, such as ``set --erase TOKEN``."""
+    variable_at = next((at for at, word in enumerate(arguments) if not _SCOPE.fullmatch(word[0])), 0)
+    value_words = arguments[variable_at + 1 :]
+    if not value_words:
+        return
+    variable = arguments[variable_at][0]
+    if _VARIABLE.fullmatch(variable):
+        yield _read_value(text, variable, value_words[0].start(), value_words[-1].end())
 
 
 def _split_commands(document: Document) -> Iterator[list[re.Match[str]]]:

@@ -15,7 +15,6 @@ from .document import (
     KeyPath,
     describe_duplicates,
     drop_unsafe_slots,
-    group_by_key,
     join_key_path,
     make_unwritable_error,
 )
@@ -125,21 +124,25 @@ def _fields(document: Document) -> dict[str, list[_Token]]:
     logins: dict[str, set[str]] = {}
     for entry in entries:
         logins.setdefault(entry.host, set()).add(entry.fields["login"].text if "login" in entry.fields else "")
-    fields: list[tuple[str, _Token]] = []
-    # a login that is a token is a value, and not the name of one
-    unnamed = {host: sorted(texts) for host, texts in logins.items() if any(map(may_be_secret, texts))}
+    # A login may itself be a token, which must not appear in a key. The logins of such a host get numbers instead.
+    numbered_logins = {host: sorted(texts) for host, texts in logins.items() if any(map(may_be_secret, texts))}
+
+    tokens_by_key: dict[str, list[_Token]] = {}
     for entry in entries:
-        login = entry.fields.get("login")
-        path: KeyPath = (entry.host,)
-        several = len(logins[entry.host]) > 1 and entry.host not in unnamed
-        if several and login is not None:
+        fields = dict(entry.fields)
+        path: KeyPath
+        if len(logins[entry.host]) == 1 or "login" not in fields:
+            path = (entry.host,)
+        elif entry.host in numbered_logins:
+            path = (entry.host, numbered_logins[entry.host].index(fields["login"].text))
+        else:
+            # In `host.alice.password`, the login is part of the key, so it is not listed as a value too.
+            login = fields.pop("login")
             path = (entry.host, login.text)
-        elif len(logins[entry.host]) > 1 and login is not None:
-            path = (entry.host, unnamed[entry.host].index(login.text))
-        for field, token in entry.fields.items():
-            if not (several and field == "login"):  # then it is part of the key
-                fields.append((join_key_path((*path, field)), token))
-    return {key: [token for _, token in same] for key, same in group_by_key(fields, lambda field: field[0]).items()}
+
+        for field, token in fields.items():
+            tokens_by_key.setdefault(join_key_path((*path, field)), []).append(token)
+    return tokens_by_key
 
 
 def _entries(document: Document) -> Iterator[_Entry]:
