@@ -31,11 +31,29 @@ def build_wslenv(environment: Mapping[str, str], names: Iterable[str], paths: Co
     if not is_wsl():
         return {}
     before = [entry for entry in environment.get(WSLENV, "").rstrip().split(":") if entry]
-    removed = os.environ.keys() - environment.keys()  # such as the secrets of an outer run
-    outdated = {f"{name}/w" for name in (*removed, *paths)} | {f"{name}/wp" for name in removed}
+
+    # A variable that names a file needs `NAME/wp` in place of `NAME/w`, so that its path is translated.
+    outdated = {f"{name}/w" for name in paths}
+    # The entry of a removed variable, such as a secret of an outer run, would pass an empty value.
+    for name in os.environ.keys() - environment.keys():
+        outdated.update((f"{name}/w", f"{name}/wp"))
     entries = [entry for entry in before if entry not in outdated]
-    passed = {name for name, _, flags in (entry.partition("/") for entry in entries) if "u" not in flags}
-    for name in sorted(({*names, *paths} & environment.keys()) - passed):
-        if name.upper() not in _LINUX_ONLY and ":" not in name and "/" not in name:
-            entries.append(f"{name}/wp" if name in paths else f"{name}/w")
+
+    names_to_pass = {*names, *paths} & environment.keys()
+    for name in sorted(names_to_pass - _list_passed_names(entries)):
+        if name.upper() in _LINUX_ONLY:
+            continue
+        if ":" in name or "/" in name:  # these separate the entries and their flags
+            continue
+        entries.append(f"{name}/wp" if name in paths else f"{name}/w")
     return {} if entries == before else {WSLENV: ":".join(entries)}
+
+
+def _list_passed_names(entries: Iterable[str]) -> set[str]:
+    """Return the variables that these entries pass to Windows. ``NAME/u`` passes one only from there."""
+    names = set()
+    for entry in entries:
+        name, _, flags = entry.partition("/")
+        if "u" not in flags:
+            names.add(name)
+    return names
