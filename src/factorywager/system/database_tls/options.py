@@ -234,24 +234,59 @@ def _parse_auth_methods(text: str) -> frozenset[str]:
 
 
 def _choose_mode(engine: str, settings: TlsSettings, *, ca_implies_tls: bool = True) -> TlsMode:
-    verified = TlsMode.VERIFY_CA if settings.get("verify_host") is False else TlsMode.VERIFY_FULL
+    verifying_mode = TlsMode.VERIFY_CA if settings.get("verify_host") is False else TlsMode.VERIFY_FULL
+    is_sql = engine in ("postgresql", "mysql")
+
     if "mode" in settings:
         mode: TlsMode = settings["mode"]
     elif settings.get("enable"):
-        mode = TlsMode.REQUIRE if settings.get("verify") is False else verified
+        # `ssl=true` and `rediss://` verify the server, unless an option such as `ssl_cert_reqs=none` turns that off.
+        mode = TlsMode.REQUIRE if settings.get("verify") is False else verifying_mode
     elif settings.get("ca") == "system":
         mode = TlsMode.VERIFY_FULL
     elif "ca" in settings and ca_implies_tls:
-        mode = TlsMode.VERIFY_CA if engine in ("postgresql", "mysql") else verified
+        mode = TlsMode.VERIFY_CA if is_sql else verifying_mode
     else:
-        mode = TlsMode.PREFER if engine in ("postgresql", "mysql") else TlsMode.DISABLE
+        mode = TlsMode.PREFER if is_sql else TlsMode.DISABLE
+
+    # Where options conflict, as in `sslmode=disable&ssl=true`, the stricter one wins.
     if settings.get("enable") or settings.get("encrypt"):
         mode = max(mode, TlsMode.REQUIRE)
     if settings.get("verify") or settings.get("verify_host"):
-        mode = max(mode, verified)
-    if mode >= TlsMode.REQUIRE and engine in ("redis", "amqp"):  # every login sends the password itself
-        return max(mode, verified) if "ca" in settings else TlsMode.VERIFY_FULL
+        mode = max(mode, verifying_mode)
+
+    # Every login to Redis or RabbitMQ sends the password itself, so over TLS the server is always verified.
+    # Only a URL that names a CA can waive the check of the host name.
+    if mode >= TlsMode.REQUIRE and engine in ("redis", "amqp"):
+        return max(mode, verifying_mode) if "ca" in settings else TlsMode.VERIFY_FULL
     return mode
+
+
+def _choose_ca(dialect: Dialect, settings: TlsSettings, mode: TlsMode) -> str | None:
+    """The CA that must have signed the server's certificate; ``None`` leaves any verification to the system's CAs.
+
+    Raises:
+        ArgumentValueError: the mode needs a CA file, or is too weak for the system's CAs.
+    """
+    # Except for PostgreSQL, an option such as `ssl_verify_cert=false` turns off a CA file that the mode does not need.
+    if dialect.engine != "postgresql" and settings.get("verify") is False and mode < TlsMode.VERIFY_CA:
+        return None
+
+    ca: str | None = settings.get("ca")
+    if ca == "system":
+        if mode < TlsMode.VERIFY_FULL:
+            raise ArgumentValueError("sslrootcert=system requires sslmode=verify-full")
+        return None
+    if ca is not None:
+        return ca
+
+    # As in psql and mysql, `verify-ca` fails without a CA file.
+    if mode == TlsMode.VERIFY_CA and dialect.engine in ("postgresql", "mysql"):
+        raise dialect.explain_missing_ca(verifies_host=False)
+    # So does libpq's `verify-full`, whereas .NET's `SSL Mode=VerifyFull` uses the system's CAs.
+    if mode == TlsMode.VERIFY_FULL and settings.get("needs_ca"):
+        raise dialect.explain_missing_ca(verifies_host=True)
+    return None
 
 
 def _build_policy(dialect: Dialect, settings: TlsSettings) -> TlsPolicy:
@@ -260,25 +295,15 @@ def _build_policy(dialect: Dialect, settings: TlsSettings) -> TlsPolicy:
     mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")
     if mode == TlsMode.PREFER and engine in ("redis", "amqp"):
         raise ArgumentValueError("this protocol cannot negotiate TLS, so `prefer` is not supported; remove that option")
-    ca, cert, key = (settings.get(name) for name in ("ca", "cert", "key"))
-    if engine != "postgresql" and settings.get("verify") is False and mode < TlsMode.VERIFY_CA:
-        ca = None
-    if ca == "system":
-        if mode < TlsMode.VERIFY_FULL:
-            raise ArgumentValueError("sslrootcert=system requires sslmode=verify-full")
-        ca = None
-    elif ca is None and mode == TlsMode.VERIFY_CA and engine in ("postgresql", "mysql"):
-        raise dialect.explain_missing_ca(verifies_host=False)
-    elif ca is None and mode == TlsMode.VERIFY_FULL and settings.get("needs_ca"):
-        raise dialect.explain_missing_ca(verifies_host=True)
+    ca = _choose_ca(dialect, settings, mode)
     if engine != "postgresql" and (settings.get("channel_binding") == "require" or "auth_methods" in settings):
         raise ArgumentValueError("channel_binding and require_auth are PostgreSQL options; remove them")
     return TlsPolicy(
         mode,
         ca,
         tuple(settings[name] for name in ("crl", "crl_dir") if name in settings),
-        cert=cert if settings.get("send_cert", True) else None,
-        key=key,
+        cert=settings.get("cert") if settings.get("send_cert", True) else None,
+        key=settings.get("key"),
         key_password=settings.get("key_password"),
         min_version=settings.get("min_version"),
         max_version=settings.get("max_version"),
