@@ -80,34 +80,53 @@ class ProcessTree:
             deadline: when to send SIGKILL, on the monotonic clock.
             should_kill_now: whether the user has asked not to wait any longer.
         """
-        grace, kills = time.monotonic() + _GRACE, 0
-        while kills < _MAX_KILL_ROUNDS and (survivors := self._refresh(is_running=False)):
+        grace_end = time.monotonic() + _GRACE
+        kill_rounds = 0
+        while kill_rounds < _MAX_KILL_ROUNDS and (survivors := self._refresh(is_running=False)):
             now = time.monotonic()
-            if kills or now >= deadline or should_kill_now():
-                kills += 1
-            for pid, process in survivors.items():
-                last = self._signalled.get(pid)
-                if kills:
+            if kill_rounds > 0 or now >= deadline or should_kill_now():
+                kill_rounds += 1
+                for pid in survivors:
                     _send(pid, signal.SIGKILL)
-                elif last is None and process.parent in survivors:
-                    continue  # it may be cleaning up for its parent
-                elif last is None or (last != signal.SIGTERM and now >= grace):
-                    self._signalled[pid] = signal.SIGTERM
-                    _send(pid, signal.SIGTERM)
+            else:
+                self._send_sigterm(survivors, is_grace_over=now >= grace_end)
             time.sleep(_POLL)
+
+    def _send_sigterm(self, survivors: dict[int, ProcessInfo], *, is_grace_over: bool) -> None:
+        """Send SIGTERM to the survivors whose turn has come, once to each."""
+        for pid, process in survivors.items():
+            last_signal = self._signalled.get(pid)
+            if last_signal is None:
+                # While its parent is alive, a process may be cleaning up for it.
+                should_terminate = process.parent not in survivors
+            else:
+                # SIGTERM follows another signal, because a shell's background jobs ignore SIGINT.
+                should_terminate = last_signal != signal.SIGTERM and is_grace_over
+            if should_terminate:
+                self._signalled[pid] = signal.SIGTERM
+                _send(pid, signal.SIGTERM)
 
     def _refresh(self, *, is_running: bool) -> dict[int, ProcessInfo]:
         """Find the descendants. The command's own ID may be another process's once it has been waited for."""
-        table = {each.pid: each for each in list_processes() if each.session in self._sessions}
+        table = {process.pid: process for process in list_processes() if process.session in self._sessions}
         if sys.platform == "linux":
-            marked = {pid for pid in table if has_mark(pid, self._mark, _RLIMIT_RSS)}
+            members = {pid for pid in table if has_mark(pid, self._mark, _RLIMIT_RSS)}
         else:
-            marked = set(search_environments(f"{WATCH_MARK_VARIABLE}={self._mark}"))
-        known = {pid for pid, each in self._found.items() if pid in table and table[pid].started == each.started}
-        members = marked | known | ({self._command} if is_running else set())
-        while children := {pid for pid, each in table.items() if each.parent in members} - members:
+            members = set(search_environments(f"{WATCH_MARK_VARIABLE}={self._mark}"))
+        if is_running:
+            members.add(self._command)
+
+        # A descendant that was found earlier still counts, unless the start time shows that its ID has been reused.
+        for pid, process in self._found.items():
+            if pid in table and table[pid].started == process.started:
+                members.add(pid)
+
+        while children := {pid for pid, process in table.items() if process.parent in members} - members:
             members |= children
-        self._found = {pid: table[pid] for pid in sorted(members - self._sessions) if pid in table}
+
+        # `_sessions` has the IDs of the command itself and of the session leaders, which are not descendants.
+        descendants = (members & table.keys()) - self._sessions
+        self._found = {pid: table[pid] for pid in sorted(descendants)}
         return self._found
 
 

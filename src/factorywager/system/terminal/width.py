@@ -78,11 +78,16 @@ def layout_table(
     widths = [max(map(display_width, column)) for column in columns]
     if available is not None:
         for head in droppable:
-            if _overflow(widths, available) > 0:
-                kept = [number for number, column in enumerate(columns) if column[0] != head]
-                columns, widths = [columns[number] for number in kept], [widths[number] for number in kept]
-        if _overflow(widths, available) > 0 and not _shrink_columns(widths, columns, available):
-            return _layout_as_records(list(zip(*columns, strict=True)), available)
+            if _overflow(widths, available) <= 0:
+                break
+            kept = [number for number, column in enumerate(columns) if column[0] != head]
+            columns = [columns[number] for number in kept]
+            widths = [widths[number] for number in kept]
+
+        if _overflow(widths, available) > 0:
+            fits_when_shrunk = _shrink_columns(widths, columns, available)
+            if not fits_when_shrunk:
+                return _layout_as_records(list(zip(*columns, strict=True)), available)
     return [_layout_row(row, widths) for row in zip(*columns, strict=True)]
 
 
