@@ -146,47 +146,93 @@ def _verify_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnc
     Args:
         stored_anchors: the log's own first.
     """
+    log = _summarize_segments(directory, seed, stored_anchors)
+    faults = _list_faults(log, stored_anchors)
+
+    accepted_faults = {tuple(fault) for note in log.acceptances for fault in note.members["faults"]}
+    unaccepted = [fault for fault in faults if _normalize_fault(fault) not in accepted_faults]
+
+    # Only an anchor outside the log's own files can confirm that the log was not truncated.
+    outside_anchors = stored_anchors[1:]
+    latest_anchor = max(outside_anchors, key=lambda stored: stored.anchor.number, default=None)
+    return LogVerdict(
+        records=log.records,
+        end=log.end,
+        faults=unaccepted,
+        confirmed_by=None if unaccepted else latest_anchor,
+        unavailable_anchors={},
+        notes=log.notes,
+        accepted=[fault for fault in faults if fault not in unaccepted],
+    )
+
+
+class _LogSummary(NamedTuple):
+    """What the files of a log show. For ``records``, ``end`` and ``notes``, see `LogVerdict`.
+
+    Attributes:
+        acceptances: the genuine records of `accept_faults`.
+        damage: the modified and missing parts, including those that were pruned.
+        macs: by the number of an anchor, the MAC that the log has at that point.
+    """
+
+    records: int
+    end: int
+    notes: list[LogRecord]
+    acceptances: list[LogRecord]
+    damage: list[LogFault]
+    macs: dict[int, bytes]
+
+
+def _summarize_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnchor]) -> _LogSummary:
     records = end = 0
-    accepted: dict[int, LogRecord] = {}
-    faults: list[LogFault] = []
     notes: list[LogRecord] = []
+    acceptances: dict[int, LogRecord] = {}
+    damage: list[LogFault] = []
     macs = {0: INITIAL_MAC}
     for segment, checked in check_segments(directory, seed):
         records += len(checked.valid_lines)
         end = checked.end_position.step.number
-        notes += checked.log_events.values()
+
         for note in checked.log_events.values():
-            if note.op == _ACCEPTED and _is_authentic(note, checked):  # else a program could accept its own changes
-                accepted[note.number] = note
-        faults += [
-            LogFault(segment.name, *damage)
-            for damage in checked.damaged_ranges
-            if damage.missing or damage.line + damage.lines not in checked.log_events  # else a killed writer's
-        ]
-        for _, (number, *_) in stored_anchors:
+            notes.append(note)
+            # If a forged record counted, a program could accept its own changes.
+            if note.op == _ACCEPTED and _is_authentic(note, checked):
+                acceptances[note.number] = note
+
+        for damaged in checked.damaged_ranges:
+            # A killed writer's unfinished line is no fault: no record is missing, and a note follows the line.
+            is_followed_by_note = damaged.line + damaged.lines in checked.log_events
+            if damaged.missing or not is_followed_by_note:
+                damage.append(LogFault(segment.name, *damaged))
+
+        for stored in stored_anchors:
+            number = stored.anchor.number
             if number not in macs and (mac := _find_mac_before(checked, number)) is not None:
                 macs[number] = mac
-    pruned = max((int(note.members["to"]) for note in notes if note.op == "pruned"), default=0)
-    # a prune may be under way, or was killed: then not all of those are gone yet
-    faults = [fault for fault in faults if not (fault.missing and fault.first + fault.missing <= pruned)]
-    for note in notes:
+    return _LogSummary(records, end, notes, list(acceptances.values()), damage, macs)
+
+
+def _list_faults(log: _LogSummary, stored_anchors: list[StoredAnchor]) -> list[LogFault]:
+    """List all faults of a log, whether or not the user has accepted them."""
+    pruned_to = max((int(note.members["to"]) for note in log.notes if note.op == "pruned"), default=0)
+    faults = []
+
+    # Any part of the pruned records may be missing: a prune that is under way, or was killed, has removed only some.
+    for fault in log.damage:
+        was_pruned = fault.missing and fault.first + fault.missing <= pruned_to
+        if not was_pruned:
+            faults.append(fault)
+
+    # A "replaced" note says that the log did not match an anchor at an earlier time.
+    for note in log.notes:
         if note.op == "replaced":
             faults.append(_make_mismatch_fault(note.members["by"], note.number, note.members["records"]))
-    for by, (number, mac, _) in stored_anchors:
-        if macs.get(number) != mac and number > pruned:
-            faults.append(_make_mismatch_fault(by, end, number))
-    known = {tuple(each) for note in accepted.values() for each in note.members["faults"]}
-    unaccepted = [fault for fault in faults if _normalize_fault(fault) not in known]
-    best = max(stored_anchors[1:], key=lambda stored: stored.anchor.number, default=None)
-    return LogVerdict(
-        records=records,
-        end=end,
-        faults=unaccepted,
-        confirmed_by=None if unaccepted else best,
-        unavailable_anchors={},
-        notes=notes,
-        accepted=[fault for fault in faults if fault not in unaccepted],
-    )
+
+    # An anchor among the pruned records has nothing left to be compared with.
+    for location, (number, mac, _) in stored_anchors:
+        if number > pruned_to and log.macs.get(number) != mac:
+            faults.append(_make_mismatch_fault(location, log.end, number))
+    return faults
 
 
 def accept_faults(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
