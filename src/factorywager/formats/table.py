@@ -197,8 +197,10 @@ def resolve_layout(document: Document, layout: Layout, head: int) -> tuple[Layou
     try:
         rows = layout.rows(document)
     except CorruptError:
-        spaced = layout._replace(is_spaced=True)
-        for candidate in (spaced, layout._replace(is_escaped=True)) if '\\"' in document.text else (spaced,):
+        candidates = [layout._replace(is_spaced=True)]
+        if '\\"' in document.text:
+            candidates.append(layout._replace(is_escaped=True))
+        for candidate in candidates:
             with suppress(CorruptError):
                 return candidate, candidate.rows(document)
         raise

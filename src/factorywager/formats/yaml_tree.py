@@ -136,9 +136,10 @@ class _Builder:
             explicit[key] = value = self._build_node(next(self._events), depth)
             if key == "<<":
                 explicit[key] = _RESET
-                for each in reversed(value) if isinstance(value, list) else [value]:  # the first one wins
-                    if not isinstance(each, dict):
+                sources = value if isinstance(value, list) else [value]
+                for source in reversed(sources):  # the first one wins
+                    if not isinstance(source, dict):
                         self._document.reject(at, "invalid YAML: `<<` needs a mapping or a list of mappings")
-                    merged |= each
+                    merged |= source
         inherited = {key: value for key, value in merged.items() if key not in explicit}
         return inherited | {key: value for key, value in explicit.items() if value is not _RESET}

@@ -38,7 +38,9 @@ def check_best_practices(ref: Ref, value: Secret, strict: bool | None) -> None:
     Raises:
         ArgumentValueError: there is a violation, and ``strict`` is true.
     """
-    for message in list_violations(ref, value) if strict is not None else ():
+    if strict is None:
+        return
+    for message in list_violations(ref, value):
         if strict:
             raise ArgumentValueError(message, hint="strict mode is on, so nothing was stored")
         warn(message, BestPracticeWarning)

@@ -51,7 +51,9 @@ def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
         (config, f"timers/{_NAME}.xml", _read_task),
     ]
     for folder, pattern, read in places:
-        for path in sorted(Path(folder).glob(pattern)) if folder and os.access(folder, os.X_OK) else ():
+        if not folder or not os.access(folder, os.X_OK):
+            continue
+        for path in sorted(Path(folder).glob(pattern)):
             if path.suffix == ".service" and not path.with_suffix(".timer").is_file():
                 continue
             try:

@@ -33,8 +33,13 @@ class AgeEncryptor:
     def __init__(self, recipients: Sequence[Recipient]) -> None:
         self.key = os.urandom(KEY_BYTES)
         nonce = os.urandom(_NONCE_BYTES)
-        wrapped = [each.wrap(self.key) for each in recipients]
-        stanzas = [stanza for each in wrapped for stanza in (each if isinstance(each, list) else [each])]
+        stanzas: list[Stanza] = []
+        for recipient in recipients:
+            wrapped = recipient.wrap(self.key)
+            if isinstance(wrapped, list):
+                stanzas.extend(wrapped)
+            else:
+                stanzas.append(wrapped)
         self.header = _encode_header(stanzas, self.key) + nonce
         if len(self.header) > MAX_HEADER_SIZE:
             raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")

@@ -91,12 +91,15 @@ def compress_segments(directory: str, *, dry_run: bool = False) -> list[str]:
     import gzip
 
     old = [segment for segment in list_segments(directory)[:-1] if not segment.is_compressed]
-    for segment in () if dry_run else old:
+    names = [segment.name for segment in old]
+    if dry_run:
+        return names
+    for segment in old:
         write_atomically(
             segment.path + COMPRESSED_SUFFIX, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FILE_ERRORS
         )
         remove(segment.path, FILE_ERRORS)
-    return [segment.name for segment in old]
+    return names
 
 
 def build_tree(directory: str, seed: bytes, size: int | None = None) -> MerkleTree:

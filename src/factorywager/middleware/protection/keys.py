@@ -189,8 +189,11 @@ class KeyRecords(NamedTuple):
 
 
 def read_records(store: Store, terms: Terms) -> Flow[KeyRecords]:
+    if not hasattr(store, "list"):
+        return KeyRecords([], [], [])
+    infos = yield from cast("Lists", store).list(PROTECTION_SERVICE, terms)
     records, damaged = [], []
-    for info in (yield from cast("Lists", store).list(PROTECTION_SERVICE, terms)) if hasattr(store, "list") else ():
+    for info in infos:
         try:
             stored = yield from store.get(Ref(PROTECTION_SERVICE, info.name), terms)
             if stored is not None:

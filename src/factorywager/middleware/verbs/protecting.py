@@ -75,7 +75,8 @@ def encrypt_if_protected(
         raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
     plain = [name for name in values if name not in already_encrypted]
     existing = (yield from read_protected(store, terms, service, plain)) if plain else {}
-    to_encrypt = {name: values[name] for name in (plain if operations.protection_override else existing)}
+    names_to_encrypt = plain if operations.protection_override else existing
+    to_encrypt = {name: values[name] for name in names_to_encrypt}
     if not to_encrypt:
         return values
     from ..protection.encryption import encrypt_values

@@ -194,12 +194,13 @@ class Daemon:
 
         def action() -> Variant:
             collection.locked = False
-            for item in collection.items.values() if replace else ():
-                if item.attributes == attributes:
-                    item.value, item.label, item.content_type = value, label, secret[3]
-                    item.modified = max(item.modified, item.created)
-                    self._signal(collection, "ItemChanged", item.path)
-                    return "o", item.path
+            if replace:
+                for item in collection.items.values():
+                    if item.attributes == attributes:
+                        item.value, item.label, item.content_type = value, label, secret[3]
+                        item.modified = max(item.modified, item.created)
+                        self._signal(collection, "ItemChanged", item.path)
+                        return "o", item.path
             item = self._keyring.add(collection, dict(attributes), value, label)
             item.content_type = secret[3]
             self._signal(collection, "ItemCreated", item.path)

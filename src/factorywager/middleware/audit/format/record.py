@@ -118,7 +118,8 @@ def verify_lines(
     """
     number, seed, keys = step
     at = start
-    for line in lines[start:] if start else lines:
+    remaining_lines = lines[start:] if start else lines
+    for line in remaining_lines:
         code = _compute_mac(keys[:KEY_BYTES], previous_mac, line[:_HEAD_END])
         if line[_HEAD_END:] != BEFORE_MAC + code + AFTER_MAC:
             break

@@ -209,7 +209,8 @@ def _append_array(data: bytearray, element: Type, values: Any) -> None:
     if element == "y":
         data += values
     else:
-        for value in values.items() if isinstance(values, dict) else values:
+        members = values.items() if isinstance(values, dict) else values
+        for value in members:
             _append(data, element, value)
     data[at : at + 4] = (len(data) - begin).to_bytes(4, "little")
 
