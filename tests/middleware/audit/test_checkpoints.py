@@ -135,6 +135,16 @@ def test_a_compressed_log_is_checked_and_read_as_before(monkeypatch: pytest.Monk
     assert ["missing" in str(fault) for fault in verdict().faults] == [True]
 
 
+def test_a_dry_run_names_the_segments_and_compresses_none(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
+    directory = turned_on()
+    write(40)
+    planned = pruning.compress_segments(str(directory), dry_run=True)
+    assert planned
+    assert not list(directory.glob("*.gz"))
+    assert pruning.compress_segments(str(directory)) == planned
+
+
 def test_a_pruned_log_can_still_be_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
