@@ -145,7 +145,9 @@ def _anchor_digits(form: EncodedForm) -> Iterator[Anchor]:
     begin = max(0, size // 2 - count) if may_wrap else (size - count) // 2
     if is_wide:
         begin |= 1  # the engine needs a tenth of a second more for several texts that end with the digits of a NUL
-    for at in (begin, begin + count) if may_wrap else (begin,):
+    # A line break can split only one of two adjacent anchors.
+    anchor_begins = (begin, begin + count) if may_wrap else (begin,)
+    for at in anchor_begins:
         written = value[at : at + count].hex("?").replace("?", form.separator.decode())
         yield Anchor(SearchPattern(written.encode(), True), min(size, at + count))
 
@@ -205,18 +207,22 @@ def _with_escapes(value: bytes) -> Iterator[Anchor]:
     """Yield anchors for the most alphanumeric part of a value, with each escaping of the rest."""
     units = split_characters(value)
     begin, end = _window(units)
+
+    # Vectorscan misses some texts if several expressions begin with the same alternatives, such as `_NEW_LINE`.
     while begin < end - 1 and units[begin] == b"\n":
-        begin += 1  # Vectorscan misses some texts if expressions of one set begin with the same alternatives
+        begin += 1
     while begin < end - 1 and units[end - 1] == b"\n":
         end -= 1
     until = sum(len(unit) for unit in units[:end])
-    tail = units[begin:end]
-    written = {
-        text
-        for spelling in list_spellings(tail)
-        for text in product(*({unit, way if unit != b"\n" else unit} for unit, way in zip(tail, spelling, strict=True)))
-    }
-    for text in sorted(written):
+    window = units[begin:end]
+
+    # An encoder may escape only some characters: `a/b+` may become `a/b%2B`. `_NEW_LINE` covers a newline's escapes.
+    variants: set[tuple[bytes, ...]] = set()
+    for spelling in list_spellings(window):
+        choices = [{unit} if unit == b"\n" else {unit, escaped} for unit, escaped in zip(window, spelling, strict=True)]
+        variants.update(product(*choices))
+
+    for text in sorted(variants):
         expression = "".join(_NEW_LINE if unit == b"\n" else escape_literal(unit) for unit in text)
         yield Anchor(SearchPattern(b"", False, expression), until)
 

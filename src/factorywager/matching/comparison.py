@@ -132,10 +132,18 @@ class TextMatcher:
         return _ONE_WORD.fullmatch(self._value) is not None
 
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation."""
+        """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation.
+
+        This runs for each byte of each candidate, so its steps are not separate functions.
+        """
         value, size = self._value, len(data)
+
+        # Equal bytes that cannot start an escape have only one reading.
         while index < len(value) and at < size and data[at] == value[index] and data[at] not in ESCAPE_READERS:
-            at, index = at + 1, index + 1  # there is one reading
+            at, index = at + 1, index + 1
+
+        # `states` has each position in the data at which `value[index]` may stand, with the notations seen so far.
+        # An escape such as `\u00e4` matches several bytes at once, so its end is `waiting` for a later index.
         states: dict[int, frozenset[str]] = {at: frozenset()}
         waiting: dict[int, dict[int, frozenset[str]]] = {}
         while index < len(value):
@@ -147,9 +155,13 @@ class TextMatcher:
                 if position >= size:
                     self.partial_length = index
                     continue
+
+                # Any byte may stand for itself, even a backslash.
                 notations, byte = reached[position], data[position]
                 if byte == value[index]:
                     states.setdefault(position + 1, notations)
+
+                # An encoding such as base64 may continue on the next line.
                 if self._wrapped and byte in GAP_START_BYTES:
                     for end in find_gap_ends(data, position):
                         if end not in reached:
@@ -157,12 +169,17 @@ class TextMatcher:
                             todo.append(end)
                 if byte not in ESCAPE_READERS:
                     continue
+
+                # The data may end in the middle of an escape, such as `%2` of `%2F`.
                 if size - position < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[position:]), index):
                     self.partial_length = index
+
+                # A newline of the value may be CRLF in the data.
                 if byte == 0x0D and value[index] == 0x0A:
                     reached.setdefault(position + 1, notations)
                     todo.append(position + 1)
                 for text, end, kind in self._iter_decodings(data, position):
+                    # A colour code or the `%0D` of `%0D%0A` is skipped: the same byte is expected after it.
                     if not text or (text == b"\r" and value[index] == 0x0A):
                         if end not in reached and end > position:
                             reached[end] = notations | {kind}
@@ -172,11 +189,15 @@ class TextMatcher:
                             states.setdefault(end, notations | {kind})
                         else:
                             waiting.setdefault(index + len(text), {}).setdefault(end, notations | {kind})
+
             if not states and not waiting:
                 return None
+            # A run of backslashes has many readings. The limit keeps the time linear.
             if len(states) > MAX_DECODINGS:
                 states = dict(sorted(states.items())[:MAX_DECODINGS])
             index += 1
+
+        # The shortest complete match wins.
         states = {**waiting.pop(len(value), {}), **states}
         if not states:
             return None
@@ -184,15 +205,22 @@ class TextMatcher:
         return end, _choose_notation(states[end])
 
     def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """Match ``value[:index]`` in ``data`` up to ``at``. Return the match's start and its notation."""
+        """Match ``value[:index]`` in ``data`` up to ``at``. Return the match's start and its notation.
+
+        It mirrors `match_forward`, and is one function for the same reason.
+        """
         value = self._value
+
+        # Most letters and digits have only one reading. An `n` does not, because it may be the end of `\n`.
         while (
             1 < index < len(value)
             and value[index] != 0x0A
             and at
             and data[at - 1] == value[index - 1] in _UNAMBIGUOUS_BYTES
         ):
-            at, index = at - 1, index - 1  # there is one reading
+            at, index = at - 1, index - 1
+
+        # `reached[left]` has each position in the data at which `value[:left]` may end, with the notations so far.
         reached: list[dict[int, frozenset[str]]] = [{} for _ in range(index + 1)]
         reached[index][at] = frozenset()
         for left in range(index, 0, -1):
@@ -200,25 +228,37 @@ class TextMatcher:
             while todo:
                 position = todo.pop()
                 notations = reached[left][position]
+
+                # Any byte may stand for itself, even a backslash.
                 if position and data[position - 1] == value[left - 1]:
                     reached[left - 1].setdefault(position - 1, notations)
+
+                # A newline of the value may be CRLF in the data.
                 before_new_line = left < len(value) and value[left] == 0x0A
                 if position and before_new_line and data[position - 1] == 0x0D and position - 1 not in reached[left]:
                     reached[left][position - 1] = notations
                     todo.append(position - 1)
-                is_plain = not before_new_line and value[left - 1] < 0x80 and chr(value[left - 1]).isalnum()
-                for begin, text, kind in self._iter_decodings_before(data, position, is_plain):
+
+                expects_alphanumeric = not before_new_line and value[left - 1] < 0x80 and chr(value[left - 1]).isalnum()
+                for begin, text, kind in self._iter_decodings_before(data, position, expects_alphanumeric):
+                    # A colour code or the `%0D` of `%0D%0A` is skipped: the same byte is expected before it.
                     if not text or (text == b"\r" and before_new_line):
                         if begin not in reached[left]:
                             reached[left][begin] = notations | {kind}
                             todo.append(begin)
                     elif left >= len(text) and value[left - len(text) : left] == text:
                         reached[left - len(text)].setdefault(begin, notations | {kind})
+
+            # A run of backslashes has many readings. The limit keeps the time linear.
             if len(reached[left - 1]) > MAX_DECODINGS:
                 reached[left - 1] = dict(sorted(reached[left - 1].items())[-MAX_DECODINGS:])
             reached[left] = {}
+
+            # An escape such as `\u00e4` matches several bytes at once, so a reading may be a few bytes ahead.
             if not any(reached[max(0, left - 5) : left]):
                 return None
+
+        # The shortest complete match wins.
         if not reached[0]:
             return None
         begin = max(reached[0])
@@ -232,21 +272,29 @@ class TextMatcher:
         rest = bytes(self._value[index : index + 4])  # a character has up to four bytes
         return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, rest)
 
-    def _iter_decodings_before(self, data: Data, at: int, is_plain: bool) -> Iterator[tuple[int, bytes, str]]:
+    def _iter_decodings_before(
+        self, data: Data, at: int, expects_alphanumeric: bool
+    ) -> Iterator[tuple[int, bytes, str]]:
         """Everything that ends at a position and may stand for something else.
 
         Args:
-            is_plain: whether a letter or digit of ASCII is wanted.
+            expects_alphanumeric: whether the value has an ASCII letter or digit there.
         """
-        last = data[at - 1] if at else 0x41
-        if is_plain and last not in _ENDS_GAP and not (self._wrapped and last in b"\"'`"):
-            return  # letters and digits are not escaped; only a broken line can be here
+        last = data[at - 1] if at else 0x41  # the start of the data counts as a letter
+
+        # Encoders do not escape letters and digits, so only a gap, such as a line break, can end here.
+        if expects_alphanumeric and last not in _ENDS_GAP:
+            return
+
+        # Escapes can only be read forward, so each possible start is tried. Tags, as in a Word file, are the longest.
         reach = MAX_TAGS_LENGTH if self._may_wrap and last == _ENDS_TAG else MAX_ESCAPE_LENGTH
         for begin in range(at - 1, max(-1, at - 1 - reach), -1):
             if data[begin] in ESCAPE_READERS:
                 for text, end, kind in self._iter_decodings(data, begin):
-                    if end == at and (not is_plain or not text):
+                    if end == at and (not expects_alphanumeric or not text):
                         yield begin, text, kind
+
+                # An encoding such as base64 may continue from the previous line.
                 if self._wrapped and at in find_gap_ends(data, begin):
                     yield begin, b"", PLAIN
 

@@ -13,7 +13,9 @@ from typing import Final
 from urllib.parse import quote
 
 _NAMED: Final = {"\b": "b", "\t": "t", "\n": "n", "\f": "f", "\r": "r"}  # RFC 8259, 7
+_SHORT_IN_JSON: Final = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r", '"': '\\"', "\\": "\\\\"}
 _ENTITIES: Final = {"<": "&lt;", ">": "&gt;", "&": "&amp;", '"': "&quot;", "'": "&apos;"}
+_JSON_IN_HTML: Final = {**_ENTITIES, '"': "\\&quot;", "'": "&#x27;"}
 
 ENCODER_COUNT: Final = 51  # the number of ways that `list_escapes` returns
 
@@ -64,67 +66,89 @@ def list_escapes(unit: bytes) -> list[bytes]:
 
 
 def _list_text_escapes(character: str) -> list[str]:
+    """A character as each encoder of text writes it: one row for each encoder."""
     number = ord(character)
-    wide = character.encode("utf-16-be").hex()
-    halves = [wide[at : at + 4] for at in range(0, len(wide), 4)]
-    upper = [half.upper() for half in halves]
-    short = f"\\{_NAMED[character]}" if character in _NAMED else None
-    json = short or (f"\\{character}" if character in '"\\' else "".join(f"\\u{half}" for half in halves))
-    json_upper = short or (f"\\{character}" if character in '"\\' else "".join(f"\\u{half}" for half in upper))
+    is_apostrophe = character == "'"
+    is_named = character in _NAMED
+
+    # UTF-16 writes a character beyond U+FFFF, such as an emoji, as two code units.
+    code_units = character.encode("utf-16-be").hex(" ", 2).split()
+    is_surrogate_pair = len(code_units) > 1
+    utf16 = "".join(f"\\u{unit}" for unit in code_units)
+    utf16_upper = "".join(f"\\u{unit.upper()}" for unit in code_units)
+
+    json = _SHORT_IN_JSON.get(character, utf16)
+    json_upper = _SHORT_IN_JSON.get(character, utf16_upper)
     json_twice = json.replace("\\", "\\\\").replace('"', '\\"')
-    python_escape = (
-        f"\\x{number:02x}" if number < 0x100 else f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}"
-    )
-    if character in "\t\n\r\\'\"":
-        python_escape = short or f"\\{character}"
+    backslashed = "\\" + _NAMED.get(character, character)
+    python_escape = _escape_for_python(character)
     entity = _ENTITIES.get(character, f"&#{number};")
-    apostrophe = character == "'"
-    in_html = {**_ENTITIES, '"': "\\&quot;", "'": "&#x27;"}  # of JSON
+
     return [
+        # JSON, also inside a JSON string or a URL
         json,
         json_upper,
         json_twice,
         json_twice.replace("\\", "\\\\").replace('"', '\\"'),
-        quote(short or (f"\\{character}" if character in '"\\' else character), safe=""),
-        "".join(f"\\u{half}" for half in halves),
-        "".join(f"\\u{half.upper()}" for half in halves),
-        "".join(f"%5Cu{half}" for half in halves) if number > 127 else quote(json, safe=""),
+        quote(_SHORT_IN_JSON.get(character, character), safe=""),
+        utf16,
+        utf16_upper,
+        quote(json, safe=""),
+        # String literals of other languages and formats
         f"\\u{{{number:x}}}" if number > 127 else json,  # Rust, Swift, PHP
-        f"\\U{number:08x}" if len(halves) > 1 else json,  # Go
-        f"\\U{number:08X}" if len(halves) > 1 else json_upper,
-        short or f"\\{character}",
-        f"$'{json}'" if short else f"\\\\{character}",  # zsh; .NET's and Java's regular expressions in strings
-        f"'$'{short}''" if short else json,  # coreutils
-        f'{json[:-1]}""' if character == '"' else json,  # in CSV
-        in_html.get(character, json),
+        f"\\U{number:08x}" if is_surrogate_pair else json,  # Go
+        f"\\U{number:08X}" if is_surrogate_pair else json_upper,
+        backslashed,
+        f"$'{json}'" if is_named else f"\\\\{character}",  # zsh; .NET's and Java's regular expressions in strings
+        f"'$'{json}''" if is_named else json,  # coreutils
+        '\\""' if character == '"' else json,  # JSON in CSV
+        _JSON_IN_HTML.get(character, json),
         f"\\{number:x} ",  # CSS
         f"\\{number:X} ",
         python_escape,
         python_escape[:2] + python_escape[2:].upper(),  # PyYAML
-        "".join(f"%u{half.upper()}" for half in halves) if number > 255 else f"%{number:02X}",  # ECMA-262, B.2.1.1
+        utf16_upper.replace("\\", "%") if number > 255 else f"%{number:02X}",  # ECMA-262, B.2.1.1
+        # HTML and XML
         entity,
-        "&#x27;" if apostrophe else entity,  # Python
+        "&#x27;" if is_apostrophe else entity,  # Python
         f"&#{number};" if character in "'\"" else entity,  # Go, Jinja
-        "&#39;" if apostrophe else entity,
+        "&#39;" if is_apostrophe else entity,
         entity.replace("&", "&amp;"),
         f"&#{number:02};",
         f"&#{number:03};",
         f"&#x{number:x};",
         f"&#x{number:X};",
-        "".join(f"&#x{half};" for half in halves) if len(halves) > 1 else f"&#x{number:02x};",
+        f"&#x{code_units[0]};&#x{code_units[1]};" if is_surrogate_pair else f"&#x{number:02x};",  # Java
         _names().get(character, entity),
-        "'\\''"
-        if apostrophe
-        else 2 * character
-        if character in '"$%{}'
-        else "+"
-        if character == " "
-        else f"`{character}",
-        "'\"'\"'" if apostrophe else f"^{character}",
-        "'\\'" if apostrophe else json,
-        "\\''" if apostrophe else json,
-        "''" if apostrophe else json,
+        # Shells, and formats that double a character
+        _escape_for_script(character),
+        "'\"'\"'" if is_apostrophe else f"^{character}",  # POSIX shells; cmd
+        "'\\'" if is_apostrophe else json,  # zsh omits quotes that would be empty
+        "\\''" if is_apostrophe else json,
+        "''" if is_apostrophe else json,  # SQL, YAML, PowerShell
     ]
+
+
+def _escape_for_python(character: str) -> str:
+    if character in "\t\n\r\\'\"":
+        return "\\" + _NAMED.get(character, character)
+    number = ord(character)
+    if number < 0x100:
+        return f"\\x{number:02x}"
+    if number < 0x10000:
+        return f"\\u{number:04x}"
+    return f"\\U{number:08x}"
+
+
+def _escape_for_script(character: str) -> str:
+    """One row for several encoders, which each escape different characters."""
+    if character == "'":  # POSIX shells
+        return "'\\''"
+    if character in '"$%{}':  # CSV, compose, systemd, Terraform
+        return 2 * character
+    if character == " ":  # web forms
+        return "+"
+    return f"`{character}"  # PowerShell
 
 
 @cache

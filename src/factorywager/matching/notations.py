@@ -193,28 +193,35 @@ def _read_escape(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 
 
 def _read_after_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterator[tuple[bytes, int, str]]:
-    for one in re.finditer(rb"\\|%(?:25)*5[cC]", bytes(run[0])):
-        yield b"\\", at + one.end(), JSON
-    if found := _ENTITY.match(data, run.end()):
-        yield _decode_entity(found), found.end(), MARKUP  # JSON in HTML
-    if found := _DOUBLED.match(data, run.end()):
-        yield found[1], run.end() + 2, DOUBLED  # JSON in CSV
-    if found := _SURROGATES.match(data, at):
-        yield _decode_utf16_hex(found[1] + found[2]), found.end(), JSON
-    if found := _UNICODE.match(data, at) or _CSS.match(data, at):
-        number = int(next(filter(None, found.groups())), 16)
+    # Each layer of quoting doubles a backslash, so any number of them may stand for one.
+    for backslash in re.finditer(rb"\\|%(?:25)*5[cC]", bytes(run[0])):
+        yield b"\\", at + backslash.end(), JSON
+
+    if entity := _ENTITY.match(data, run.end()):  # JSON in HTML: \&quot;
+        yield _decode_entity(entity), entity.end(), MARKUP
+    if doubled := _DOUBLED.match(data, run.end()):  # JSON in CSV: \""
+        yield doubled[1], run.end() + 2, DOUBLED
+    if pair := _SURROGATES.match(data, at):  # an emoji in JSON: \ud83d\ude00
+        yield _decode_utf16_hex(pair[1] + pair[2]), pair.end(), JSON
+
+    if code := _UNICODE.match(data, at) or _CSS.match(data, at):
+        number = int(next(filter(None, code.groups())), 16)
+        # UTF-8 cannot encode a number beyond Unicode, or half of a surrogate pair.
         if number < 0x110000 and not 0xD800 <= number < 0xE000:
-            yield chr(number).encode(), found.end(), JSON if found.re is _UNICODE and found[1] else SHELL
-        if found.re is _UNICODE and found[4]:
-            yield bytes((number,)), found.end(), SHELL
-    if found := _CONTROL.match(data, at):
-        yield bytes((found[1][0] - 64,)), found.end(), SHELL
-    if found := _OCTAL.match(data, at):
-        yield bytes((int(found[1], 8),)), found.end(), SHELL
-    if found := _ESCAPED_PERCENT.match(data, at):
-        yield bytes((int(found[1], 16),)), found.end(), PERCENT
-    if found := _ESCAPED_SYMBOL.match(data, at):
-        yield found[1], found.end(), JSON if found[1][0] in _IN_JSON else SHELL
+            is_json = code.re is _UNICODE and code[1]  # \u00e4, but not \u{e4} or \xe4
+            yield chr(number).encode(), code.end(), JSON if is_json else SHELL
+        # \xe4 may also be a single byte, instead of the character U+00E4.
+        if code.re is _UNICODE and code[4]:
+            yield bytes((number,)), code.end(), SHELL
+
+    if control := _CONTROL.match(data, at):  # \C-A is the byte 1
+        yield bytes((control[1][0] - 64,)), control.end(), SHELL
+    if octal := _OCTAL.match(data, at):  # \303
+        yield bytes((int(octal[1], 8),)), octal.end(), SHELL
+    if percent := _ESCAPED_PERCENT.match(data, at):  # JSON in a URL: %5C%22
+        yield bytes((int(percent[1], 16),)), percent.end(), PERCENT
+    if symbol := _ESCAPED_SYMBOL.match(data, at):  # \" in JSON, \$ in a shell
+        yield symbol[1], symbol.end(), JSON if symbol[1][0] in _IN_JSON else SHELL
 
 
 def _decode_utf16_hex(digits: bytes) -> bytes:
