@@ -120,11 +120,14 @@ def _url(document: Document) -> Iterator[FoundValue]:
     if account is not None:
         yield from _parse_userinfo(document, *account, name)
     begin = scheme.end() if account is None else account[1] + 1
-    end = min(
-        (at for mark in ("/?#;" if has_pairs else "/?#") if (at := text.find(mark, begin)) >= 0), default=len(text)
-    )
+    end = _find_delimiter(text, "/?#;" if has_pairs else "/?#", begin)
     yield _make_member(document, "host", (begin, end), unquote, _percent_encode, False)
     yield from _read_path_and_query(document, end, name, has_pairs=has_pairs)
+
+
+def _find_delimiter(text: str, delimiters: str, begin: int) -> int:
+    """The position of the first of these characters from ``begin`` on, or else the end of the text."""
+    return min((at for delimiter in delimiters if (at := text.find(delimiter, begin)) >= 0), default=len(text))
 
 
 def _parse_userinfo(document: Document, begin: int, end: int, scheme: str) -> Iterator[FoundValue]:
@@ -142,20 +145,27 @@ def _parse_userinfo(document: Document, begin: int, end: int, scheme: str) -> It
 def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Iterator[FoundValue]:
     """The values after the host: the parts of a path, and parameters."""
     text = document.text
-    marks = [first for mark in ("?#;" if has_pairs else "?#") if (first := text.find(mark, at)) >= 0]
-    if has_pairs and (pairs := re.compile(r":(?=[A-Za-z]+=)").search(text, at)) is not None:
-        marks.append(pairs.start())  # Db2
-    end = min(marks, default=len(text))
-    for part in re.compile(r"[^/]+").finditer(text, at, end):
-        is_last = text.find("/", part.end(), end - 1) < 0
-        is_secret = scheme in _WEB and looks_like_key(unquote(part[0])) and (is_last or not UUID.fullmatch(part[0]))
+    path_end = _find_delimiter(text, "?#;" if has_pairs else "?#", at)
+    # Db2's pairs follow a colon: jdbc:db2://host/shop:user=app;password=…;
+    if has_pairs and (colon := re.compile(r":(?=[A-Za-z]+=)").search(text, at)) is not None:
+        path_end = min(path_end, colon.start())
+
+    # A webhook has its key in the path. A UUID counts as a key only if it is the last part.
+    for part in re.compile(r"[^/]+").finditer(text, at, path_end):
+        is_last = text.find("/", part.end(), path_end - 1) < 0
+        may_be_key = scheme in _WEB and looks_like_key(unquote(part[0]))
+        is_secret = may_be_key and (is_last or not UUID.fullmatch(part[0]))
         yield _make_member(document, "path", part.span(), unquote, _percent_encode, is_secret)
-    if end < len(text) and text[end] in ";:":
-        yield from _parse_pairs(document, _PAIR, end + 1, unquote_value, _make_quoter(text))
+
+    # SQL Server and Db2 have `name=value;` pairs instead of a query.
+    if text.startswith((";", ":"), path_end):
+        yield from _parse_pairs(document, _PAIR, path_end + 1, unquote_value, _make_quoter(text))
         return
+
+    # libpq does not read a plus sign as a space.
     decode = unquote if scheme in _LIBPQ else _decode_form_value
-    for found in _PARAMETER.finditer(text, end + 1):
-        yield _make_member(document, unquote(found[1].lstrip("?#")), found.span(2), decode, _percent_encode)
+    for parameter in _PARAMETER.finditer(text, path_end + 1):
+        yield _make_member(document, unquote(parameter[1].lstrip("?#")), parameter.span(2), decode, _percent_encode)
 
 
 def _decode_form_value(text: str) -> str:

@@ -125,21 +125,29 @@ def replace_login(text: str, before: Login, replacement: Login) -> str:
     Raises:
         ArgumentValueError: a place cannot hold the new one.
     """
-    user = None if replacement.user == before.user else replacement.user
+    new_user = None if replacement.user == before.user else replacement.user
+
+    # Each replacement moves the other parts, so the text is parsed again.
     while True:
         parts = find_secret_parts(text, include_public=True)
-        found = _group_logins(parts)
-        found_login = next((each for each in found if each.matches(before) and not each.matches(replacement)), None)
-        if found_login is None:
+        logins = _group_logins(parts)
+        outdated = next((login for login in logins if login.matches(before) and not login.matches(replacement)), None)
+        if outdated is None:
             break
-        text = found_login.replace(Login(user, replacement.password))
-    others = {found_login.name for found_login in found}
+        text = outdated.replace(Login(new_user, replacement.password))
+
+    # A login that still has the old password belongs to another user, and keeps it.
+    names_in_logins = {login.name for login in logins}
     while before.password != replacement.password:
-        alone = (part for part in parts if part.is_secret and part.text == before.password and part.name not in others)
-        part = next(alone, None)
-        if part is None:
+        lone_copies = (
+            part
+            for part in parts
+            if part.is_secret and part.text == before.password and part.name not in names_in_logins
+        )
+        lone_copy = next(lone_copies, None)
+        if lone_copy is None:
             break
-        text = part.replace(replacement.password)
+        text = lone_copy.replace(replacement.password)
         parts = find_secret_parts(text, include_public=True)
     return text
 
@@ -162,28 +170,65 @@ def _group_logins(parts: SecretParts, text: str = "") -> list[FoundLogin]:
     Args:
         text: the text itself, if the logins' addresses and TLS options are needed.
     """
-    members = [*((part.name, part.text) for part in parts), *_read_json_switches(text)] if text else []
-    if not _SERVICE.search(text):  # in a document, the word means something else
-        members = [member for member in members if member[0].rpartition(".")[2] != "service"]
+    members = _list_members(parts, text) if text else []
+    groups = _group_fields(parts)
+
+    logins = []
+    for (parent, prefix), own_fields in groups.items():
+        if "password" not in own_fields or not own_fields["password"].text:
+            continue
+
+        # ADMIN_PASSWORD shares an unprefixed HOST or USER. If those have their own PASSWORD, it needs an ADMIN_USER.
+        unprefixed = groups.get((parent, ""), {})
+        shares_fields = "user" in own_fields or "password" not in unprefixed
+        fields = {**unprefixed, **own_fields} if shares_fields else own_fields
+        login = _make_login(fields, tuple(_select_tls_options(members, parent, prefix)))
+
+        # With postgres://app:…@first/shop?host=second, psql connects to the second host.
+        is_postgres_url = login.engine.startswith("postgres") and fields["engine"].name == f"{parent}scheme"
+        if is_postgres_url and not prefix:
+            login = login._replace(hosts=apply_libpq_parameters(login.hosts, _select_url_parameters(members, parent)))
+        logins.append(login)
+    return logins
+
+
+def _list_members(parts: SecretParts, text: str) -> list[tuple[str, str]]:
+    """The name and value of everything in a text that may be a connection option."""
+    members = [(part.name, part.text) for part in parts]
+    members += _read_json_switches(text)
+
+    # Only `service=` is libpq's option. In a document, a member named "service" means something else.
+    if _SERVICE.search(text):
+        return members
+    return [(name, value) for name, value in members if name.rpartition(".")[2] != "service"]
+
+
+def _group_fields(parts: SecretParts) -> dict[tuple[str, str], dict[str, SecretPart]]:
+    """The fields of each parent and prefix: ``prod.DB_USER`` is the ``user`` of ``("prod.", "db")``."""
     groups: dict[tuple[str, str], dict[str, SecretPart]] = {}
     for part in parts:
-        last = _PARENT_AND_KEY.fullmatch(part.name)
-        field = None if last is None else _FIELD.fullmatch(_SEPARATORS.sub("", last["name"]).lower())
-        # within a text that is certain, a password may look like a login
-        if last is not None and field is not None and (part.is_certain or not parts.is_certain):
-            groups.setdefault((last["parent"], field["of"]), {}).setdefault(str(field.lastgroup), part)
-    found = []
-    for (parent, prefix), fields in groups.items():
-        if "password" in fields and fields["password"].text:
-            common = groups.get((parent, ""), {})
-            merged = {**common, **fields} if "user" in fields or "password" not in common else fields
-            login = _make_login(merged, tuple(_select_tls_options(members, parent, prefix)))
-            if login.engine.startswith("postgres") and merged["engine"].name == f"{parent}scheme" and not prefix:
-                parameters = [(name.removeprefix(parent), value) for name, value in members if name.startswith(parent)]
-                last_values = {_DUPLICATE_SUFFIX.sub("", name): value for name, value in parameters if name != "host"}
-                login = login._replace(hosts=apply_libpq_parameters(login.hosts, last_values))
-            found.append(login)
-    return found
+        # Inside a URL or a document, a password such as `a:b` only looks like another login.
+        if parts.is_certain and not part.is_certain:
+            continue
+        path = _PARENT_AND_KEY.fullmatch(part.name)
+        if path is None:
+            continue
+        field = _FIELD.fullmatch(_SEPARATORS.sub("", path["name"]).lower())
+        if field is not None:
+            fields = groups.setdefault((path["parent"], field["of"]), {})
+            fields.setdefault(str(field.lastgroup), part)
+    return groups
+
+
+def _select_url_parameters(members: list[tuple[str, str]], parent: str) -> dict[str, str]:
+    """The last value of each parameter of the URL whose members begin with ``parent``."""
+    parameters = {}
+    for full_name, value in members:
+        name = full_name.removeprefix(parent)
+        # The member "host" is the URL's own address. A `host` parameter comes after it, and is named "host-2".
+        if full_name.startswith(parent) and name != "host":
+            parameters[_DUPLICATE_SUFFIX.sub("", name)] = value
+    return parameters
 
 
 def apply_libpq_parameters(hosts: Sequence[str], parameters: Mapping[str, str]) -> tuple[str, ...]:
@@ -214,14 +259,19 @@ def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str
         if full_name.rpartition(".")[0] in names:  # a piece of an option that is also here in full
             continue
         name = _OPTIONS_PREFIX.sub("", _DUPLICATE_SUFFIX.sub("", full_name.removeprefix(parent).strip('"')))
-        short = normalize_name(name)
+
         if not prefix:
             if is_tls_option(name) or name == "service":
                 yield name, text
-        elif short in _UNPREFIXED_TLS_OPTIONS or (
-            short.startswith(prefix) and is_tls_option(short.removeprefix(prefix))
-        ):
-            yield short if short in _UNPREFIXED_TLS_OPTIONS else short.removeprefix(prefix), text
+            continue
+
+        # SSLMODE and DB_SSLMODE both apply to DB_HOST, but CACHE_SSLMODE does not.
+        normalized = normalize_name(name)
+        without_prefix = normalized.removeprefix(prefix)
+        if normalized in _UNPREFIXED_TLS_OPTIONS:
+            yield normalized, text
+        elif normalized.startswith(prefix) and is_tls_option(without_prefix):
+            yield without_prefix, text
 
 
 def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:

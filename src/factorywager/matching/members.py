@@ -151,9 +151,14 @@ def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool | Non
     text = document.text
     if text.lstrip()[:1] in ("{", "[", '"'):
         yield _make_format_reader("json"), True
+
+    # A random key may be base64 too, so only encoded JSON, PEM or a URL is certain.
     if _BASE64.fullmatch(text):
-        yield _make_numbering_reader(_read_base64), _STRUCTURED_START.match(decode_base64_text(text) or "") is not None
+        encodes_structure = _STRUCTURED_START.match(decode_base64_text(text) or "") is not None
+        yield _make_numbering_reader(_read_base64), encodes_structure
         return
+
+    # PEM and XML have several lines too, but `_keys` and `_read_assignments` read them.
     is_document = "\n" in text and not text.startswith(("-----BEGIN ", "<"))
     if is_document:
         yield _make_format_reader(_detect_format_name(text)), True
@@ -161,23 +166,41 @@ def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool | Non
         yield _make_numbering_reader(_keys), True
     if _JSON_ASSIGNMENT.fullmatch(text):
         yield _make_format_reader("dotenv"), True
-    is_short = len(text) <= connections.MAX_LENGTH
-    for parser in connections.CERTAIN_PARSERS if is_short else ():
-        yield _make_numbering_reader(parser), True
+
+    # A random key may have `=` or `,` by chance, so pairs on a single line need a known field.
     pair_certainty = True if "\n" in text else None
-    for parser in connections.PAIR_PARSERS if is_short else ():
-        yield _make_numbering_reader(parser), pair_certainty
-    line = None if is_document else _LINE.match(text)
-    if line is not None and (
-        line["name"] is None or classify_name(line["name"], text[line.end() :]) or _URL_START.match(text, line.end())
-    ):
-        yield _make_format_reader(_detect_format_name(text)), True if line["name"] is None else None
-    for parser in connections.LIKELY_PARSERS if is_short else ():
-        yield _make_numbering_reader(parser), False
+    may_be_connection_string = len(text) <= connections.MAX_LENGTH
+    if may_be_connection_string:
+        for parser in connections.CERTAIN_PARSERS:
+            yield _make_numbering_reader(parser), True
+        for parser in connections.PAIR_PARSERS:
+            yield _make_numbering_reader(parser), pair_certainty
+
+    if not is_document:
+        yield from _list_line_readers(text)
+
+    # `a:b` may be a login, or just a password with a colon.
+    if may_be_connection_string:
+        for parser in connections.LIKELY_PARSERS:
+            yield _make_numbering_reader(parser), False
+
     if is_document:
         yield _make_numbering_reader(_read_pass_entry), True
         yield _make_numbering_reader(_two_lines), False
     yield _make_numbering_reader(_read_assignments), pair_certainty
+
+
+def _list_line_readers(text: str) -> Iterator[tuple[MemberReader, bool | None]]:
+    """Yield a file format's reader, as `_list_readers` does, if the text looks like one line of such a file."""
+    line = _LINE.match(text)
+    if line is None:
+        return
+    if line["name"] is None:
+        # A line of netrc, .npmrc or pgpass is recognized by its shape.
+        yield _make_format_reader(_detect_format_name(text)), True
+    elif classify_name(line["name"], text[line.end() :]) or _URL_START.match(text, line.end()):
+        # An assignment needs a secret's name or a URL: API_TOKEN=… or DATABASE_URL=postgres://…
+        yield _make_format_reader(_detect_format_name(text)), None
 
 
 def _make_format_reader(name: str | None) -> MemberReader:
