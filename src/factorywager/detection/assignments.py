@@ -128,22 +128,35 @@ def is_assigned(data: bytes, end: int) -> bool:
 def parse_assignment(data: bytes, name: str, end: int) -> Assignment | None:
     """The value assigned to the name that ends at a position; ``None`` if there is none."""
     begin = end - len(name)
+
+    # In a line of an environment file, such as `DB_PASSWORD=ab;c(d`, punctuation does not end the value.
     if data[end : end + 1] == b"=" and _VARIABLE.fullmatch(data, begin, end):
-        found = _LINE.match(data, end)
-        if found is not None and _BEFORE_A_VARIABLE.search(data[max(0, begin - _LONGEST_BEFORE) : begin]):
-            return _make_assignment(name, found, "whole", is_explicit=True)
-    found = _ASSIGNED.match(data, end)
-    if found is None:
+        line = _LINE.match(data, end)
+        if line is not None and _BEFORE_A_VARIABLE.search(data[max(0, begin - _LONGEST_BEFORE) : begin]):
+            return _make_assignment(name, line, "whole", is_explicit=True)
+
+    assigned = _ASSIGNED.match(data, end)
+    if assigned is None:
         return None
     before = data[max(0, begin - 32) : begin]
-    bare = found["bare"]
-    if not _fits_context(found, before) or (bare is not None and _ATTRIBUTE.fullmatch(bare)):
+    if not _fits_context(assigned, before):
         return None
-    is_explicit = found["space"] is None and found["comma"] is None
-    if not is_explicit:
-        as_setting = _BEFORE_AN_ARGUMENT if found["comma"] is None else _SETTINGS_CALL
-        is_explicit = as_setting.search(before) is not None
-    return _make_assignment(name, found, found.lastgroup or "" if bare is None else "bare", is_explicit=is_explicit)
+
+    # `token = self.api_token` is code that passes a value on.
+    bare = assigned["bare"]
+    if bare is not None and _ATTRIBUTE.fullmatch(bare):
+        return None
+
+    # A comma assigns only in a call such as `setenv("TOKEN", "…")`, and a space only as in `--token …`.
+    if assigned["comma"] is not None:
+        is_explicit = _SETTINGS_CALL.search(before) is not None
+    elif assigned["space"] is not None:
+        is_explicit = _BEFORE_AN_ARGUMENT.search(before) is not None
+    else:
+        is_explicit = True
+
+    value_group = "bare" if bare is not None else (assigned.lastgroup or "")
+    return _make_assignment(name, assigned, value_group, is_explicit=is_explicit)
 
 
 def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explicit: bool) -> Assignment | None:
@@ -303,16 +316,24 @@ def _find_on_line(name: str, data: bytes, end: int, stop: int) -> tuple[int, int
         return None
     line = data[end:stop].partition(b"\n")[0]
     min_appearance = Appearance.SHORT_RANDOM if _PASSWORDS.search(name) else Appearance.RANDOM
-    words = (found for found in _WORD.finditer(line) if found[0] != b"--type" and not found[0].startswith(b"<"))
-    for number, found in enumerate(words):
-        word = found[0].decode("utf-8", "replace")
-        if (
-            number >= _MAX_WORDS
-            or _NON_SECRET_NAMES.fullmatch(word)
-            or (word[0] != "." and classify_name(word, "x") is False)
-        ):
+
+    # Tags do not count as words. Nor does the option in `aws ssm put-parameter --name … --type SecureString --value …`.
+    matches = (match for match in _WORD.finditer(line) if match[0] != b"--type" and not match[0].startswith(b"<"))
+    for number, match in enumerate(matches):
+        if number >= _MAX_WORDS:
             return None
-        is_value = not number or _MARKED.search(line, max(0, found.start() - 24), found.start()) is not None
-        if is_value and _OPAQUE.fullmatch(word) and not is_wordlike(word) and classify_value(word) >= min_appearance:
-            return end + found.start(), end + found.end()
+
+        # What follows `sha256` or `nonce` is random, but is no secret.
+        word = match[0].decode("utf-8", "replace")
+        if _NON_SECRET_NAMES.fullmatch(word):
+            return None
+        # What follows a setting's name, such as `client_id`, is that setting's value.
+        if word[0] != "." and classify_name(word, "x") is False:
+            return None
+
+        # A value directly follows the name, a quote, a sign, or a word such as `is`.
+        if number > 0 and _MARKED.search(line, max(0, match.start() - 24), match.start()) is None:
+            continue
+        if _OPAQUE.fullmatch(word) and not is_wordlike(word) and classify_value(word) >= min_appearance:
+            return end + match.start(), end + match.end()
     return None

@@ -107,19 +107,32 @@ def _decode_base64_text(text: str) -> str | None:
 def _classify_shape(text: str) -> Appearance:
     bits = entropy(text)
     digits = sum(map(str.isdigit, text))
+
+    # A number counts only if it is long and varied, unlike 86400000.
     if digits == len(text):
         return Appearance.PASSWORD if digits >= _LONG and bits > _FEW_BITS else Appearance.NOT_SECRET
+
+    # Hexadecimal keys and UUIDs have only 16 different digits, so they have their own entropy limit.
     if len(text) >= _LONG and digits and (_HEX.fullmatch(text) or UUID.fullmatch(text)):
         return Appearance.RANDOM if bits > _HEX_BITS else Appearance.NOT_SECRET
-    if lookalikes.is_identifier(text) or (lookalikes.is_code(text) and not _is_random_despite_symbols(text, bits)):
+
+    if lookalikes.is_identifier(text):
         return Appearance.NOT_SECRET
+    # The symbols in a generated password can make it look like code or a path.
+    if lookalikes.is_code(text) and not _is_random_despite_symbols(text, bits):
+        return Appearance.NOT_SECRET
+
     if _LICENCE.fullmatch(text):
         return Appearance.RANDOM
-    pieces = [piece for piece in _PIECES.split(text) if piece]
+    # Neither a repetition (`ab1ab1ab1`) nor a text without letters (`12:30-14:45`) counts.
     if bits < _FEW_BITS or not any(map(str.isalpha, text)):
         return Appearance.NOT_SECRET
+
+    pieces = [piece for piece in _PIECES.split(text) if piece]
     if all(map(_WORDY.fullmatch, pieces)):
         return _classify_words(text, len(pieces), digits, bits)
+
+    # Digits among the letters suggest a generator, except in a name such as `getX509CertificateFromPem2`.
     if digits and not _is_camel_case(text):
         return _classify_generated(text, bits)
     return Appearance.PASSWORD

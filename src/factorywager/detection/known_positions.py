@@ -269,7 +269,8 @@ def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None
         ends: the number of each position whose mark was found, and the end of the mark; by default, the data is
             searched for all marks.
     """
-    for number, end in _find_mark_ends(data) if ends is None else ends:
+    mark_ends = _find_mark_ends(data) if ends is None else ends
+    for number, end in mark_ends:
         for begin, stop in POSITIONS[number].find_secret_spans(data, end):
             yield POSITIONS[number].description, begin, stop
 

@@ -150,40 +150,66 @@ def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: b
         alone: whether the last part of the name is only KEY.
     """
     word, before = words[-1], "".join(words[-2:-1])
-    if (
-        last
-        and word in ("key", "keys")
-        and (before in _SECRET_KEY_KINDS or (alone and "jwt" in words) or "inngest" in words)
-    ):
-        return True
-    if last and word in ("key", "keys") and before and not alone:
-        return None if before.isdigit() else before not in _NON_SECRET_KEY_KINDS  # S3_KEY, KEYS_1_KEY
+    if word in ("key", "keys"):
+        return _classify_key(words, before, alone=alone) if last else None
+
+    # MAX_TOKENS is a limit, and NEXT_TOKEN is a place in a list.
     if word in ("token", "tokens") and ({"max", "min"} & set(words) or before in _NON_SECRET_TOKEN_KINDS):
         return False
+
     if word in _SECRET_WORDS:
-        # a name may only begin like a secret's (SECRET_SANTA_DATE), so the value must not look like a setting
-        return True if last or not (_ORDINARY_VALUE.fullmatch(text) or is_short_number_or_path(text)) else None
-    is_weak = word in _WEAK_WORDS and word != "key"
+        if last:
+            return True
+        # A name may only begin like a secret's (SECRET_SANTA_DATE), so the value must not look like a setting.
+        if _ORDINARY_VALUE.fullmatch(text) or is_short_number_or_path(text):
+            return None
+        return True
+
+    # A DSN such as null://null or smtp://localhost:1025 has no login.
     if word == "dsn" and "://" in text and "@" not in text:
-        is_weak = False  # no login: null://null, smtp://localhost:1025
-    if last and (is_weak or f"{before}.{word}" in _SECRET_PAIRS):
+        return None
+
+    # DB_PASS and WEBHOOK_URL are secrets, but PASS_RATE need not be one.
+    if last and (word in _WEAK_WORDS or f"{before}.{word}" in _SECRET_PAIRS):
         return True
     return False if word in _HARMLESS_WORDS else None
+
+
+def _classify_key(words: Sequence[str], kind: str, *, alone: bool) -> bool | None:
+    """Like `_classify_last_word`, for a name that ends with KEY. ``kind`` is the word before it, such as API."""
+    if kind in _SECRET_KEY_KINDS:
+        return True
+    # INNGEST_EVENT_KEY is a secret, although EVENT_KEY is not.
+    if "inngest" in words:
+        return True
+    # A member named `key` may hold a name, as in `{key: NAME, value: VALUE}`. But `jwt.key` is a secret.
+    if alone:
+        return True if "jwt" in words else None
+    # S3_KEY and KEYS_1_KEY do not say what kind of key they are.
+    if not kind or kind.isdigit():
+        return None
+    # An unknown kind, as in STRIPE_KEY, counts as a secret.
+    return kind not in _NON_SECRET_KEY_KINDS
 
 
 def _split_compound(word: str) -> list[str]:
     """The words that one word is made of: ``pg`` and ``password``; or the word itself."""
     if word in _NOT_COMPOUNDS or word in _SECRET_WORDS or word in _WEAK_WORDS or word in _HARMLESS_WORDS:
         return [word]
-    found = _COMPOUND.fullmatch(word)
-    if found is None:
+    compound = _COMPOUND.fullmatch(word)
+    if compound is None:
         return [word]
-    if found["word"] is None:
-        return [found["kind"], "key"] if found["key"] else [found["whose"], found["pass"]]
-    after = found["after"]
-    if after and not (after in _QUALIFIERS or after in _HARMLESS_WORDS or after in ("key", "keys")):
-        return [word]
-    return [part for part in (found["before"], found["word"], after) if part]
+
+    if compound["key"]:  # SIGNINGKEY
+        return [compound["kind"], "key"]
+    if compound["pass"]:  # DBPASS
+        return [compound["whose"], compound["pass"]]
+
+    # Only a known word may follow the secret one: PASSWORDFILE is two words, but SECRETARIAT is one.
+    after = compound["after"]
+    if after in ("", "key", "keys") or after in _QUALIFIERS or after in _HARMLESS_WORDS:
+        return [part for part in (compound["before"], compound["word"], after) if part]
+    return [word]
 
 
 def is_short_number_or_path(text: str) -> bool:

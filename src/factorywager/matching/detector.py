@@ -205,18 +205,24 @@ def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
     for end in ends:
         run = get_word_before(data, end)
         if run not in _names:
+            # Most names have no value after them, and checking that is faster than classifying the name.
             if not is_assigned(data, end) and not may_precede_secret(data, end):
-                continue  # as most are; judging a name takes longer
+                continue
             name = extract_secret_name(run)
             if len(_names) >= _MAX_CACHED_NAMES:
                 _names.clear()
             _names[run] = name if name is not None and _is_secret_name(name) else None
-        if (name := _names[run]) is not None:
-            assignment = parse_assignment(data, name, end)
-            if assignment is not None and _is_secret(assignment):
-                yield Hit(UNKNOWN, ASSIGNMENT_KIND, assignment.begin, assignment.end)
-            elif _ends_in_secret_word(name) and (span := find_secret_after(name, data, end)) is not None:
-                yield Hit(UNKNOWN, ASSIGNMENT_KIND, *span)
+
+        secret_name = _names[run]
+        if secret_name is None:
+            continue
+
+        # `API_TOKEN = "…"` is an assignment. Other notations, such as `env.API_TOKEN || "…"`, are tried after it.
+        assignment = parse_assignment(data, secret_name, end)
+        if assignment is not None and _is_secret(assignment):
+            yield Hit(UNKNOWN, ASSIGNMENT_KIND, assignment.begin, assignment.end)
+        elif _ends_in_secret_word(secret_name) and (span := find_secret_after(secret_name, data, end)) is not None:
+            yield Hit(UNKNOWN, ASSIGNMENT_KIND, *span)
 
 
 def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes], token: TokenKind) -> bool:
