@@ -28,7 +28,7 @@ from ..system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     import builtins
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Collection, Iterator
 
     from ..flow import Flow
     from ..project.resolver import Resolver
@@ -65,29 +65,46 @@ class _DotEnv(main.DotEnv):
         replaceable = self._list_replaceable(project)
         settings = () if project is None else project.list_settings()
         declared = () if project is None else project.manifest.declarations
-        for name, text in self.parse() if replaceable and self._raw else ():  # a stream can be read only once
-            is_replaced = (
-                name in self._imported or name in settings or (name not in declared and is_reference(text or ""))
-            )
-            if is_replaced and name in replaceable:
-                os.environ.pop(name, None)
+        # A stream can be parsed only once. It has no `_raw` content.
+        if replaceable and self._raw:
+            self._unset_inherited(replaceable, settings=settings, declared=declared)
+
         written = super().dict()
+        # An earlier reader, such as `flask run`, has expanded an imported secret's ${FW_…} reference to nothing.
         for name in self._imported:
-            if os.environ.get(name) == "":  # what that reader made of the reference
+            if os.environ.get(name) == "":
                 del os.environ[name]
+
         try:
             resolved = self._read
         except BaseException:
             os.environ.update(before)
             raise
-        values = {
-            name: value
-            for name, value in resolved.items()
-            if value is not None and (self.override or os.environ.get(name, written[name]) == written[name])
-            if name in self._imported or name in settings or value != written[name]
-        }
-        os.environ.update({**values, **(build_record_variables(values, project, settings) if values else {})})
+
+        values = {}
+        for name, value in resolved.items():
+            if value is None:
+                continue
+            # The caller's own TOKEN wins, unless it only repeats the file's text, such as fw://shop/token.
+            if not self.override and os.environ.get(name, written[name]) != written[name]:
+                continue
+            # These are the project's values and the resolved references. python-dotenv sets the other lines below.
+            if name in self._imported or name in settings or value != written[name]:
+                values[name] = value
+
+        # The record keeps a nested `fw run` from taking these values for the caller's own.
+        if values:
+            record = build_record_variables(values, project, settings)
+            os.environ.update({**values, **record})
         return super().set_as_environment_variables()
+
+    def _unset_inherited(self, replaceable: set[str], *, settings: Collection[str], declared: Collection[str]) -> None:
+        """Unset the variables that `fw` has set and this file replaces, such as another project's DATABASE_URL."""
+        for name, text in self.parse():
+            is_from_project = name in self._imported or name in settings
+            has_replacement = is_from_project or (name not in declared and is_reference(text or ""))
+            if has_replacement and name in replaceable:
+                os.environ.pop(name, None)
 
     @property
     def _imported(self) -> builtins.dict[str, str]:
