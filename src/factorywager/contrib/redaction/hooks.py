@@ -60,8 +60,9 @@ def _handle(present: Callable[..., Any]) -> Callable[..., Any]:
 def _handle_error(present: Callable[..., Any]) -> Callable[..., Any]:
     def hook(handler: logging.Handler, record: logging.LogRecord) -> None:
         info: Any = sys.exc_info()
-        for each in tuple(_reporting) if info[1] is not None else ():
-            info = each.within(info)
+        if info[1] is not None:
+            for reporting_redactor in tuple(_reporting):
+                info = reporting_redactor.within(info)
         frames = sys.exc_info()[2]  # from these, logging finds the line that logged
         _call_while_handling(info[1], frames, lambda: present(handler, record))
 

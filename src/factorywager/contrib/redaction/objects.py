@@ -214,23 +214,33 @@ class ObjectWalk:
         return self._object(value, must_copy=must_copy)
 
     def _object(self, value: Any, *, must_copy: bool = False) -> Any:
-        """The object itself if its texts have no value."""
-        text = try_format(str, value)
-        shown = text if getattr(type(value), "__str__", None) is object.__str__ else try_format(repr, value)
-        if text is None or shown is None:
+        """The object itself if it shows no secret, or else a stand-in with a masked `str` and `repr`."""
+        # The default `__str__` calls `repr`, which need not run twice.
+        as_str = try_format(str, value)
+        has_default_str = getattr(type(value), "__str__", None) is object.__str__
+        as_repr = as_str if has_default_str else try_format(repr, value)
+        if as_str is None or as_repr is None:
             return self._unreadable(value)
-        clean = self.text(text)
-        texts = clean, clean if shown == text else self.text(shown)
+
+        clean_str = self.text(as_str)
+        clean_repr = clean_str if as_repr == as_str else self.text(as_repr)
+        texts = clean_str, clean_repr
+
+        # A formatter may write an enum's value or a mapping's items, even if neither text shows them.
         if isinstance(value, Enum):
             must_copy = must_copy or self(value.value) is not value.value
         elif isinstance(value, Mapping) and not isinstance(value, dict):
-            items = [each for item in islice(value.items(), _ITEMS) for each in item]
-            must_copy = must_copy or not _are_identical(map(self, items), items)
+            keys_and_values = [part for item in islice(value.items(), _ITEMS) for part in item]
+            must_copy = must_copy or not _are_identical(map(self, keys_and_values), keys_and_values)
+        is_clean = texts == (as_str, as_repr) and not must_copy
         is_data = isinstance(value, str | int | float | Enum)
-        if texts == (text, shown) and not must_copy and (is_data or self._names is None):
-            return value
+
         if self._names is None:
-            return MaskedText.make(texts, value, self._redactor.within)
+            return value if is_clean else MaskedText.make(texts, value, self._redactor.within)
+
+        # loguru also writes attributes of a traceback's variables, such as `user.password`, so only data stays.
+        if is_clean and is_data:
+            return value
         proxy = MaskedProxy.make(texts, value, self._redactor.within)
         attributes = getattr(value, "__dict__", {})
         vars(proxy).update({name: self(attributes[name]) for name in self._names if name in attributes})

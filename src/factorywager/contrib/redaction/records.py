@@ -53,8 +53,9 @@ def _redact_record(redactor: Redactor, record: LogRecord) -> LogRecord:
             if name not in _STANDARD_FIELDS:
                 texts.append(value)
         elif value and name not in _STANDARD_FIELDS:
-            for each in value if name == "args" and type(value) is tuple else (value,):
-                collector(each)
+            items = value if name == "args" and type(value) is tuple else (value,)
+            for item in items:
+                collector(item)
     if not collector.must_copy and not redactor.finds(texts):
         return record
     clean = copy(record)
