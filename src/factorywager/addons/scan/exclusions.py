@@ -71,20 +71,38 @@ class CommittedRules:
 
     def _read(self, paths: Iterable[str]) -> Steps[None]:
         """Read the rules files above these paths, those at the top first."""
-        above = {path[:at] for path in paths for at in (0, *(at + 1 for at, each in enumerate(path) if each == "/"))}
-        directories = sorted(each for each in above - self._known if "\n" not in each)  # git reads a name from a line
+        above = _list_directories_above(paths)
+        # git reads one name from each line, so it cannot be asked for a name with a newline.
+        directories = sorted(directory for directory in above - self._known if "\n" not in directory)
         self._known |= above
         wanted = [(commit, directory) for commit in self._rules for directory in directories]
         if not wanted:
             return
+
         names = "".join(f"{commit}:{directory}{FWIGNORE}\n" for commit, directory in wanted)
         described = yield from self._output(*_BATCH_CHECK, stdin=names.encode("utf-8", "surrogateescape"))
         for (commit, directory), line in zip(wanted, described.split(b"\n"), strict=False):
-            name, kind, size = line.split(b" ")[-3:] if line.count(b" ") >= 2 else (b"", b"", b"")
+            # git answers "HASH blob SIZE" for a file, and "NAME missing" if there is none. NAME may have spaces.
+            fields = line.split(b" ")
+            if len(fields) < 3:
+                continue
+            name, kind, size = fields[-3:]
             if kind != b"blob" or not size.isdigit():
-                continue  # there is none
+                continue
+
             if int(size) > MAX_IGNORE_FILE_SIZE:
                 self._findings.skip(f"{directory}{FWIGNORE}", IGNORE_FILE_TOO_LARGE)
                 continue
             text = yield from self._output("cat-file", "blob", name.decode())
             self._rules[commit].add_rules(f"./{directory}", f"{directory}{FWIGNORE}", text)
+
+
+def _list_directories_above(paths: Iterable[str]) -> set[str]:
+    """For ``src/app/main.py``, these are ``src/app/``, ``src/`` and the top, which is an empty text."""
+    directories = set()
+    for path in paths:
+        directory = ""
+        for part in path.split("/"):
+            directories.add(directory)
+            directory += f"{part}/"
+    return directories

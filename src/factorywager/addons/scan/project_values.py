@@ -108,27 +108,47 @@ def _load_project(directory: str, profiles: Sequence[str]) -> Project:
 
 
 def _add_place(found: OtherValues, inventory: Inventory, place: ValueLocation, team: str) -> Flow[None]:
+    """Add a place's store entry or value to the search, or the reason why it is not searched for."""
     if place.kind == "manifest" and place.error is not None:
         found.failures.append((None, UnsearchedPath(place.description, describe_failure(place.error))))
         return
+
     manifest, operations = place.resolver.manifest, place.operations
     ref = place.ref or Ref(manifest.find_home_service(place.variable), place.declaration.entry)
     found.variables.setdefault(ref, place.variable)
-    if not place.declaration.secret or place.kind == "dotenv":
+
+    if not place.declaration.secret:
         return
-    if place.kind == "env" and is_behind_broker():  # a placeholder
+    # A value that lives in .env would be reported as a copy of itself.
+    if place.kind == "dotenv":
         return
+    # Behind the broker, the variable holds a placeholder, and a copy of that is no leak.
+    if place.kind == "env" and is_behind_broker():
+        return
+
     if operations is not None and place.info is not None and place.source is not None:
-        if operations.store is not place.resolver.operations.store:  # all of which is searched anyway
-            has_address = not manifest.sources[place.source.name].keys().isdisjoint(("address", "path", "auth"))
-            name = team if operations.name == STORE else "remote" if has_address else operations.name
-            key = operations.store if has_address else name
-            found.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
-    elif place.kind in _SKIP_REASONS:
+        # All entries of the selected store are searched for anyway.
+        if operations.store is place.resolver.operations.store:
+            return
+        # A store's name does not identify a source that has its own address.
+        has_address = not manifest.sources[place.source.name].keys().isdisjoint(("address", "path", "auth"))
+        if operations.name == STORE:
+            name = team
+        elif has_address:
+            name = "remote"
+        else:
+            name = operations.name
+        key = operations.store if has_address else name
+        found.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
+        return
+
+    # A scan does not run a command, prompt or take a lease to get a value.
+    if place.kind in _SKIP_REASONS:
         if place.is_used:
             found.left_out.append(SkippedEntry(ref, _SKIP_REASONS[place.kind], is_secret=place.kind == "command"))
-    else:
-        yield from _add_value(found, inventory, place, ref)
+        return
+
+    yield from _add_value(found, inventory, place, ref)
 
 
 def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, ref: Ref) -> Flow[None]:

@@ -361,7 +361,9 @@ def search_packs(repository: str, scanner: Scanner, findings: Findings) -> Steps
     They have no index, because receiving or writing them was interrupted.
     """
     place = Path(repository) / "objects/pack"
-    for path in sorted(place.iterdir()) if place.is_dir() else ():
+    if not place.is_dir():
+        return
+    for path in sorted(place.iterdir()):
         if not path.name.startswith(_TEMPORARY) and (path.suffix != ".pack" or path.with_suffix(".idx").exists()):
             continue
         try:

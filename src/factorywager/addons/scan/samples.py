@@ -163,7 +163,9 @@ def _find_example_values(
     if isinstance(stage, PushedObjects):
         return (yield from _find_pushed_values(scanner, stage))
     public: set[str] = set()
-    for repository in repositories if stage is None else [None]:
+    # Staged changes belong to the current directory's repository, for which git needs no path.
+    searched_repositories: Sequence[str | None] = repositories if stage is None else [None]
+    for repository in searched_repositories:
         blobs = yield from _list_examples("HEAD", repository)
         public |= yield from _search_blobs(scanner, blobs.values(), repository)
     staged = stage.objects if isinstance(stage, StagedFiles) else {}

@@ -363,21 +363,27 @@ def _urgency(earlier: PreviousVersion) -> tuple[bool, float]:
 def _drop_unsearchable(
     values: Iterable[StoredValue], skipped_entries: list[SkippedEntry], *, is_required: bool
 ) -> Iterator[StoredValue]:
-    """Drop values so common that a match would say nothing about its origin."""
+    """Drop values so common that a match would say nothing about its origin.
+
+    Args:
+        is_required: whether the user has named these entries, so that even an ordinary word is searched for.
+    """
     for stored in values:
         text = _text(stored.value)
-        why = None
         if _count_characters(stored.value) < MIN_VALUE_LENGTH:
             why = TOO_SHORT
         elif text is not None and not is_required and is_common_word(text, _names(stored)):
             why = ORDINARY
-        if why is None:
+        else:
             yield stored
             continue
+
+        # Skipping the current DB_PASSWORD may leave copies of a secret unnoticed. Skipping PORT does not.
         is_secret = not stored.is_replaced and (
             is_required or any(classify_name(name, text or "") for name in _names(stored))
         )
-        for ref, member in zip(stored.refs, stored.members or ("",) * len(stored.refs), strict=True):
+        members = stored.members or ("",) * len(stored.refs)
+        for ref, member in zip(stored.refs, members, strict=True):
             skipped_entries.append(SkippedEntry(ref, why, member, stored.is_replaced, is_secret))
         stored.value.wipe()
 
