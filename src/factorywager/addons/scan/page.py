@@ -139,22 +139,31 @@ def _scope_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
 
 def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     """The entries whose values were searched for, and those that were left out."""
-    left_out = proof["scan"]["left_out"]
-    for each in _truncate([each for each in left_out if each["why"].startswith(_NAMED_ENTRIES)]):
-        if isinstance(each, str):
-            yield _line("item", f"NOT searched for: {each}")
+    # An entry that could not be searched for, such as a protected one, is named. The others are only counted.
+    named = []
+    counts_by_reason: Counter[str] = Counter()
+    for skipped in proof["scan"]["left_out"]:
+        if skipped["why"].startswith(_NAMED_ENTRIES):
+            named.append(skipped)
         else:
-            what = "a previous version of " if each.get("replaced") else ""
-            yield _line("item", f"NOT searched for: {what}", _entry(each), f" ({describe_reason(each['why'])})")
-    others = (each["why"] for each in left_out if not each["why"].startswith(_NAMED_ENTRIES))
-    for why, number in Counter(others).items():
+            counts_by_reason[skipped["why"]] += 1
+
+    for entry in _truncate(named):
+        if isinstance(entry, str):  # "and 5 more"
+            yield _line("item", f"NOT searched for: {entry}")
+        else:
+            what = "a previous version of " if entry.get("replaced") else ""
+            yield _line("item", f"NOT searched for: {what}", _entry(entry), f" ({describe_reason(entry['why'])})")
+    for why, number in counts_by_reason.items():
         yield _line("item", f"not searched for: {format_count(number, 'secret')} ({describe_reason(why)})")
     if earlier := proof["scan"].get("earlier"):  # a report from before version 1.4 has none
         yield _line("item", f"not searched for: previous versions of {earlier:,} of these secrets")
-    if proof.get("entries"):
+
+    searched_for = proof.get("entries", ())
+    if searched_for:
         yield _line("line", "Secrets searched for:")
-    for each in _truncate(proof.get("entries", ())):
-        yield _line("item", each if isinstance(each, str) else _entry(each))
+    for entry in _truncate(searched_for):
+        yield _line("item", entry if isinstance(entry, str) else _entry(entry))
 
 
 def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
@@ -226,8 +235,9 @@ def _step_lines(step: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("item", ForeignText(path))
     if len(step["places"]) > _MAX_PLACES:
         yield _line("item", f"and {len(step['places']) - _MAX_PLACES:,} more places")
-    for sentence in step["revoke"] if step["rotate"] or step.get("replaced") or not step["name"] else ():
-        yield _line("line", f"To revoke it: {sentence}")
+    if step["rotate"] or step.get("replaced") or not step["name"]:
+        for sentence in step["revoke"]:
+            yield _line("line", f"To revoke it: {sentence}")
 
 
 # The report inside the page, so that the page can be verified.

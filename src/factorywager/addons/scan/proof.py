@@ -149,19 +149,35 @@ def list_remaining_steps(found: Sequence[Mapping[str, Any]]) -> list[dict[str, A
     steps: dict[tuple[str, str, str, bool, bool], dict[str, Any]] = {}
     for finding in found:
         replaced, revoked = finding["replaced"], finding["revoked"]
-        for entry in finding["entries"] or ({"service": "", "name": ""},):
+        # A possible secret that is in no store gets a step without a name.
+        entries = finding["entries"] or ({"service": "", "name": ""},)
+        for entry in entries:
             service, name = entry["service"], entry["name"]
             template = {"rotate": False, "replaced": replaced, "command": None, "revoke": [], "places": []}
             key = (service, name, entry.get("source", ""), replaced, revoked)
             step = steps.setdefault(key, {"service": service, "name": name, **template})
-            step["rotate"] = step["rotate"] or (finding["place"] in SEEN_BY_OTHERS and not replaced)
+
+            # One copy of the current value that others may have seen is enough to require a rotation.
+            if not step["rotate"]:
+                step["rotate"] = finding["place"] in SEEN_BY_OTHERS and not replaced
             if finding["path"] not in step["places"]:
                 step["places"].append(finding["path"])
             if finding["revoke"] not in (None, *step["revoke"]) and not revoked:
                 step["revoke"].append(finding["revoke"])
+
     for (service, name, source, replaced, revoked), step in steps.items():
-        if name and not revoked and source not in NOT_STORES:
-            entry = format_entry_arguments(service, name) + (source and f" --store {quote_argument(source)}")
-            leaked = f"factorywager rotate {entry} --leaked" if step["rotate"] else f"factorywager set {entry}"
-            step["command"] = f"factorywager revoke {entry}" if replaced else leaked
+        # No command can change a value from an environment variable or a file, and a revoked value needs none.
+        is_stored = name and source not in NOT_STORES
+        if not is_stored or revoked:
+            continue
+
+        arguments = format_entry_arguments(service, name)
+        if source:
+            arguments += f" --store {quote_argument(source)}"
+        if replaced:
+            step["command"] = f"factorywager revoke {arguments}"
+        elif step["rotate"]:
+            step["command"] = f"factorywager rotate {arguments} --leaked"
+        else:
+            step["command"] = f"factorywager set {arguments}"
     return list(steps.values())

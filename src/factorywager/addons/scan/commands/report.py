@@ -93,19 +93,30 @@ def summarize_scan(report: ScanReport, *, is_partial: bool, verbose: bool) -> st
 
 def state_outcome(report: ScanReport, *, is_partial: bool = False) -> str:
     """What was found, without what was searched."""
-    copies = sum(1 + each.more for each in report.findings if each.refs)
-    unknown = sum(1 + each.more for each in report.findings if not each.refs)
-    found = []
+    copies = 0
+    unknown = 0
+    copied_refs: set[Ref] = set()
+    for finding in report.findings:
+        if finding.refs:
+            copies += 1 + finding.more
+            copied_refs.update(finding.refs)
+        else:
+            unknown += 1 + finding.more
+
+    counts = []
     if copies:
-        secrets = format_count(len({ref for each in report.findings for ref in each.refs}), "secret")
-        found.append(f"{copies:,} plaintext {'copy' if copies == 1 else 'copies'} of {secrets}")
+        noun = "copy" if copies == 1 else "copies"
+        counts.append(f"{copies:,} plaintext {noun} of {format_count(len(copied_refs), 'secret')}")
     if unknown:
-        found.append(format_count(unknown, "possible secret"))
-    if found:
-        return f"Found {' and '.join(found)}"
+        counts.append(format_count(unknown, "possible secret"))
+    if counts:
+        return f"Found {' and '.join(counts)}"
+
+    # The copies that a baseline accepts are still there.
     new = "new " if report.accepted else ""
     secrets = f" of {format_count(len(report.searched_for), 'secret')}" if report.searched_for else ""
-    return f"No {new}plaintext copies{secrets} found{', but the scan is incomplete' if is_partial else ''}"
+    caveat = ", but the scan is incomplete" if is_partial else ""
+    return f"No {new}plaintext copies{secrets} found{caveat}"
 
 
 def count_gaps(report: ScanReport) -> Iterator[str]:
@@ -127,22 +138,32 @@ def list_notes(
 ) -> Iterator[str]:
     """What to do about the findings, unless they go into a baseline, and what was not searched."""
     advice = list(_advise(session, report))
-    if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
-        advice = ["Remove the values from these files. For a .env file, run `fw import`."]
-    yield from advice
+    if advice:
+        yield from advice
+    elif not is_accepted and any(finding.refs and finding.target.place == "file" for finding in report.findings):
+        yield "Remove the values from these files. For a .env file, run `fw import`."
+
     yield from _describe_samples(session, report)
     warn_of_keys_in_examples(session, report)
     _warn_of_secrets(session, report)
     warn_of_unsearched(session, report)
-    warned = {each.path for each in report.unsearched}
-    skipped = [each for each in report.skipped if each.path not in warned]
+
+    warned_paths = {unsearched.path for unsearched in report.unsearched}
+    skipped = [skip for skip in report.skipped if skip.path not in warned_paths]
     if verbose:
         yield from _list_details(session, report, skipped)
-        return
-    gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
+    else:
+        yield from _summarize_skipped(skipped)
+
+
+def _summarize_skipped(skipped: Sequence[SkippedPath]) -> Iterator[str]:
+    """A line for each of the first gaps, and one for all the paths that macOS blocks."""
+    gaps = [skip for skip in skipped if skip.is_gap and skip.why != BLOCKED_BY_MACOS]
     yield from map(_describe_skipped, gaps[:_MAX_GAPS])
-    if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
-        yield f"Not searched: {join_first(blocked, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
+
+    blocked_paths = list(dict.fromkeys(skip.path for skip in skipped if skip.why == BLOCKED_BY_MACOS))
+    if blocked_paths:
+        yield f"Not searched: {join_first(blocked_paths, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
 
 
 def _describe_samples(session: Session, report: ScanReport) -> Iterator[str]:
