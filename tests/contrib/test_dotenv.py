@@ -96,3 +96,52 @@ def test_references_are_not_followed_past_a_broken_manifest(file: Path) -> None:
     file.with_name("factorywager.toml").write_text("[project")
     with pytest.raises(FactoryWagerError, match=r"factorywager\.toml"):
         dotenv_values(file)
+
+
+@pytest.mark.external
+def test_a_reference_replaces_another_projects_value_but_a_plain_line_does_not(
+    file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    isolated_secrets.secrets.set("com.example.blog", "token", "of the blog")
+    shop = file.parent / "shop"
+    shop.mkdir()
+    (shop / "factorywager.toml").write_text('[project]\nname = "shop"\n')
+    (shop / ".env").write_text(FILE)
+    load_dotenv(shop / ".env")
+
+    file.write_text("TOKEN=plain\n")
+    load_dotenv(file)
+    assert os.environ["TOKEN"] == "made up $PLAIN 密码"
+
+    file.write_text("TOKEN=fw://com.example.blog/token\nOWN=fw://com.example.blog/token\n")
+    os.environ["OWN"] = "mine"
+    load_dotenv(file)
+    assert (os.environ["TOKEN"], os.environ["OWN"]) == ("of the blog", "mine")
+
+
+@pytest.mark.parametrize(("override", "expected"), [(False, "mine"), (True, "north")])
+@pytest.mark.external
+def test_a_projects_setting_replaces_the_callers_only_with_override(
+    file: Path, monkeypatch: pytest.MonkeyPatch, override: bool, expected: str
+) -> None:
+    monkeypatch.setattr(os, "environ", {**os.environ, "REGION": "mine"})
+    file.with_name("factorywager.toml").write_text('[project]\nname = "shop"\n[dotenv]\nfiles = [".env"]\n')
+    file.write_text("# fw:// makes the loader open the project\nREGION=north\n")
+    load_dotenv(file, override=override)
+    assert os.environ["REGION"] == expected
+
+
+@pytest.mark.parametrize(("before", "expected"), [("", "made up"), ("mine", "mine")])
+@pytest.mark.external
+def test_an_imported_secret_replaces_only_an_empty_variable(
+    file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch, before: str, expected: str
+) -> None:
+    """REGION shows that something has read the file before, and so has expanded the reference to nothing."""
+    monkeypatch.setattr(os, "environ", {**os.environ, "TOKEN": before, "REGION": "north"})
+    isolated_secrets.secrets.set("com.example.shop", "token", "made up")
+    manifest = '[project]\nservice = "com.example.shop"\n[dotenv]\nfiles = [".env"]\nvariables = ["TOKEN"]\n[secrets]\nTOKEN = {}\n'
+    file.with_name("factorywager.toml").write_text(manifest)
+    file.write_text("TOKEN=${FW_TOKEN_7F3A9C1E}\nREGION=north\n")
+    load_dotenv(file)
+    assert os.environ["TOKEN"] == expected

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.project.exclusions import MAX_IGNORE_FILE_SIZE
+
 from .hooked_repository import VALUE, Repository
 
 pytestmark = pytest.mark.external
@@ -54,6 +56,13 @@ def test_what_is_not_committed_hides_nothing(repository: Repository) -> None:
     repository.git("add .fwignore")
     repository.write(".fwignore", "")
     assert _staged(repository) == ([], [{"by": ".fwignore", "files": 2, "directories": 0}])
+
+
+def test_an_oversized_rules_file_hides_nothing(repository: Repository) -> None:
+    repository.write("f", VALUE)
+    repository.write(".fwignore", "f\n" + "#" * MAX_IGNORE_FILE_SIZE)
+    repository.git("add --all")
+    assert _staged(repository) == (["f"], [])
 
 
 def test_a_copy_elsewhere_is_found(repository: Repository) -> None:

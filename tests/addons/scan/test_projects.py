@@ -153,6 +153,12 @@ def test_secrets_from_the_environment_are_found_and_settings_are_not(shop: Shop)
     assert b"at its source" in shop.fw("prove", ".", **variables).out
 
 
+def test_a_placeholder_behind_the_broker_is_not_searched_for(shop: Shop) -> None:
+    shop.write("factorywager.toml", MANIFEST + "API_TOKEN = {}\n")
+    shop.write("leak.txt", TOKEN)
+    assert shop.find(API_TOKEN=TOKEN, FACTORYWAGER_BROKER_ENV="{}") == set()
+
+
 def test_a_pattern_matches_either_spelling_of_an_undeclared_secret(shop: Shop) -> None:
     shop.write("factorywager.toml", MANIFEST)
     shop.must("set", "old-token", "--service", "local.shop", stdin=TOKEN)
