@@ -140,7 +140,8 @@ def test_an_imported_secret_replaces_only_an_empty_variable(
     """REGION shows that something has read the file before, and so has expanded the reference to nothing."""
     monkeypatch.setattr(os, "environ", {**os.environ, "TOKEN": before, "REGION": "north"})
     isolated_secrets.secrets.set("com.example.shop", "token", "made up")
-    manifest = '[project]\nservice = "com.example.shop"\n[dotenv]\nfiles = [".env"]\nvariables = ["TOKEN"]\n[secrets]\nTOKEN = {}\n'
+    manifest = '[project]\nservice = "com.example.shop"\n[dotenv]\nfiles = [".env"]\nvariables = ["TOKEN"]\n'
+    manifest += "[secrets]\nTOKEN = {}\n"
     file.with_name("factorywager.toml").write_text(manifest)
     file.write_text("TOKEN=${FW_TOKEN_7F3A9C1E}\nREGION=north\n")
     load_dotenv(file)
