@@ -14,6 +14,7 @@ from factorywager.addons.backup.collector import BackupCollector
 from factorywager.addons.backup.records import RecordStore
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import PrivateKey
+from factorywager.middleware.protection.envelope import encrypt_value
 from factorywager.middleware.protection.keys import KeyRecord
 from factorywager.model import Ref, Secret
 from factorywager.model.partial_values import PartialValues
@@ -188,3 +189,18 @@ def test_an_unreadable_entry_of_another_store_is_reported(computer, monkeypatch)
     values.unreadable["token"] = errors.CorruptError("example")
     monkeypatch.setattr(MemoryStore, "get_many", lambda *_: as_flow(values))
     assert other.back_up("saved").lost == [f"{REF} cannot be read"]
+
+
+@pytest.mark.parametrize(("is_protected", "outcome"), [(True, "replaced"), (False, "conflict")])
+def test_only_a_protected_backup_replaces_a_readable_value_of_the_same_date(computer, is_protected, outcome):
+    ref = Ref(SERVICE, "dated")
+    computer.restore(save(lines.BackupEntry(make_entry(ref, "here"))))
+    entry = make_entry(ref, "backed up")
+    if is_protected:
+        key = protection.create_key(run(computer.operations.serving(computer.operations.terms())))
+        entry = entry._replace(
+            current=entry.current._replace(value=encrypt_value(key.public, ref, entry.current.value))
+        )
+    restorer = computer.restore(save(lines.BackupEntry(entry)))
+    assert restorer.outcomes == {ref: outcome}
+    assert (ref in restorer.newly_protected) is is_protected
