@@ -1,17 +1,12 @@
-# The documentation's site: `mkdocs build --strict`, with mkdocs-material.  tests/docs/test_site.py builds it.
+# Zensical's settings. Build the site with `python docs/site.py`, as tests/docs/test_site.py does.
 site_name: FactoryWager
 site_description: Credentials for developers, in the operating system's own store
-docs_dir: docs
-exclude_docs: |
-  /man/
-  /site.py
-hooks: [docs/site.py]
+docs_dir: pages  # the temporary copy that docs/site.py makes
 extra_css: [site.css]
-use_directory_urls: false  # links also work in a folder; the search needs a server: `mkdocs serve`
+use_directory_urls: false  # links also work in a folder; the search needs a server
 theme:
-  name: material
   font: false  # nothing is loaded from elsewhere
-  features: [navigation.indexes, navigation.sections, navigation.tabs, navigation.top, search.suggest, content.code.copy]
+  features: [navigation.indexes, navigation.sections, navigation.tabs, navigation.top, content.code.copy]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
@@ -22,20 +17,13 @@ theme:
       primary: teal
       toggle: { icon: material/weather-sunny, name: Light }
 markdown_extensions:
-  - admonition
   - tables
   - toc:
       permalink: true
-      slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } }  # anchors as GitHub has them
-  - pymdownx.details
+      slugify: { object: pymdownx.slugs.slugify, kwds: { case: lower } }  # anchors as GitHub has them
   - pymdownx.highlight
   - pymdownx.superfences
 plugins: [search]
-validation:
-  omitted_files: warn
-  absolute_links: warn
-  unrecognized_links: warn
-  anchors: warn
 nav:  # docs/site.py adds the pages that are not named here
   - Start:
       - index.md

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import re
-import subprocess
-import sys
+import runpy
 from pathlib import Path
 
 import pytest
@@ -20,17 +18,18 @@ ROOT = Path(__file__).parents[2]
 
 @pytest.mark.long
 def test_the_site_is_built_without_a_warning(tmp_path: Path) -> None:
-    pytest.importorskip("material", reason="mkdocs-material is not installed")
-    done = subprocess.run(
-        [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", tmp_path / "site"],
-        cwd=ROOT,
-        env={**os.environ, "NO_MKDOCS_2_WARNING": "1", "PYTHONDONTWRITEBYTECODE": "1"},
-        capture_output=True,
-        text=True,
-        timeout=240,
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
+    pytest.importorskip("zensical")
+    build_site = runpy.run_path(str(ROOT / "docs/site.py"))["build_site"]
+    assert build_site(tmp_path / "site") == 0
+
+    # Zensical checks the links in pages, but not the navigation.
+    home = (tmp_path / "site/index.html").read_text()
+    linked = set(re.findall(r'href="(?:\./)?([\w/-]+)\.(?:html|md)"', home))
+    pages = {path.relative_to(ROOT / "docs").with_suffix("").as_posix() for path in ROOT.glob("docs/**/*.md")}
+    pages |= {path.stem.replace("README", "index") for path in ROOT.glob("*.md")}
+    assert linked == pages
+    assert [name for name in pages if not (tmp_path / f"site/{name}.html").exists()] == []
+
     page = (tmp_path / "site/reference/cli.html").read_text()
     commands = re.findall(r"^### `([a-z -]+)`", (ROOT / "docs/reference/cli.md").read_text(), re.M)
     assert [each for each in commands if f'id="{each.replace(" ", "-")}"' not in page] == []
