@@ -5,7 +5,7 @@
 Made-up credentials are planted in all places that `tests/harness/planted` knows, each in a file of its own, beside
 lines that only look like them.  A TREE without credentials is searched too; the default is this Python's standard
 library without its tests, which contain real keys.  Each line of a file counts once.  The table is the one of
-docs/performance.md.
+benchmarks/README.md.
 """
 
 # ruff: noqa: T201, S311, S603 - a program for the terminal, with made-up credentials and argument lists of its own

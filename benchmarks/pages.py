@@ -69,14 +69,6 @@ _MORE: Final = {
     running.MEMORY: "peak memory of `fw run`",
     WAITING: "memory of the daemon",
 }
-# Against a tool that has a daemon, both daemons are on or both are off.
-_RATIOS: Final = (
-    ("`fw run` with 50 secrets", "library.ready_run_50", "`fw get`", "library.ready_command"),
-    ("`fw run` with 50 secrets", "library.ready_run_50", "`mise x` (plain text)", "mise.process"),
-    ("`fw run` with 200 secrets", "library.ready_run_200", "`fw run` with 50 secrets", "library.ready_run_50"),
-    ("shell hook: entering a project", "library.ready_prompt_enter", "direnv (plain text)", "direnv_enter"),
-    ("git credential lookup", "library.ready_git", "`fw get`", "library.ready_command"),
-)
 _UNSEEN: Final = frozenset(
     {"imports.command", "imports.memory", "library.audited_cached_get", "library.audited_cached_get_many_50"}
 )
@@ -94,11 +86,8 @@ def terminal(results: Sequence[Measurement]) -> str:
 def write(results: Sequence[Measurement]) -> None:
     """Rewrite docs/performance.svg, and the text between each ``<!-- NAME -->`` and ``<!-- end of NAME -->``."""
     _ROOT.joinpath("docs/performance.svg").write_text(picture(results))
-    figures = {result.case.key: result.undisturbed for result in results}
-    medians = {result.case.key: result.median for result in results}
     parts = {
         "machine": report.format_machine_line() + "\n",
-        "ratios": _compare(_RATIOS, {"first decile": figures, "median": medians}),
         "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
         "team": format_team_table(results),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
@@ -140,15 +129,6 @@ def format_team_table(results: Sequence[Measurement]) -> str:
                 rows.append([label, f"`fw {command}`", report.format_quantity(large, "ns"), *ratios])
     heads = ["store", "command", f"{teams.LARGE} secrets", "compared with `fw run`", f"with {teams.SMALL} secrets"]
     return markdown(heads, rows) if rows else ""
-
-
-def _compare(pairs: Iterable[tuple[str, str, str, str]], columns: Mapping[str, Mapping[str, float]]) -> str:
-    """A table of ratios, with a column for each set of figures."""
-    rows = [
-        [task, peer, *(f"{figures[ours] / figures[theirs]:.2g} {report.TIMES}" for figures in columns.values())]
-        for task, ours, peer, theirs in pairs
-    ]
-    return markdown(["task", "compared with", *columns], rows)
 
 
 # --- tables -----------------------------------------------------------------------------------

@@ -120,14 +120,6 @@ def test_the_readme_names_each_visible_command() -> None:
     assert set(chain.from_iterable(SECTIONS.values())) <= set(re.findall(r"(?m)(?:`|^)fw (\w+)", text))
 
 
-def test_the_bun_page_repeats_the_benchmarks_figures() -> None:
-    rows = re.findall(r"^\| (?:one secret|50 secrets) [^|]*\|[^|]*(.*)", (ROOT / "docs/bun.md").read_text(), re.M)
-    figures = re.findall(r"[\d.]+ [µm]s", "".join(rows))
-    measured = (ROOT / "benchmarks/README.md").read_text().partition("<!-- library -->")[2].partition("<!--")[0]
-    assert figures
-    assert [figure for figure in figures if f" {figure}" not in measured] == []
-
-
 def test_the_readme_lists_each_guide() -> None:
     index = (ROOT / "README.md").read_text().partition("\n## Documentation\n")[2]
     listed = set(re.findall(r"\]\(docs/guides/([\w-]+\.md)\)", index))
