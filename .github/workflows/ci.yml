@@ -1,4 +1,4 @@
-# Linux runs everything, through the same script as anybody's own machine.  macOS and Windows run what a Linux machine
+# Linux runs .ci/run, which leaves most of the long tests to .ci/full.  macOS and Windows run what a Linux machine
 # cannot: the README's commands and the conformance suite with the real Keychain and the real Credential Manager.
 # GitHub sets CI=true, so a skipped test fails.  tests/platforms/workflow runs these steps under Wine and in the Darwin-like Python.
 name: CI
