@@ -6,7 +6,7 @@ import time
 from collections.abc import Collection, Sequence
 from contextlib import closing, suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ....cli.project import current
 from ....cli.results import Result, Table
@@ -31,8 +31,32 @@ from .report import build_rotations_result, describe_rotation, warn_of_copies
 
 if TYPE_CHECKING:
     from ....cli.session import Session
-    from ..rotations import Rotations
+    from ..rotations import Rotations, RotationTask
     from .documents import RotationsShown
+
+
+class _DueWork(NamedTuple):
+    """What one run of ``--due`` has to do.
+
+    Attributes:
+        due: the values to rotate, including those that need a person.
+        resumable: the open rotations to continue.
+        skipped: the open rotations of protected values, which have to wait for a terminal.
+    """
+
+    due: Sequence[ScheduledRotation]
+    resumable: Sequence[Journal[RotationRecord]]
+    skipped: Sequence[Journal[RotationRecord]]
+
+    def list_automatic(self) -> list[tuple[ScheduledRotation, RotationTask]]:
+        """Return the due values that need no person, each with its task."""
+        return [(plan, plan.task) for plan in self.due if plan.task is not None and plan.person is None]
+
+    def explain_idle_run(self) -> str:
+        """Say why a run has neither resumed nor rotated anything."""
+        if self.due or self.skipped:
+            return "No secrets can be rotated automatically"
+        return "No secrets are due in this profile"
 
 
 def show_plan(session: Session) -> Result[RotationsShown]:
@@ -77,56 +101,95 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     Values that need a person are left as they are, and reported by the exit status.
     """
     plans = _load_plans(session)
-    services = {*session.services, session.shared_service, *(each.ref.service for each in plans)}
-    journals = [each for each in session.run(rotations.journals()) if each.is_unfinished]
-    unfinished = [each for each in journals if each.items[0].service in services]
-    _warn_of_other_profiles(session, services, [each.items[0] for each in journals])
-    leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
-    busy = {each.items[0].ref for each in unfinished} - leaked
-    wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
-    skipped = []
+    services = {*session.services, session.shared_service, *(plan.ref.service for plan in plans)}
+    journals = [journal for journal in session.run(rotations.journals()) if journal.is_unfinished]
+    unfinished = [journal for journal in journals if journal.items[0].service in services]
+    _warn_of_other_profiles(session, services, [journal.items[0] for journal in journals])
+
+    leaked = {plan.ref for plan in plans if plan.task is not None and plan.task.leaked}
+    due = _select_due(plans, unfinished, leaked)
+
     if session.can_prompt_at_terminal:
-        session.allow_protected(ref for each in wanted if each.task and not each.person for ref in _list_refs(each))
-    else:  # a scheduled job must not open a dialog
-        wanted = [_flag_protected(session, each) for each in wanted]
-        skipped = [each for each in unfinished if _is_protected(session, each.items[0].service, each.items[0].names)]
-        unfinished = [each for each in unfinished if each not in skipped]
-    idle = "No secrets can be rotated automatically" if wanted or skipped else "No secrets are due in this profile"
+        work = _DueWork(due, resumable=unfinished, skipped=[])
+        session.allow_protected(ref for plan, _ in work.list_automatic() for ref in _list_refs(plan))
+    else:
+        # A scheduled job must not open a dialog to unlock a value.
+        work = _postpone_protected(session, due, unfinished)
+
     if dry_run:
-        notes = [f"Would resume the rotation of {label_secret(session, each.items[0].ref)}." for each in unfinished]
-        notes += [f"Would rotate {each.variable}." for each in wanted if each.person is None]
-        report_hosts(session, [(journal, rotations) for journal in unfinished])
-        for task in (each.task for each in wanted if each.task is not None and each.person is None):
-            session.run(rotations.preview_hosts(task))
-        return build_rotations_result(
-            session,
-            [],
-            notes or f"{idle}; nothing would change.",
-            status=_warn_needs_attention(session, wanted, skipped),
-        )
-    resumed, failure = _resume_each(session, [(journal, rotations) for journal in unfinished], ended=leaked)
-    notes = [describe_rotation(session, each) for each in resumed]
-    done = []
-    for each in wanted:
-        if each.task is None or each.person is not None:
-            continue
+        return _preview_work(session, rotations, work)
+    return _perform_work(session, rotations, work, leaked)
+
+
+def _select_due(
+    plans: Sequence[ScheduledRotation], unfinished: Sequence[Journal[RotationRecord]], leaked: set[Ref]
+) -> list[ScheduledRotation]:
+    # A value with an open rotation is only resumed. If it has leaked, it needs a new rotation as well.
+    busy = {journal.items[0].ref for journal in unfinished} - leaked
+    return [plan for plan in plans if plan.is_due(datetime.now().astimezone()) and plan.ref not in busy]
+
+
+def _postpone_protected(
+    session: Session, due: Sequence[ScheduledRotation], unfinished: Sequence[Journal[RotationRecord]]
+) -> _DueWork:
+    """Return the work in which every protected value is left to a person."""
+    flagged = [_flag_protected(session, plan) for plan in due]
+    resumable = []
+    skipped = []
+    for journal in unfinished:
+        if _is_protected(session, journal.items[0].service, journal.items[0].names):
+            skipped.append(journal)
+        else:
+            resumable.append(journal)
+    return _DueWork(flagged, resumable, skipped)
+
+
+def _preview_work(session: Session, rotations: Rotations, work: _DueWork) -> Result[RotationsShown]:
+    labels = [label_secret(session, journal.items[0].ref) for journal in work.resumable]
+    notes = [f"Would resume the rotation of {label}." for label in labels]
+    notes += [f"Would rotate {plan.variable}." for plan in work.due if plan.person is None]
+
+    report_hosts(session, [(journal, rotations) for journal in work.resumable])
+    for _, task in work.list_automatic():
+        session.run(rotations.preview_hosts(task))
+
+    status = _warn_needs_attention(session, work.due, work.skipped)
+    note = notes or f"{work.explain_idle_run()}; nothing would change."
+    return build_rotations_result(session, [], note, status=status)
+
+
+def _perform_work(
+    session: Session, rotations: Rotations, work: _DueWork, leaked: Collection[Ref]
+) -> Result[RotationsShown]:
+    """Resume, then rotate. A value that fails does not stop the others."""
+    resumed, failure = _resume_each(session, [(journal, rotations) for journal in work.resumable], ended=leaked)
+    notes = [describe_rotation(session, journal) for journal in resumed]
+
+    started = []
+    for plan, task in work.list_automatic():
         try:
-            warn_of_copies(session, rotations, each.task)
-            done.append(session.run(rotations.rotate(each.task)))
+            warn_of_copies(session, rotations, task)
+            started.append(session.run(rotations.rotate(task)))
         except HostInUseError:
-            notes.append(f"{each.variable} was not rotated.")
+            # An account with only one password keeps it while a host may use it.
+            notes.append(f"{plan.variable} was not rotated.")
         except FactoryWagerError as error:
             failure = _keep_latest_error(session, failure, error)
         else:
-            notes.append(describe_rotation(session, done[-1]))
-    # These may wait for open connections, and those of a host's app never end without a push.
+            notes.append(describe_rotation(session, started[-1]))
+
+    # An overdue rotation may be waiting for open connections, and those of a host's app never end without a push.
     overdue = [
-        each for each in (*resumed, *done) if each.stage is Stage.ACTING and each.items[0].is_overdue(time.time())
+        (journal, rotations)
+        for journal in (*resumed, *started)
+        if journal.stage is Stage.ACTING and journal.items[0].is_overdue(time.time())
     ]
-    report_hosts(session, [(journal, rotations) for journal in overdue])
-    done += [each for each in resumed if each.items[0].ref in session.get_cached(HostQuestion).waiting]
-    status = _warn_needs_attention(session, wanted, skipped)
-    return build_rotations_result(session, done, notes or f"{idle}.", status=status, failure=failure)
+    report_hosts(session, overdue)
+
+    awaiting_push = [journal for journal in resumed if journal.items[0].ref in session.get_cached(HostQuestion).waiting]
+    status = _warn_needs_attention(session, work.due, work.skipped)
+    note = notes or f"{work.explain_idle_run()}."
+    return build_rotations_result(session, [*started, *awaiting_push], note, status=status, failure=failure)
 
 
 def resume_rotations(
@@ -216,7 +279,9 @@ def _warn_of_other_profiles(
 
 
 def _list_refs(planned: ScheduledRotation) -> list[Ref]:
-    return [planned.ref, *(Ref(planned.ref.service, name) for name in (planned.task.also if planned.task else ()))]
+    if planned.task is None:
+        return [planned.ref]
+    return [planned.ref, *(Ref(planned.ref.service, name) for name in planned.task.also)]
 
 
 def _is_protected(session: Session, service: str, names: Sequence[str]) -> bool:
