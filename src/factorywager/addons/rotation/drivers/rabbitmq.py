@@ -105,8 +105,9 @@ class RabbitMqDriver(ServerDriver):
         user = self.login(old).user
         if self.users:  # otherwise, the installation of the other password has ended this one
             self._set(user, _NO_PASSWORD, self._request("GET", _user_path(user), valid), valid)
-        for connection in self._connections(user, valid) if sessions else ():
-            self._request("DELETE", f"connections/{quote(connection, safe='')}", valid)
+        if sessions:
+            for connection in self._connections(user, valid):
+                self._request("DELETE", f"connections/{quote(connection, safe='')}", valid)
 
     def _has_no_connections(self, old: str) -> bool:
         """Whether the user of a value has no connections."""
@@ -123,21 +124,35 @@ class RabbitMqDriver(ServerDriver):
         Raises:
             PlatformError: it refuses; ``native`` is its status.
         """
-        candidates = [each for each in values if each is not None]
-        # without an admin, the user's own login: the one that works, if it is being changed
-        value = self._admin or next((each for each in candidates[:-1] if self.accepts(each)), candidates[-1])
-        login, base = self.login(value), self._management_url(self.server_urls(value)[0])
+        value = self._choose_credentials(*values)
+        login = self.login(value)
+        base = self._management_url(self.server_urls(value)[0])
         headers = {"Authorization": _basic_auth(login), "Content-Type": "application/json"}
         data = None if body is None else json.dumps(body).encode()
         reply = HttpRequest(
             self._client, method, f"{base}/api/{path}", self.deadline, headers=headers, body=data
         ).perform()
+
+        # With `native`, the error tells the caller that nothing was changed. DELETE is the exception: it closes a
+        # connection after the password has changed, and one that is already gone (404) is no error.
         if reply.status in (400, 401, 403, 404) and method != "DELETE":
             what = "user not found" if reply.status == 404 else f"{login.user} is not allowed to change the password"
             raise PlatformError(what, native=reply.status)
         if reply.status >= 300 and reply.status != 404:
             raise PlatformError(f"{base} returned HTTP {reply.status}; the change may or may not have been made")
         return json.loads(reply.body or b"null") if reply.status == 200 else None
+
+    def _choose_credentials(self, *values: str | None) -> str:
+        """Return the value to log in to the management API with. It may try a login to find out."""
+        if self._admin:
+            return self._admin
+
+        # While the user's own password is being changed, either the new or the old one works.
+        candidates = [value for value in values if value is not None]
+        for value in candidates[:-1]:
+            if self.accepts(value):
+                return value
+        return candidates[-1]
 
     def _management_url(self, url: SplitResult) -> str:
         """The address of the management interface.

@@ -34,20 +34,40 @@ def find_rewrite_risk(session: RedisSession) -> str | None:
         default = session.command("ACL", "GETUSER", "default")
     except PlatformError:
         return "this user is not allowed to list the server's users and settings"
+
     facts = dict(line.partition(":")[::2] for line in info)
     if facts.get("config_file") == "":
         return None  # there is nothing to rewrite, and the server says so
+
+    # If the files cannot be read, as from another machine, no user or module is known to be in the main file.
     main, included = _read_local_config(session.host, facts) or ([], [])
     if any(name in ("user", "loadmodule") for name, _ in included):
         return "an included file defines users or modules"
-    if has_requirepass or (isinstance(default, list) and {"on", "nopass"} <= set(_decode_list(default[1]))):
-        users.discard("default")  # it needs no `user` line
-    if users - {argument for name, argument in main if name == "user"}:
+
+    # The user `default` needs no `user` line if it has the password of `requirepass`, or none.
+    if has_requirepass or _needs_no_password(default):
+        users.discard("default")
+    if users.difference(_list_arguments(main, "user")):
         return "some users may be defined in an included file or on the command line"
-    modules = [line.removeprefix("module:name=").partition(",")[0] for line in info if line.startswith("module:")]
-    if sum(name not in _BUILT_IN_MODULES for name in modules) > sum(name == "loadmodule" for name, _ in main):
+
+    if _count_loaded_modules(info) > len(_list_arguments(main, "loadmodule")):
         return "some modules may be loaded by an included file or on the command line"
     return None
+
+
+def _needs_no_password(user: RedisReply) -> bool:
+    """Whether a reply to ``ACL GETUSER`` describes an enabled user without a password."""
+    return isinstance(user, list) and {"on", "nopass"} <= set(_decode_list(user[1]))
+
+
+def _count_loaded_modules(info: list[str]) -> int:
+    """Count the lines of ``INFO`` such as ``module:name=search,ver=…``, except those of built-in modules."""
+    modules = [line.removeprefix("module:name=").partition(",")[0] for line in info if line.startswith("module:")]
+    return sum(name not in _BUILT_IN_MODULES for name in modules)
+
+
+def _list_arguments(directives: Directives, directive: str) -> list[str]:
+    return [argument for name, argument in directives if name == directive]
 
 
 def _read_local_config(host: str, facts: dict[str, str]) -> tuple[Directives, Directives] | None:
@@ -66,7 +86,7 @@ def _read_local_config(host: str, facts: dict[str, str]) -> tuple[Directives, Di
 
 
 def _read_included(directives: Directives, depth: int) -> Iterator[tuple[str, str]]:
-    for pattern in (argument for name, argument in directives if name == "include"):
+    for pattern in _list_arguments(directives, "include"):
         if not depth or not os.path.isabs(pattern):  # relative to a directory that the server has since left
             raise ValueError("the included file cannot be located")
         if "*" in pattern or "?" in pattern or "[" in pattern:

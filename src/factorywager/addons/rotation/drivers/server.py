@@ -240,7 +240,8 @@ class ServerDriver(Generated):
         Raises:
             ConflictError: none works.
         """
-        for value in [self._admin] if self._admin is not None else values:
+        candidates = values if self._admin is None else (self._admin,)
+        for value in candidates:
             if value is not None:
                 try:
                     return self.open_session(value, leads=True)
@@ -274,29 +275,39 @@ class ServerDriver(Generated):
         Raises:
             ArgumentValueError: there is none, or several have different passwords.
         """
+        logins = self._list_logins(value)
+        if not logins and not find_secret_parts(value).is_certain:
+            return None
+
+        # The option `member` names a field of the rotated secret, so it does not apply to the admin's.
+        if self._member is not None and value != self._admin:
+            candidates = [access for access in logins if access.name == self._member]
+        else:
+            candidates = self._select_by_engine(logins)
+        if not candidates:
+            raise ArgumentValueError(
+                f"the secret does not contain a {self.schemes[0]} password", hint=_advise_on_other_logins(logins)
+            )
+        if len({access.login for access in candidates}) > 1:
+            raise ambiguous_secret_error(access.name for access in candidates)
+
+        # All candidates have the same user and password, so prefer one that also names the server.
+        return next((access for access in candidates if access.hosts), candidates[0])
+
+    def _list_logins(self, value: str) -> list[FoundLogin]:
+        """Return the logins within a value, for any kind of server."""
+        # `app:abc` may be a login or just a password. It counts as a login if the option `url` names the user `app`.
         url_user = next((url.username for url in _split_host_urls(self._url or "")), None)
-        found = [
+        return [
             access
             for access in find_logins(value)
             if access.is_certain or (url_user is not None and access.login.user == unquote(url_user))
         ]
-        if not found and not find_secret_parts(value).is_certain:
-            return None
-        matching = [access for access in found if re.search(self.engines, access.engine)]
-        wanted = matching or [access for access in found if not access.engine]
-        if self._member is not None and value != self._admin:
-            wanted = [access for access in found if access.name == self._member]
-        if not wanted:
-            others = [name for name, engines in ENGINES.items() for each in found if re.search(engines, each.engine)]
-            raise ArgumentValueError(
-                f"the secret does not contain a {self.schemes[0]} password",
-                hint=f"try `--driver {others[0]}`, which matches the stored value"
-                if others
-                else "run `fw secret edit NAME` to view or change the value",
-            )
-        if len({access.login for access in wanted}) > 1:
-            raise ambiguous_secret_error(access.name for access in wanted)
-        return next((access for access in wanted if access.hosts), wanted[0])
+
+    def _select_by_engine(self, logins: Sequence[FoundLogin]) -> list[FoundLogin]:
+        """Return the logins for this kind of server, or else those that name no kind."""
+        matching = [access for access in logins if re.search(self.engines, access.engine)]
+        return matching or [access for access in logins if not access.engine]
 
     def server_urls(self, value: str) -> list[SplitResult]:
         """The URL of the server, or of each of its hosts.
@@ -304,26 +315,41 @@ class ServerDriver(Generated):
         Raises:
             ArgumentValueError: neither the value nor ``url`` has one.
         """
-        access, configured = self.access(value), list(_split_host_urls(self._url or ""))
-        found = [url for url in configured if url.scheme.partition("+")[0] in self.schemes and url.hostname]
-        if access is not None and access.hosts:
-            scheme = access.engine.partition("+")[0]
-            user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
-            hosts = ",".join(map(_quote_host, access.hosts))
-            value_urls = _split_host_urls(f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{hosts}")
-            by_host = {url.hostname: url for url in found}
-            found = [_merge_tls(url._replace(path=access.path), by_host.get(url.hostname)) for url in value_urls]
-        if access is not None:
-            options = urlencode(access.tls_options, quote_via=quote)
-            syntax = detect_syntax(value, access.engine) if options else "url"
-            found = [mark_syntax(url, syntax)._replace(query=f"{options}&{url.query}".strip("&")) for url in found]
-        is_named = not self.names_user or (access is not None and access.login.user)
-        if not found or not (is_named or found[0].username):
+        access = self.access(value)
+        configured = [
+            url
+            for url in _split_host_urls(self._url or "")
+            if url.scheme.partition("+")[0] in self.schemes and url.hostname
+        ]
+
+        if access is None:
+            # The value is only a password, so the option `url` has everything else.
+            urls = configured
+            value_user = None
+        else:
+            # A server that the value names wins over that of the option.
+            addresses = self._build_host_urls(access, configured) if access.hosts else configured
+            urls = _add_tls_options(addresses, access, value)
+            value_user = access.login.user
+
+        needs_user_in_url = self.names_user and not value_user
+        if not urls or (needs_user_in_url and not urls[0].username):
             raise ArgumentValueError(
                 f"the secret does not contain a server address and user name ({self.schemes[0]}://USER:…@HOST)",
                 hint=f"specify the user and server (options=url={self.schemes[0]}://USER@HOST/…)",
             )
-        return found
+        return urls
+
+    def _build_host_urls(self, access: FoundLogin, configured: Sequence[SplitResult]) -> list[SplitResult]:
+        """Return a URL for each host of a login, with the TLS requirements of the option ``url`` for that host."""
+        engine = access.engine.partition("+")[0]  # `postgresql+asyncpg` is `postgresql`
+        scheme = engine if engine in self.schemes else self.schemes[0]
+        user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
+        hosts = ",".join(map(_quote_host, access.hosts))
+        urls = _split_host_urls(f"{scheme}://{user}{hosts}")
+
+        configured_by_host = {url.hostname: url for url in configured}
+        return [_merge_tls(url._replace(path=access.path), configured_by_host.get(url.hostname)) for url in urls]
 
 
 @contextmanager
@@ -334,6 +360,21 @@ def mark_outcome_unknown() -> Iterator[None]:
     except PlatformError as error:
         error.native = None
         raise
+
+
+def _advise_on_other_logins(logins: Sequence[FoundLogin]) -> str:
+    """Return the hint for a value in which no login fits the driver."""
+    for driver, engines in ENGINES.items():
+        if any(re.search(engines, access.engine) for access in logins):
+            return f"try `--driver {driver}`, which matches the stored value"
+    return "run `fw secret edit NAME` to view or change the value"
+
+
+def _add_tls_options(urls: Sequence[SplitResult], access: FoundLogin, value: str) -> list[SplitResult]:
+    """Return the URLs with the TLS options of a value's login, such as ``sslmode=require``."""
+    options = urlencode(access.tls_options, quote_via=quote)
+    syntax = detect_syntax(value, access.engine) if options else "url"
+    return [mark_syntax(url, syntax)._replace(query=f"{options}&{url.query}".strip("&")) for url in urls]
 
 
 def _merge_tls(url: SplitResult, configured: SplitResult | None) -> SplitResult:
