@@ -67,20 +67,30 @@ class Checklist:
 
     def read_steps(self) -> Flow[dict[Ref, Step]]:
         """Return the next step for each secret."""
-        found: dict[Ref, list[leaks.Leak]] = {}
-        for leak in (yield from leaks.list_leaks(self._operations)):
-            found.setdefault(leak.ref, []).append(leak)
+        all_leaks = yield from leaks.list_leaks(self._operations)
+        leaks_by_ref: dict[Ref, list[leaks.Leak]] = {}
+        for leak in all_leaks:
+            leaks_by_ref.setdefault(leak.ref, []).append(leak)
+
         steps: dict[Ref, Step] = {}
         for ref, mark in sorted(self._marks.items()):
-            if mark == "done" or mark == "ignored":  # noqa: PLR1714 - mypy narrows only this form
-                steps[ref] = mark
-            elif mark == "unrecorded" or ref not in found:  # `fw secret purge` removes the records
-                steps[ref] = "replace" if (yield from self._operations.exists(ref)) else "revoke"
-            elif valid := [leak for leak in found[ref] if not leak.is_revoked]:
-                steps[ref] = "replace" if any(leak.is_current for leak in valid) else "revoke"
-            else:
-                steps[ref] = "done"
+            steps[ref] = yield from self._read_step(ref, mark, leaks_by_ref.get(ref, []))
         return steps
+
+    def _read_step(self, ref: Ref, mark: _Mark, recorded: Collection[leaks.Leak]) -> Flow[Step]:
+        if mark == "done" or mark == "ignored":  # noqa: PLR1714 - mypy narrows only this form
+            return mark
+
+        # No record shows the progress if the value could not be read, or if `fw secret purge` has removed the records.
+        if mark == "unrecorded" or not recorded:
+            is_stored = yield from self._operations.exists(ref)
+            return "replace" if is_stored else "revoke"
+
+        unrevoked = [leak for leak in recorded if not leak.is_revoked]
+        if not unrevoked:
+            return "done"
+        is_still_stored = any(leak.is_current for leak in unrevoked)
+        return "replace" if is_still_stored else "revoke"
 
     def finish(self, refs: Collection[Ref]) -> Flow[None]:
         """Tick secrets off for good, so that a later leak of one does not reopen this checklist."""

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ...model import Secret
     from ...operations import Operations
     from ...project.hints import HintBuilder
+    from ...project.project import Project
     from ...project.resolver import Resolver
     from ...records.pushes import PushRecord
     from ...stores.team.admin import TeamStatus
@@ -153,29 +154,49 @@ class StrayValues:
         """For the entries of one service. An outdated copy is left out, because the team's value is used instead."""
         command = partial(self._hints.format_entry_command, store=self._own_store)
         subject = f"{describe_own_store(own.name)} has an exposed value"
-        found = {
+        advice = {
             ref: f"{subject}; replace and revoke it with `{command('rotate', ref, '--leaked')}`, or revoke it "
             f"yourself and run `{command('delete', ref)}`"
             for ref in refs
         }
-        names = (self._hints.find_name(ref, self._own_store) for ref in refs)
-        project = next((name.project for name in names if name is not None), None)
+        project = self._find_project(refs)
         if project is None:
-            return found
+            return advice
+
         copies = TeamCopies(project.manifest, own, self._team, None)
         pairs = [pair for ref in refs if (pair := copies.find_pair(ref, in_team=False)) is not None]
         declarations = project.manifest.declarations
+
+        # If the team has another value of a declared secret, the user can switch to that instead of rotating.
         declared = [declarations[pair.name] for pair in pairs if pair.name in declarations]
-        for each in (yield from copies.find_differences(declared)):
-            if each.is_outdated:
-                found.pop(each.pair.own, None)
-            elif each.pair.own in found:
-                pull = copies.format_copy_command(each.pair, to_team=False)
-                found[each.pair.own] = f"{subject}; to use the team's, run {pull}"
+        differences = yield from copies.find_differences(declared)
+        for difference in differences:
+            if difference.is_outdated:
+                advice.pop(difference.pair.own, None)
+            elif difference.pair.own in advice:
+                pull = copies.format_copy_command(difference.pair, to_team=False)
+                advice[difference.pair.own] = f"{subject}; to use the team's, run {pull}"
+
+        # The copy of an undeclared secret is outdated if only the team's value has changed.
         undeclared = [pair for pair in pairs if pair.name not in declarations and pair.team in entries]
-        covered = {pair.own for pair, side in (yield from copies.find_changes(undeclared)).items() if side == "team"}
-        covered.update(pair.own for pair in pairs if pair.team in listed)  # stored under another spelling
-        return {ref: advice for ref, advice in found.items() if ref not in covered}
+        changes = yield from copies.find_changes(undeclared)
+        for pair, changed_side in changes.items():
+            if changed_side == "team":
+                advice.pop(pair.own, None)
+
+        # The checklist may have the team's entry already, under another spelling: `api-key` for `API_KEY`.
+        for pair in pairs:
+            if pair.team in listed:
+                advice.pop(pair.own, None)
+        return advice
+
+    def _find_project(self, refs: Sequence[Ref]) -> Project | None:
+        """Return the project of the first of these entries that has a name in one."""
+        for ref in refs:
+            name = self._hints.find_name(ref, self._own_store)
+            if name is not None:
+                return name.project
+        return None
 
     def _find_revoked(self, refs: Collection[Ref]) -> Flow[set[Ref]]:
         """Return the entries whose value on another branch the user has revoked."""

@@ -94,6 +94,13 @@ class _ExposedRotation:
         """Return the items that a name, ``--service`` or ``--profile`` selects. The environment selects none."""
         return {ref: item for ref, item in state.items.items() if self._is_selected(ref)}
 
+    def _select_problems(self, state: ExposedState) -> list[str]:
+        """Return the problems of the selected profiles. A name or ``--service`` selects none."""
+        if self._named is not None or self._options.service is not None:
+            return []
+        # A problem without a profile, such as a damaged line in the team file, is shown for every profile.
+        return [text for profile, text in state.problems if not profile or self._is_profile_selected(profile)]
+
     def _is_selected(self, ref: Ref) -> bool:
         if self._named is not None:
             return ref == self._named
@@ -145,17 +152,31 @@ class _ExposedRotation:
         self._checklist.hosts.push(copies, yes=self._options.yes, force=self._options.force)
 
     def _revoke_values(self, state: ExposedState) -> None:
-        options = self._options
         ready = self._select_revocable(state)
-        agreed = {ref for ref, item in ready.items() if options.no_wait or (options.yes and not needs_revoking(item))}
+        agreed = {ref for ref, item in ready.items() if self._may_revoke_without_asking(item)}
         if len(agreed) < len(ready) and self._confirm_deployed(ready):
+            # The answer may have taken long, so revoke only what was in the question and is still ready now.
             agreed = set(ready)
-            ready = self._select_revocable(self._checklist.read_state())  # the answer may have taken long
-        journals = (item.journal for ref, item in ready.items() if ref in agreed)
-        for journal in {journal.identity: journal for journal in journals if journal is not None}.values():
+            ready = self._select_revocable(self._checklist.read_state())
+
+        # A rotation may change several entries, and is resumed only once.
+        journals = {}
+        for ref, item in ready.items():
+            if ref in agreed and item.journal is not None:
+                journals[item.journal.identity] = item.journal
+
+        for journal in journals.values():
             with self._continue_after_error():
-                if journal.items[0].driver != "by-hand" or self._revoke_by_hand(journal):
-                    self._session.run(self._rotations.resume(journal, waits=False))
+                # The driver `by-hand` revokes nothing, so its rotation stays open until the issuer or the user has.
+                if journal.items[0].driver == "by-hand" and not self._revoke_by_hand(journal):
+                    continue
+                self._session.run(self._rotations.resume(journal, waits=False))
+
+    def _may_revoke_without_asking(self, item: ExposedItem) -> bool:
+        if self._options.no_wait:
+            return True
+        # `--yes` revokes nothing. It only finishes the rotation of a generated value, such as a session key.
+        return self._options.yes and not needs_revoking(item)
 
     def _select_revocable(self, state: ExposedState) -> dict[Ref, ExposedItem]:
         return {ref: item for ref, item in self._select(state).items() if item.step == "revoke" and not item.obstacle}
@@ -208,29 +229,19 @@ class _ExposedRotation:
     # --- the result -------------------------------------------------------------------------------
 
     def _report(self, first: ExposedState, state: ExposedState, *, has_run: bool) -> Result[RotationsShown]:
-        session, left = self._session, self._select(state)
+        session = self._session
+        left = self._select(state)
         items = dict.fromkeys(self._select(first), ExposedItem("done")) | left
-        is_whole = self._named is None and self._options.service is None
-        problems = [
-            text for profile, text in state.problems if is_whole and (not profile or self._is_profile_selected(profile))
-        ]
-        for text in problems:
+
+        warnings = self._select_problems(state)
+        for text in warnings:
             session.output.warning(text)
+        obstacles = dict.fromkeys(item.obstacle for item in left.values() if item.obstacle)
+        problems = [*warnings, *obstacles]
+
         rows = [(label_secret(session, ref), f"to {item.step}", item.obstacle or "-") for ref, item in left.items()]
         notes = ["Commit the team file."] if self._has_replaced else []
-        command = get_hint_builder(session).format_store_command("rotate", "--exposed")
-        if left:
-            unchanged = "" if has_run else " Nothing was changed."
-            notes.append(
-                f"{format_count(len(left), 'secret')} left.{unchanged} To continue, run `{command}` in a terminal."
-            )
-        elif problems:
-            notes.append("No secret that you can check here is left, but the warnings above need attention.")
-        elif state.items or state.problems:
-            notes.append(f"The selected secrets need no rotation. For the others, run `{command}`.")
-        else:
-            notes.append("Nothing is left to rotate.")
-        problems += dict.fromkeys(item.obstacle for item in left.values() if item.obstacle)
+        notes.append(self._summarize(state, left, warnings, has_run=has_run))
         return Result(
             lambda: {
                 "store": STORE,
@@ -244,3 +255,17 @@ class _ExposedRotation:
             note=notes,
             status=EXIT_NEEDS_ATTENTION if (left or problems) and not session.dry_run else 0,
         )
+
+    def _summarize(
+        self, state: ExposedState, left: Collection[Ref], warnings: Collection[str], *, has_run: bool
+    ) -> str:
+        """Say what is left, first within the selection and then outside it."""
+        command = get_hint_builder(self._session).format_store_command("rotate", "--exposed")
+        if left:
+            unchanged = "" if has_run else " Nothing was changed."
+            return f"{format_count(len(left), 'secret')} left.{unchanged} To continue, run `{command}` in a terminal."
+        if warnings:
+            return "No secret that you can check here is left, but the warnings above need attention."
+        if state.items or state.problems:
+            return f"The selected secrets need no rotation. For the others, run `{command}`."
+        return "Nothing is left to rotate."

@@ -85,35 +85,34 @@ class ExposedChecklist:
     def read_state(self) -> ExposedState:
         """Return what is left to do now."""
         status = self._read_status()
-        items = dict.fromkeys(status.exposed, ExposedItem("replace"))
-        for ref, writers in status.conflicts:
-            if ref in items:
-                items[ref] = ExposedItem("replace", obstacle=self._advise_resolving(ref, writers))
+        items = self._list_exposed(status)
+
         held = self._list_held()
         old_values = self.read_old_values(held)
         replaced = self._find_replaced(held, old_values)
-        has_outsiders = bool(status.former or status.profiles)
-        others = self._entries - items.keys() - old_values.keys() if has_outsiders else set()
-        old_copies = self.hosts.find_old_copies(replaced | others, {ref: old_values[ref] for ref in replaced})
-        old_copies = old_copies if has_outsiders or replaced else []
+        old_copies = self._check_hosts(status, replaced, old_values)
         for journal in held:
-            refs = journal.items[0].refs
-            item = ExposedItem("replace", journal)
-            if replaced.issuperset(refs):
-                advice = [each.advice for each in old_copies if not set(refs).isdisjoint(each.refs)]
-                item = ExposedItem("deploy", journal, advice[0]) if advice else ExposedItem("revoke", journal)
-            item = item._replace(obstacle=describe_lost_access(status, refs[0]) or item.obstacle)
-            items |= dict.fromkeys(refs, item)
+            item = _build_held_item(journal, status, replaced, old_copies)
+            items |= dict.fromkeys(journal.items[0].refs, item)
+
         items |= self._find_values_in_use(items, old_values)
+
+        # An entry with a held rotation keeps that rotation's step, even if it also has an exposed value elsewhere.
         strays = self._session.run(self._strays.find(status, old_values))
-        found = {ref: ExposedItem("deploy", obstacle=advice) for ref, advice in strays.deployed.items()}
-        found |= {ref: ExposedItem("replace", obstacle=advice) for ref, advice in strays.stored.items()}
-        items |= {ref: item for ref, item in found.items() if ref not in old_values}
-        problems = [*self._list_problems(status, items), *strays.unchecked]
-        problems += self._list_other_rotations()
-        problems += self._list_other_hosts([each for each in old_copies if replaced.isdisjoint(each.refs)])
-        pending = [each for each in old_copies if not replaced.isdisjoint(each.refs)]
-        return ExposedState(dict(sorted(items.items())), pending, problems)
+        stray_items = {ref: ExposedItem("deploy", obstacle=advice) for ref, advice in strays.deployed.items()}
+        stray_items |= {ref: ExposedItem("replace", obstacle=advice) for ref, advice in strays.stored.items()}
+        items |= {ref: item for ref, item in stray_items.items() if ref not in old_values}
+
+        # The checklist pushes only the values that it has replaced. Other outdated hosts are reported as problems.
+        copies_to_push = [copy for copy in old_copies if not replaced.isdisjoint(copy.refs)]
+        other_copies = [copy for copy in old_copies if replaced.isdisjoint(copy.refs)]
+        problems = [
+            *self._list_problems(status, items),
+            *strays.unchecked,
+            *self._list_other_rotations(),
+            *self._list_other_hosts(other_copies),
+        ]
+        return ExposedState(dict(sorted(items.items())), copies_to_push, problems)
 
     def read_old_values(self, journals: Collection[Journal[RotationRecord]]) -> dict[Ref, Secret]:
         """Return the values that these rotations replace."""
@@ -138,6 +137,14 @@ class ExposedChecklist:
             raise ConflictError(status.older.message, hint=status.older.hint)
         return status
 
+    def _list_exposed(self, status: TeamStatus) -> dict[Ref, ExposedItem]:
+        """Return the entries that still have an exposed value. A merge conflict must be resolved first."""
+        items = dict.fromkeys(status.exposed, ExposedItem("replace"))
+        for ref, writers in status.conflicts:
+            if ref in items:
+                items[ref] = ExposedItem("replace", obstacle=self._advise_resolving(ref, writers))
+        return items
+
     def _list_held(self) -> list[Journal[RotationRecord]]:
         journals = self._session.run(self._rotations.journals())
         return [journal for journal in journals if journal.is_unfinished and journal.items[0].is_held]
@@ -148,6 +155,19 @@ class ExposedChecklist:
         texts = self.read_team_texts() if stored else {}
         refs = (ref for journal in stored for ref in journal.items[0].refs)
         return {ref for ref in refs if texts.get(ref) != reveal_text(old_values[ref])}
+
+    def _check_hosts(self, status: TeamStatus, replaced: set[Ref], old_values: Mapping[Ref, Secret]) -> list[OldCopy]:
+        """Read the push records again, and return the hosts that may still have an exposed value."""
+        replaced_values = {ref: old_values[ref] for ref in replaced}
+        has_outsiders = bool(status.former or status.profiles)
+        if has_outsiders:
+            # A teammate may have rotated any other entry, and the user's hosts would still have its exposed value.
+            others = self._entries - set(status.exposed) - old_values.keys()
+            return self.hosts.find_old_copies(replaced | others, replaced_values)
+
+        # A replaced value must reach its hosts even if the removed member is back. Without one, no host matters.
+        old_copies = self.hosts.find_old_copies(replaced, replaced_values)
+        return old_copies if replaced else []
 
     def _find_values_in_use(
         self, items: Mapping[Ref, ExposedItem], old_values: Mapping[Ref, Secret]
@@ -234,6 +254,22 @@ class ExposedChecklist:
 
     def _label(self, ref: Ref) -> str:
         return label_secret(self._session, ref)
+
+
+def _build_held_item(
+    journal: Journal[RotationRecord], status: TeamStatus, replaced: set[Ref], old_copies: Collection[OldCopy]
+) -> ExposedItem:
+    """Return the next step of a rotation that has started. All of its entries take each step together."""
+    refs = journal.items[0].refs
+    lost_access = describe_lost_access(status, refs[0])
+    if not replaced.issuperset(refs):
+        return ExposedItem("replace", journal, obstacle=lost_access)
+
+    # The old value must stay valid while a host may use it.
+    for copy in old_copies:
+        if not set(refs).isdisjoint(copy.refs):
+            return ExposedItem("deploy", journal, obstacle=lost_access or copy.advice)
+    return ExposedItem("revoke", journal, obstacle=lost_access)
 
 
 def needs_revoking(item: ExposedItem) -> bool:

@@ -73,23 +73,39 @@ class ExposedReplacer:
         Raises:
             CanceledError: the user wants to stop.
         """
-        session, options = self._session, self._options
+        options = self._options
         task = self._plan_task(ref)
-        is_manual = task.driver == "by-hand"
-        if options.driver is not None or (options.yes and not is_manual):
+        if options.driver is not None:
             return task
-        if not session.can_prompt_at_terminal:
-            return task if options.name is not None else None  # the value is on standard input
-        may_generate = is_manual and identify_token(self.known.get(ref, "")) is None  # a token needs its issuer
+
+        # `--yes` replaces only the values that need no input.
+        if options.yes and task.driver != "by-hand":
+            return task
+        if self._session.can_prompt_at_terminal:
+            return self._ask_for_task(ref, title, task)
+
+        # A script can pipe in a value only for the secret that it names: `fw rotate STRIPE_KEY --exposed --yes`.
+        return task if options.name is not None else None
+
+    def _ask_for_task(self, ref: Ref, title: str, planned: RotationTask) -> RotationTask | None:
+        """Show the menu, and return the rotation that the user chooses, or ``None`` to skip the entry."""
+        is_manual = planned.driver == "by-hand"
+        # Only its issuer can replace a token such as `ghp_…`.
+        may_generate = is_manual and identify_token(self.known.get(ref, "")) is None
         extra = ["generate"] if may_generate else []
-        answer = choose_action(session, title, task, extra)
+
+        answer = choose_action(self._session, title, planned, extra)
         while answer == "generate" and not self._confirm_generating(ref):
-            answer = choose_action(session, title, task, extra)
+            answer = choose_action(self._session, title, planned, extra)
+
         if answer == "skip":
             return None
         if answer == "generate":
-            return task._replace(driver="generated", options={})
-        return task if is_manual or answer == "rotate" else task._replace(driver="by-hand", options={}, also=())
+            return planned._replace(driver="generated", options={})
+        if answer == "rotate" or is_manual:
+            return planned
+        # A value that the user enters must not go to the target of the declared driver.
+        return planned._replace(driver="by-hand", options={}, also=())
 
     def causes_downtime(self, task: RotationTask) -> bool:
         """Whether the target cannot keep the old value valid. It raises what starting the rotation would raise."""
