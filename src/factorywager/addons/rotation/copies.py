@@ -32,26 +32,41 @@ def find_password_copies(
     Args:
         is_replaced: whether the old values stop working, and not the stored ones.
     """
+    rotated = refs[0]  # the entry whose value the driver knows
+    texts = yield from _read_stores(stores, rotated)
+    others = [(ref, text) for ref, text in texts if ref not in refs]
+
+    stored = [secret for ref, text in texts if ref == rotated for secret in list_contained_secrets(text)]
+    old: list[Login] = []
+    if rotated in old_values:
+        with suppress(CorruptError):  # it is no text
+            old = list_contained_secrets(Secret(old_values[rotated].bytes).reveal())
+
+    if not is_replaced:
+        return Copies(stale=_select_containing(others, stored), updated=set())
+
+    # A secret that both values have, such as a document's second password, is not being rotated.
+    removed = [secret for secret in old if secret not in stored]
+    added = [secret for secret in stored if secret not in old]
+    return Copies(stale=_select_containing(others, removed), updated=_select_containing(others, added))
+
+
+def _read_stores(stores: Iterable[Operations], rotated: Ref) -> Flow[list[tuple[Ref, str]]]:
+    """Return the values in the rotated entry's service, and all those in the vault."""
     texts: list[tuple[Ref, str]] = []
     for store in stores:
         with suppress(StoreError):  # not every store can show all of its entries
-            operations = store.internally(f"searched for copies of {refs[0].name}")
-            found = yield from read_text_values(operations, refs[0].service, everywhere=store.name == "vault")
-            texts += found.items()
-    stored = [secret for ref, text in texts if ref == refs[0] for secret in list_contained_secrets(text)]
-    old: list[Login] = []
-    if refs[0] in old_values:
-        with suppress(CorruptError):  # it is no text
-            old = list_contained_secrets(Secret(old_values[refs[0]].bytes).reveal())
-    others = [(ref, text) for ref, text in texts if ref not in refs]
+            operations = store.internally(f"searched for copies of {rotated.name}")
+            values = yield from read_text_values(operations, rotated.service, everywhere=store.name == "vault")
+            texts += values.items()
+    return texts
 
-    def find_entries(secrets: Sequence[Login]) -> set[Ref]:
-        return {ref for ref, text in others if secrets and contains_secret(text, secrets)}
 
-    if not is_replaced:
-        return Copies(find_entries(stored), set())
-    ending = [secret for secret in old if secret not in stored]
-    return Copies(find_entries(ending), find_entries([secret for secret in stored if secret not in old]))
+def _select_containing(texts: Iterable[tuple[Ref, str]], secrets: Sequence[Login]) -> set[Ref]:
+    """Return the entries that contain one of these secrets."""
+    if not secrets:
+        return set()
+    return {ref for ref, text in texts if contains_secret(text, secrets)}
 
 
 def strip_profile(service: str) -> str:

@@ -6,7 +6,7 @@ Everything else in the entry is kept. An entry with several secrets is rejected 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from ...detection.login import Login
@@ -86,26 +86,39 @@ def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None
     Raises:
         ArgumentValueError: see `extract_secret`.
     """
-    every = find_secret_parts(text, include_public=member is not None)
-    if not every.is_certain or text.startswith("-----BEGIN "):
+    parts = find_secret_parts(text, include_public=member is not None)
+    # An ambiguous text such as `a:b` is one secret, and so is a PEM key.
+    if not parts.is_certain or text.startswith("-----BEGIN "):
         return None
-    parts = [part for part in every if part.is_certain or _is_within_login(part)]
-    # what holds another one in the same place, such as the login that docker has in base64, follows it
-    names = [part.name for part in parts]
-    inner = [part for part in parts if not any(name.startswith(f"{part.name}.") for name in names)]
-    found = [part for part in inner if member in (None, part.name)]
-    if not found:
-        raise ArgumentValueError(
-            "the secret is a document or URL that contains no password or token"
-            if member is None
-            else f"the secret has no credential field named {member}",
-            hint=f"choose one of: {_join_names(part.name for part in inner)}"
-            if inner
-            else "run `fw secret edit NAME` to view or change the whole value",
-        )
-    if len({part.text for part in found}) > 1:
-        raise ambiguous_secret_error([part.name for part in found])
-    return found
+
+    candidates = select_innermost([part for part in parts if part.is_certain or _is_within_login(part)])
+    selected = [part for part in candidates if member in (None, part.name)]
+    if not selected:
+        raise _missing_secret_error(member, candidates)
+
+    # One password may be in several places. Between different ones, the user has to choose.
+    if len({part.text for part in selected}) > 1:
+        raise ambiguous_secret_error([part.name for part in selected])
+    return selected
+
+
+def select_innermost(parts: Sequence[SecretPart]) -> list[SecretPart]:
+    """Return the parts that contain no other part.
+
+    Docker's field ``auth`` has ``user:password`` in base64. Its secret is ``auth.password``, and not ``auth`` as well.
+    """
+    return [part for part in parts if not any(other.name.startswith(f"{part.name}.") for other in parts)]
+
+
+def _missing_secret_error(member: str | None, candidates: Sequence[SecretPart]) -> ArgumentValueError:
+    if candidates:
+        hint = f"choose one of: {_join_names(part.name for part in candidates)}"
+    else:
+        hint = "run `fw secret edit NAME` to view or change the whole value"
+
+    if member is None:
+        return ArgumentValueError("the secret is a document or URL that contains no password or token", hint=hint)
+    return ArgumentValueError(f"the secret has no credential field named {member}", hint=hint)
 
 
 def _is_within_login(part: SecretPart) -> bool:

@@ -32,6 +32,7 @@ from ...matching.parts import SecretParts, find_secret_parts
 from ...model import Ref, Secret
 from ...stores.provider import is_user_store
 from .copies import read_text_values
+from .embedded_secret import select_innermost
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -212,13 +213,18 @@ def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
 
 def _has_other_secret(text: str, within: SecretParts, tokens: Collection[str]) -> bool:
     """Whether a text may hold a secret besides these tokens."""
+    # A text that is too long to parse may hold anything.
     if not within.is_complete:
         return True
-    # a part that holds another one, such as docker's login in base64, is no secret of its own
-    inner = [part.text for part in within if not any(each.name.startswith(f"{part.name}.") for each in within)]
-    if any(not any(token in each for token in tokens) for each in inner):
-        return True
-    rest = " ".join(inner) if within.is_certain and inner else text
+
+    # A secret field without a token, such as a document's `password`, is another secret.
+    fields = [part.text for part in select_innermost(within)]
+    for field in fields:
+        if not any(token in field for token in tokens):
+            return True
+
+    # A password may also stand beside a token, in the same field or in a text without fields.
+    rest = " ".join(fields) if within.is_certain and fields else text
     for token in tokens:
         rest = rest.replace(token, " ")
     return any(classify_value(word) >= Appearance.PASSWORD for word in re.split(r"[\s,;:|]+", rest) if word)
