@@ -187,17 +187,29 @@ def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[Depl
     from ...project.pushed_copies import format_forget_command, needs_naming
     from .deployed_values import advise_skipped
 
-    if skipped := [each.name for each in affected if each.name in record.skipped]:
+    skipped = []
+    sendable = []
+    unsendable = []
+    for variable in affected:
+        if variable.name in record.skipped:
+            skipped.append(variable.name)
+        elif variable.may_send:
+            sendable.append(variable)
+        else:
+            unsendable.append(variable)
+
+    if skipped:
         yield advise_skipped(target, record, skipped)
-    pushed = [each for each in affected if each.name not in record.skipped]
-    if sendable := [each for each in pushed if each.may_send]:
-        only = _format_only(sendable) if any(needs_naming(each.local) for each in sendable) else ()
+    if sendable:
+        # A plain `fw push` leaves out some values, such as inherited ones.
+        only = _format_only(sendable) if any(needs_naming(variable.local) for variable in sendable) else ()
         yield f"run `{format_project_command(target, 'push', *only)}`"
-    if others := [each for each in pushed if not each.may_send]:
+    if unsendable:
+        names = ", ".join(variable.name for variable in unsendable)
         yield (
-            f"this checkout cannot update {', '.join(each.name for each in others)}, so push and finish the rotation "
+            f"this checkout cannot update {names}, so push and finish the rotation "
             f"in one that has its dotenv file or declaration, or update or delete it on the host yourself and run "
-            f"`{format_forget_command(target, record, *_format_only(others))}`"
+            f"`{format_forget_command(target, record, *_format_only(unsendable))}`"
         )
 
 

@@ -163,25 +163,51 @@ class RotationMachine:
         Raises:
             ConflictError: the old value cannot or must not become valid again; or an entry holds a third value.
         """
-        rotated, facts = self.rotated, self._driver.facts
-        ended = facts.mints and rotated.state is RotationState.REVOKING
-        # a person ends the old value, and may not have done it; or the target has, whenever it was asked for a new one
-        if facts.at_once or (ended and facts.by_hand and not rotated.lost):
-            ended = not (yield from self._accepts((yield from self._read_old_value(0)), wanted=True))
-        if ended or (rotated.published and rotated.lost) or (self._is_only_valid_value and not self._force):
-            hint = (
-                "rotate the secret again instead"
-                if self.journal.stage is Stage.DONE
-                else f"run {self._resume_command} to finish the rotation instead"
-            )
+        rotated = self.rotated
+        is_revoked = yield from self._is_old_value_revoked()
+        # The old value is lost if it has leaked, or if the target rejected it even before the rotation.
+        would_restore_lost_value = rotated.published and rotated.lost
+        if is_revoked or would_restore_lost_value or (self._is_only_valid_value and not self._force):
+            if self.journal.stage is Stage.DONE:
+                hint = "rotate the secret again instead"
+            else:
+                hint = f"run {self._resume_command} to finish the rotation instead"
             raise self._error(
                 ConflictError, "cannot undo the rotation: the old value has leaked or can no longer be restored", hint
             )
+
+        # Planning the writes raises if somebody has stored a third value, which the undo must not overwrite.
         new = yield from self._writer.read_saved(self.journal, "new")
-        if rotated.touched and new is not None and (yield from self._find_newer_value(new)) is None:
-            yield from self._plan_writes(new, back=True)
+        if rotated.touched and new is not None:
+            newer = yield from self._find_newer_value(new)
+            if newer is None:
+                yield from self._plan_writes(new, back=True)
+
+        # The undo revokes the new value, which a host may have got since it was stored.
         if self._guard is not None and rotated.published:
-            yield from self._guard.require((yield from self._describe_revocation("undo")))
+            revocation = yield from self._describe_revocation("undo")
+            yield from self._guard.require(revocation)
+
+    def _is_old_value_revoked(self) -> Flow[bool]:
+        """Whether the old value is revoked for good. If the record cannot tell, the target is asked."""
+        facts = self._driver.facts
+        # Such a target revokes the old value as soon as it is asked for a new one, whatever state was recorded.
+        if facts.at_once:
+            return (yield from self._rejects_old_value())
+
+        # A revoked password can be installed again. A value that the target has made, such as an AWS key, cannot.
+        if not facts.mints or self.rotated.state is not RotationState.REVOKING:
+            return False
+
+        # A person has to revoke the value, and may not have done so yet.
+        if facts.by_hand and not self.rotated.lost:
+            return (yield from self._rejects_old_value())
+        return True
+
+    def _rejects_old_value(self) -> Flow[bool]:
+        old = yield from self._read_old_value(0)
+        is_accepted = yield from self._accepts(old, wanted=True)
+        return not is_accepted
 
     def check_install(self) -> Flow[None]:
         """Before an interrupted rotation goes on to replace the only value of its target, ask the guard again."""
