@@ -53,18 +53,29 @@ class PushJournal:
     ) -> None:
         """Have `save` record what a rotation needs: what each value is made of, and which ones the host keeps."""
         self._entries = entries
-        known = dict(self._record.entries)
-        skipped = {name: origin for name, origin in self._record.skipped.items() if name in (listing or {})}
-        for step in (each for each in steps if each.name in variables):
+        on_host = listing or {}
+        host_entries = dict(self._record.entries)
+        # A rotation need not wait for a skipped secret that is gone from the host.
+        skipped = {name: origin for name, origin in self._record.skipped.items() if name in on_host}
+
+        for step in steps:
             name = step.name
-            is_foreign = name in (listing or {}) and (step.reason == "changed" or name not in self.secrets)
+            if name not in variables:
+                continue
+
             if step.action == "unchanged":
-                known[name] = entries[name]
+                # The host has exactly the local value.
+                host_entries[name] = entries[name]
                 skipped.pop(name, None)
-            elif step.action == "skip" and is_foreign and (step.is_outdated or variables[name].is_own):
-                known[name] = {*known.get(name, ()), *entries[name]}
-                skipped[name] = variables[name].origin
-        self._record = self._record._replace(entries=known, skipped=skipped)
+            elif step.action == "skip" and name in on_host:
+                is_set_by_others = step.reason == "changed" or name not in self.secrets
+                is_meant_for_host = step.is_outdated or variables[name].is_own
+                if is_set_by_others and is_meant_for_host:
+                    # The host's value is unknown, so it may be made of the earlier entries or of the current ones.
+                    host_entries[name] = {*host_entries.get(name, ()), *entries[name]}
+                    skipped[name] = variables[name].origin
+
+        self._record = self._record._replace(entries=host_entries, skipped=skipped)
 
     def save(self, changes: Mapping[str, PushedSecret | None]) -> None:
         """Replace what earlier calls saved by `secrets` with these changes. ``None`` removes a secret."""

@@ -88,27 +88,62 @@ def plan_step(
         listing: ``None`` if the host cannot list its secrets, so that the record has to do.
         older: the advice, if the user has seen a newer value or declaration; see `find_older_variables`.
     """
+    # An older branch must not bring back a value that was replaced, except with `--force --only NAME`.
     if older is not None and not (request.force and name in request.only):
         return PushStep(name, "skip", "older", older)
-    is_present = pushed is not None if listing is None else name in listing
-    stamp = None if listing is None else listing.get(name)
+
+    if listing is None:
+        is_present = pushed is not None
+        stamp = None
+    else:
+        is_present = name in listing
+        stamp = listing.get(name)
     conflict = _find_conflict(name, pushed, stamp, is_present=is_present)
+
+    # Only a secret that the user has pushed is ever deleted on the host.
     if pushed is not None and is_removed(local, pushed.origin, pushed.fingerprint) and not _is_named(local, request):
-        return _plan_removal(name, conflict, request, can_delete=listing is not None) if is_present else None
+        if not is_present:
+            return None
+        return _plan_removal(name, conflict, request, can_delete=listing is not None)
     if local is None:
         return None
 
-    obstacle = _find_obstacle(name, local) or (None if name in request.only else _find_caution(name, local))
-    is_same = is_present and not conflict and pushed is not None and pushed.fingerprint == local.fingerprint
-    is_resent = request.force and stamp is None and not obstacle  # without stamps, a change on the host goes unnoticed
-    if is_same and not is_resent:
+    skip = _plan_skip(name, local, pushed, request)
+    is_up_to_date = is_present and not conflict and pushed is not None and pushed.fingerprint == local.fingerprint
+    # Without stamps, a change on the host goes unnoticed, so `--force` sends the same value again.
+    should_resend = request.force and stamp is None and skip is None
+    if is_up_to_date and not should_resend:
         return PushStep(name, "unchanged")
-    if obstacle:
-        return obstacle if name in request.only or _is_expected(local, pushed) else obstacle._replace(is_excluded=True)
-    write = PushStep(name, "update" if is_present else "add", detail=_describe_origin(name, local))
-    if conflict and is_present:
-        write = write.add_detail("overwrites the host's own value")
-    return conflict if conflict and not request.force else write
+    if skip is not None:
+        return skip
+    return _plan_write(name, local, conflict, request, is_present=is_present)
+
+
+def _plan_skip(name: str, local: LocalValue, pushed: PushedSecret | None, request: PushRequest) -> PushStep | None:
+    """Return the skip for a value that cannot be sent, or needs ``--only``. ``--force`` overrides neither."""
+    obstacle = _find_obstacle(name, local)
+    if name in request.only:
+        return obstacle
+
+    skip = obstacle or _find_caution(name, local)
+    if skip is None:
+        return None
+    # Skipping a value that was never meant for the target, such as an inherited one, leaves it up to date.
+    return skip._replace(is_excluded=not _is_expected(local, pushed))
+
+
+def _plan_write(
+    name: str, local: LocalValue, conflict: PushStep | None, request: PushRequest, *, is_present: bool
+) -> PushStep:
+    # Only `--force` overrides what somebody else has set, changed or deleted on the host.
+    if conflict and not request.force:
+        return conflict
+
+    origin = _describe_origin(name, local)
+    if not is_present:
+        return PushStep(name, "add", detail=origin)
+    update = PushStep(name, "update", detail=origin)
+    return update.add_detail("overwrites the host's own value") if conflict else update
 
 
 def _find_conflict(name: str, pushed: PushedSecret | None, stamp: str | None, *, is_present: bool) -> PushStep | None:

@@ -178,8 +178,10 @@ class Push:
 
     def _find_push_from_elsewhere(self) -> PushRecord | None:
         """Return the record of the same command line, typed in another folder of this app, if it leads here too."""
+        if self.record.secrets:
+            return None
         target = self.record.target
-        for other in () if self.record.secrets else self._others:
+        for other in self._others:
             if other.secrets and other.target._replace(folder=target.folder) == target:
                 with suppress(NotFoundError), closing(open_target_resolver(self._current, other)) as resolver:
                     is_same_app = resolver.project.directory == self._values.resolver.project.directory
@@ -199,9 +201,12 @@ class Push:
         record = self.record
         same = [other for other in self._others if self._destination.is_same(other.destination)]
         siblings = [other for other in same if not destinations.is_rival(record.target, other.target)]
-        for sibling in siblings if record.is_complete and not record.scope else ():
-            if sibling.scope and sibling.target.folder == record.target.folder:
-                self._show_warning(f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`")
+        if record.is_complete and not record.scope:
+            for sibling in siblings:
+                if sibling.scope and sibling.target.folder == record.target.folder:
+                    self._show_warning(
+                        f"this push has no scope, but an earlier one there had `--scope {sibling.scope}`"
+                    )
         self._journal = PushJournal(records, record, siblings)
 
     def _require_own_names(self, names: Sequence[str]) -> None:
@@ -319,16 +324,27 @@ class Push:
                 confirmed.append(name)
                 entries[name] = None if is_deleted else self._describe_write(name, listing)
             elif not _has_same_stamp(name, self._listing, listing):
+                # The write may have happened. Record it as an attempt, which the next push repeats without `--force`.
                 stamp = (listing or {}).get(name)
                 entries[name] = self._describe_attempt(name)._replace(stamp=stamp)
             elif name in self._journal.secrets and not self.host.has_digests:
-                # Times are coarse, and a list can lag behind a write.
+                # The same time of change does not prove that the host still has the old value: times are coarse, and a
+                # list can lag behind a write.
                 entries[name] = self._journal.secrets[name]._replace(fingerprint=UNKNOWN)
-        if listing is not None and not self.request.only:
-            planned = {step.name for step in self.steps}
-            entries |= {name: None for name in self._journal.secrets if name not in listing and name not in planned}
+
+        entries |= dict.fromkeys(self._list_gone_secrets(listing), None)
         self._journal.save(entries)
         self.done = confirmed
+
+    def _list_gone_secrets(self, listing: Listing | None) -> list[str]:
+        """Return the recorded secrets that are known to be gone from both the host and the profile."""
+        if listing is None:
+            return []
+        # With `--only`, the plan does not show which other secrets the profile still has.
+        if self.request.only:
+            return []
+        planned = {step.name for step in self.steps}
+        return [name for name in self._journal.secrets if name not in listing and name not in planned]
 
     def _describe_attempt(self, name: str) -> PushedSecret:
         known = self._journal.secrets.get(name) or self._describe_write(name, None)

@@ -188,22 +188,43 @@ class TargetValues:
         """Return the variables to read, and fill in `omitted`."""
         record = self._record
         variables = list_secret_variables(self.resolver)
-        allowed = [name for name, declaration in variables.items() if declaration.allows_delivery("get")]
         in_scope = limit_to_scope(self.resolver, variables, record.scope)
         self._outside = variables.keys() - in_scope
-        for name in self._only:
-            if name not in record.secrets and (name not in allowed or name not in in_scope):
-                self._reject_name(name)
-        selected = set(self._only or record.secrets)
-        if record.is_complete and not self._only:
-            for name in (name for name in in_scope if name not in selected):
-                if step := self._find_omission(variables[name]):
-                    self.omitted.append(step)
-                else:
-                    selected.add(name)
-            if record.scope is None:
-                self.omitted += [step for step in explain_undeclared(self.resolver) if step.name not in selected]
-        return [name for name in allowed if name in selected and name not in self._outside]
+        # Not even `--only` sends a secret that is outside the scope, or has `deliver = "never"`.
+        allowed = [name for name in in_scope if variables[name].allows_delivery("get")]
+
+        if self._only:
+            for name in self._only:
+                # A secret that was pushed before can still be named, for example to prune it.
+                if name not in allowed and name not in record.secrets:
+                    self._reject_name(name)
+            selected = set(self._only)
+        elif record.is_complete:
+            selected, omitted = self._select_whole_scope(variables, in_scope)
+            self.omitted += omitted
+        else:
+            # A target that has only got secrets by `--only` keeps that selection.
+            selected = set(record.secrets)
+        return [name for name in allowed if name in selected]
+
+    def _select_whole_scope(
+        self, variables: Mapping[str, Declaration], in_scope: Collection[str]
+    ) -> tuple[set[str], list[PushStep]]:
+        """Return the names for a target that gets every secret of its scope, and a skip for each exception."""
+        # A secret that needs `--only`, such as the host's own token, stays selected once it has been pushed.
+        selected = set(self._record.secrets)
+        omitted = []
+        for name in in_scope:
+            if name in selected:
+                continue
+            if step := self._find_omission(variables[name]):
+                omitted.append(step)
+            else:
+                selected.add(name)
+
+        if self._record.scope is None:
+            omitted += [step for step in explain_undeclared(self.resolver) if step.name not in selected]
+        return selected, omitted
 
     def _find_omission(self, declaration: Declaration) -> PushStep | None:
         name = declaration.variable
