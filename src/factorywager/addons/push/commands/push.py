@@ -37,6 +37,7 @@ from .targets import build_record, select_records
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ....project.resolver import Resolver
     from ....records.pushes import PushRecord, PushRecords
     from .documents import Pushed, PushTargetShown
 
@@ -68,9 +69,11 @@ def run(session: Session, options: Options) -> Result[Pushed]:
     records = session.run(locate_records(resolver))
     is_read_only = options.check or options.dry_run
     is_named = options.host is not None and not (options.check or options.forget)
+
     with ExitStack() as cleanup:
         if not is_read_only:
             cleanup.enter_context(closing(lock_pushes(session, records)))
+
         if is_named:
             targets = [build_record(session, options, resolver.project, records.read())]
         else:
@@ -79,31 +82,49 @@ def run(session: Session, options: Options) -> Result[Pushed]:
         request = PushRequest(
             options.only, force=options.force, prune=options.prune, is_named=is_named, is_read_only=is_read_only
         )
-        pushes = [cleanup.enter_context(closing(Push(session, each, request))) for each in targets]
-        errors: dict[Push, FactoryWagerError] = {}
+        pushes = [cleanup.enter_context(closing(Push(session, target, request))) for target in targets]
+
+        errors: dict[Push, FactoryWagerError]
         if options.forget:
             _forget_targets(session, options, records, targets)
+            errors = {}
         else:
-            key = session.run((keys.find if is_read_only else keys.get_or_create)(session.operations)) or Fingerprints()
+            # A check or a dry run writes nothing, not even the key of the fingerprints.
+            load_key = keys.find if is_read_only else keys.get_or_create
+            key = session.run(load_key(session.operations)) or Fingerprints()
             cleanup.callback(key.wipe)
-            for push in pushes:  # all of them first, so that one prompt names every protected secret
-                try:
-                    push.read_values(resolver, key)
-                except FactoryWagerError as error:
-                    errors[push] = error
+
+            # All targets are read before the first push, so that one prompt names every protected secret.
+            errors = _read_targets(pushes, resolver, key)
             push_targets(session, records, pushes, errors, yes=options.yes)
-    steps = [step for push in pushes for step in push.steps]
-    if options.check:
-        status = EXIT_FOUND if any(step.is_outdated for step in steps) else 0
-    else:
-        is_skipped = any(step.action == "skip" and step.is_outdated for step in steps)
-        status = EXIT_NEEDS_ATTENTION if is_skipped else 0
+
+    status = _choose_status(options, pushes)
     shown = [_describe_push(push, errors.get(push)) for push in pushes]
-    for push, failure in errors.items() if len(pushes) > 1 else ():
-        session.output.note(f"{push.record.label} failed: {failure.message}")
+    # The command ends with the first error only, so say which of several targets have failed.
+    if len(pushes) > 1:
+        for push, failure in errors.items():
+            session.output.note(f"{push.record.label} failed: {failure.message}")
     return Result(
         lambda: {"targets": shown, "dry_run": is_read_only}, status=status, failure=next(iter(errors.values()), None)
     )
+
+
+def _read_targets(pushes: Sequence[Push], resolver: Resolver, key: Fingerprints) -> dict[Push, FactoryWagerError]:
+    """Have each push read its values, and return the errors. One that fails does not stop the others."""
+    errors = {}
+    for push in pushes:
+        try:
+            push.read_values(resolver, key)
+        except FactoryWagerError as error:
+            errors[push] = error
+    return errors
+
+
+def _choose_status(options: Options, pushes: Sequence[Push]) -> int:
+    outdated = [step for push in pushes for step in push.steps if step.is_outdated]
+    if options.check:
+        return EXIT_FOUND if outdated else 0
+    return EXIT_NEEDS_ATTENTION if any(step.action == "skip" for step in outdated) else 0
 
 
 def _forget_targets(session: Session, options: Options, records: PushRecords, targets: Sequence[PushRecord]) -> None:
@@ -112,20 +133,32 @@ def _forget_targets(session: Session, options: Options, records: PushRecords, ta
     for name in options.only:
         if not any(name in record.deployed for record in targets):
             raise ArgumentValueError(f"{name} has not been pushed there", hint="run `fw push --check`")
+
     for record in targets:
-        names = [name for name in record.deployed if not options.only or name in options.only]
+        if options.only:
+            names = [name for name in record.deployed if name in options.only]
+            subject = f"{', '.join(names)} on {record.label}"
+        else:
+            names = list(record.deployed)
+            subject = record.label
+
         if not options.dry_run:
-            secrets = {name: pushed for name, pushed in record.secrets.items() if name not in names}
-            skipped = {name: origin for name, origin in record.skipped.items() if name not in names}
-            for other in records.read_all():
-                if has_rival_writes(other, record):  # the host may keep this profile's values
-                    records.save(other._replace(secrets=doubt_rival_writes(other.secrets, record)))
-            records.save(record._replace(secrets=secrets, skipped=skipped))
+            _forget_secrets(records, record, names)
         if names:
-            subject = f"{', '.join(names)} on {record.label}" if options.only else record.label
-            session.output.note(
-                f"{options.past_or_would('forgot', 'forget').capitalize()} {subject}. The host is unchanged."
-            )
+            verb = options.past_or_would("forgot", "forget").capitalize()
+            session.output.note(f"{verb} {subject}. The host is unchanged.")
+
+
+def _forget_secrets(records: PushRecords, record: PushRecord, names: Sequence[str]) -> None:
+    # If staging and production went to the same command, the host may keep staging's values after staging is
+    # forgotten. Production's record must then not claim that the host has production's.
+    for other in records.read_all():
+        if has_rival_writes(other, record):
+            records.save(other._replace(secrets=doubt_rival_writes(other.secrets, record)))
+
+    secrets = {name: pushed for name, pushed in record.secrets.items() if name not in names}
+    skipped = {name: origin for name, origin in record.skipped.items() if name not in names}
+    records.save(record._replace(secrets=secrets, skipped=skipped))
 
 
 def _describe_push(push: Push, error: FactoryWagerError | None) -> PushTargetShown:

@@ -65,41 +65,54 @@ def find_worker(arguments: Sequence[str], directory: str, shell: Mapping[str, st
     directory = identify_path(os.path.join(directory, options.get("--cwd", "")))
     path = os.path.join(directory, options["--config"]) if "--config" in options else _find_config(directory)
     config = _read_config(path) if path else {}
+
+    # Only `--env staging` makes wrangler read `.env.staging`; CLOUDFLARE_ENV=staging does not.
     typed_environment = options.get("--env")
     env_files = env_files or _list_env_files(typed_environment)
     variables = _read_variables([os.path.join(directory, file) for file in env_files], shell)
     environment = options.get("--env", variables.get(ENVIRONMENT_VARIABLE, ""))
     _require_plain_worker(config, environment)
+
     environments = config.get("env", {})
     section = environments.get(environment, {}) if environment else config
-    name = section.get("name") or _append_environment(config.get("name", ""), environment)
-    plain_variables = list(section.get("vars", ()))
-    if "--name" not in options:
+    configured_name = section.get("name") or _append_environment(config.get("name", ""), environment)
+    if "--name" in options:
+        # `--name api --env eu` selects `api-eu`, but with CLOUDFLARE_ENV=eu, `--name api` selects `api`.
+        name = _append_environment(options["--name"], typed_environment)
+    else:
+        name = configured_name
         # Without any environments in the file, wrangler only appends --env to the name, and warns.
         known = environments or [typed_environment or ""]
         _require_configured_worker(name, environment, [*filter(None, known)], format_path(path or directory))
-    elif name != (typed_name := _append_environment(options["--name"], typed_environment)):
-        name = typed_name
-        plain_variables = []
-    account = section.get("account_id") or config.get("account_id")
-    account = account or variables.get(ACCOUNT_VARIABLE, variables.get("CF_ACCOUNT_ID", ""))
-    if not re.fullmatch(r"[\w-]+", account):  # such as $OTHER, which wrangler expands
-        account = ""
-    if path:
-        options["--config"] = path
-    kept = [f"{option}={value}" for option, value in options.items() if option not in ("--env", "--name")]
-    kept += [f"--envFile={file}" for file in env_files]  # Node.js would take --env-file for its own option
-    is_explicit = "--env" in options or "--name" in options
+
+    # The file's `vars` say nothing about another Worker that `--name` selects.
+    plain_variables = list(section.get("vars", ())) if name == configured_name else []
     return Worker(
         name=name,
-        account=account,
+        account=_find_account(section, config, variables),
         environment=environment,
         environments=list(environments),
-        aliases=[each for each, table in environments.items() if table.get("name") == name],
+        aliases=[alias for alias, table in environments.items() if table.get("name") == name],
         plain_variables=plain_variables,
-        options=kept,
-        is_explicit=is_explicit,
+        options=_format_options(options, path, env_files),
+        is_explicit="--env" in options or "--name" in options,
     )
+
+
+def _find_account(section: Mapping[str, Any], config: Mapping[str, Any], variables: Mapping[str, str]) -> str:
+    """Return the account's ID, or nothing if it is unknown. The configuration wins over the variables."""
+    from_variables = variables.get(ACCOUNT_VARIABLE, variables.get("CF_ACCOUNT_ID", ""))
+    account: str = section.get("account_id") or config.get("account_id") or from_variables
+    # A text such as $OTHER is no ID, because wrangler expands it.
+    return account if re.fullmatch(r"[\w-]+", account) else ""
+
+
+def _format_options(options: Mapping[str, str], config_path: str | None, env_files: Sequence[str]) -> list[str]:
+    """Return the arguments for `Worker.options`."""
+    pinned = {**options, "--config": config_path} if config_path else options
+    arguments = [f"{option}={value}" for option, value in pinned.items() if option not in ("--env", "--name")]
+    # Node.js would take the spelling --env-file for its own option.
+    return arguments + [f"--envFile={file}" for file in env_files]
 
 
 def _parse_options(arguments: Sequence[str]) -> tuple[dict[str, str], list[str]]:
