@@ -1,0 +1,62 @@
+"""Both sides of the conditions that let a rotation change a value, or use credentials. The targets are mocks."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from types import SimpleNamespace
+
+import pytest
+
+from addons.rotation.campaign import rotations, store, stored
+from addons.rotation.test_state_machine import Door
+from factorywager.addons.rotation.commands import due
+from factorywager.addons.rotation.driver import Facts
+from factorywager.addons.rotation.drivers.rabbitmq import RabbitMqDriver
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.addons.rotation.schedule import ScheduledRotation
+from factorywager.cli.main import main
+from factorywager.errors import ConflictError
+from factorywager.flow.blocking import run
+
+pytestmark = pytest.mark.external
+
+
+@pytest.mark.parametrize("is_protected", [False, True])
+def test_a_scheduled_job_rotates_only_an_unprotected_value(monkeypatch, is_protected):
+    ref = store("session-key", "original")
+    date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
+    plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=None, window=None)
+    monkeypatch.setattr(due, "_load_plans", lambda _: [plan])
+    monkeypatch.setattr(due, "_is_protected", lambda *_: is_protected)
+    assert main(["rotate", "--due", "--service", ref.service]) == (22 if is_protected else 0)
+    assert (stored(ref) == "original") is is_protected
+
+
+def test_a_scheduled_job_resumes_only_an_unprotected_value(monkeypatch):
+    plain = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["plain"])])
+    protected = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["protected"])])
+    monkeypatch.setattr(due, "_is_protected", lambda session, service, names: "protected" in names)
+    work = due._postpone_protected(None, [], [plain, protected])
+    assert (work.resumable, work.skipped) == ([plain], [protected])
+
+
+def test_a_value_that_the_target_made_comes_back_only_until_it_is_revoked(tmp_path):
+    door = Door(tmp_path / "door", Facts(overlap=True, mints=True))
+    old = door.renew()
+    task = RotationTask(store("login", old), "door", {}, overlap=3600)
+    mine = rotations(door.make)
+    run(mine.undo(run(mine.rotate(task))))
+    assert stored(task.ref) == old
+
+    finished = run(mine.rotate(task._replace(overlap=0)))
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
+        run(mine.undo(finished))
+    assert stored(task.ref) != old
+
+
+@pytest.mark.parametrize(
+    ("admin", "accepted", "expected"), [("admin", "new", "admin"), (None, "new", "new"), (None, "old", "old")]
+)
+def test_the_management_api_gets_the_admin_or_the_password_that_works(admin, accepted, expected):
+    driver = SimpleNamespace(_admin=admin, accepts=lambda value: value == accepted)
+    assert RabbitMqDriver._choose_credentials(driver, "new", "old") == expected
