@@ -146,3 +146,31 @@ def test_an_imported_secret_replaces_only_an_empty_variable(
     file.write_text("TOKEN=${FW_TOKEN_7F3A9C1E}\nREGION=north\n")
     load_dotenv(file)
     assert os.environ["TOKEN"] == expected
+
+
+def _load_shop(file: Path, declarations: str = "") -> None:
+    """Set TOKEN, and record it as a value of the project beside the file."""
+    manifest = f'[project]\nservice = "com.example.shop"\n[secrets]\n{declarations}\n'
+    file.with_name("factorywager.toml").write_text(manifest)
+    load_dotenv(file)
+
+
+@pytest.mark.external
+def test_a_stream_is_loaded_after_a_projects_file(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    _load_shop(file)
+    load_dotenv(stream=io.StringIO("FROM_STREAM=yes\n"))
+    assert os.environ["FROM_STREAM"] == "yes"
+
+
+@pytest.mark.parametrize(("declarations", "expected"), [("", "other"), ("TOKEN = {}", "made up $PLAIN 密码")])
+@pytest.mark.external
+def test_a_reference_replaces_only_an_undeclared_variable(
+    file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch, declarations: str, expected: str
+) -> None:
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    _load_shop(file, declarations)
+    isolated_secrets.secrets.set("com.example.shop", "other", "other")
+    file.write_text("TOKEN=fw://com.example.shop/other\n")
+    load_dotenv(file)
+    assert os.environ["TOKEN"] == expected

@@ -153,6 +153,15 @@ def test_secrets_from_the_environment_are_found_and_settings_are_not(shop: Shop)
     assert b"at its source" in shop.fw("prove", ".", **variables).out
 
 
+def test_team_secrets_and_the_selected_stores_are_each_listed_once(shop: Shop) -> None:
+    shop.share_token()
+    shop.write("blog/factorywager.toml", '[project]\nservice = "x.y"\n[secrets]\nOTHER = {}\n')
+    shop.write("leak.txt", f"{TOKEN} {OWN}")
+    findings = json.loads(shop.fw("scan", "--json", ".").out)["found"]
+    entries = [(entry["name"], entry.get("source", "")) for finding in findings for entry in finding["entries"]]
+    assert sorted(entries) == [("api-token", "team"), ("other", "")]
+
+
 def test_a_placeholder_behind_the_broker_is_not_searched_for(shop: Shop) -> None:
     shop.write("factorywager.toml", MANIFEST + "API_TOKEN = {}\n")
     shop.write("leak.txt", TOKEN)
