@@ -98,7 +98,7 @@ class BrokeredRun:
         self._plan_mounts(project)
 
         revealed = self._select_revealed(declarations, names)
-        # A command that is started again keeps its placeholders. An empty one is generated when its value is read.
+        # A command that is started again keeps its placeholders. A new one stays empty until its value is read.
         self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in revealed}
 
         admitted = {*revealed, *self._placeholders}

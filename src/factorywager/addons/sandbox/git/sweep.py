@@ -57,7 +57,8 @@ class GitSweeper:
             yield from self._disable_settings_and_hooks(directory, snapshot)
 
     def _disable_settings_and_hooks(self, directory: str, snapshot: dict[str, Any]) -> Iterator[str]:
-        # The command saw private copies of the covered folders. Unless one was replaced, its changes are the user's.
+        # The command saw only a private copy of a covered folder, such as .git/hooks.
+        # If the real folder has not been replaced, only the user can have changed the files in it.
         intact = [path for path in _list_covered(directory) if snapshot.get(f"inode {path}") == _read_inode(path) != 0]
 
         for name, path in _list_configs(directory):

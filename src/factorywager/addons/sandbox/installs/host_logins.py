@@ -55,7 +55,7 @@ def load_git_logins(registries: Registries, servers: set[RegistryServer]) -> Non
         if not login:
             continue
 
-        # The user gets a placeholder too, because it may be the token, as in https://TOKEN@host.
+        # The user name gets a placeholder too, because it may be the token, as in https://TOKEN@host.
         user = registries.add_literal(login[0] or "git", server)
         password = registries.add_literal(login[1], server)
         helper = f"!echo username={user}; echo password={password}; :"
