@@ -165,8 +165,9 @@ class ExposedChecklist:
             others = self._entries - set(status.exposed) - old_values.keys()
             return self.hosts.find_old_copies(replaced | others, replaced_values)
 
-        # A replaced value must reach its hosts even if the removed member is back. Without one, no host matters.
+        # A replaced value must reach its hosts even if the removed member is back.
         old_copies = self.hosts.find_old_copies(replaced, replaced_values)
+        # If nothing was replaced either, even a host that could not be checked is no problem.
         return old_copies if replaced else []
 
     def _find_values_in_use(
