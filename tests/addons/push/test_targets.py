@@ -12,7 +12,7 @@ from factorywager.addons.push import destinations
 from factorywager.addons.push.hosts import HOSTS
 from factorywager.cli.main import main
 from factorywager.errors import CanceledError, ConflictError, PlatformError
-from factorywager.records.pushes import PushedSecret, PushRecord, PushRecords, PushTarget
+from factorywager.records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords, PushTarget
 
 from .memory_host import DEVELOPMENT, HEAD, MemoryHost, MemoryShop
 
@@ -299,6 +299,24 @@ def test_the_hint_forgets_only_the_push_that_it_is_about(shop, monkeypatch):
     shop.push("", STOPPED)
     assert main(shlex.split(re.findall("`fw (push .*?)`", " ".join(shop.messages.split()))[0])) == 0
     assert {each.label for each in shop.records} == _TARGETS.keys() - {"plain"}
+
+
+@pytest.mark.parametrize(("place", "is_doubted"), [("shop", True), ("elsewhere", False)])
+def test_forget_doubts_another_profile_only_at_the_same_destination(shop, place, is_doubted):
+    shop.push()
+    target = TARGET._replace(host="command", arguments=("deploy",))
+    production = shop.records[0]._replace(target=target)
+    development = production._replace(
+        target=target._replace(profiles=("default",)),
+        destination=production.destination._replace(address={"place": place}),
+        secrets={"KEY": production.secrets["KEY"]._replace(fingerprint="another")},
+    )
+    for record in (production, development):
+        PushRecords.locate("vault", DEVELOPMENT).save(record)
+    shop.fw("push command --forget --profile default")
+    (kept,) = (record for record in shop.records if record.target.host == "command")
+    assert kept.target == target
+    assert (kept.secrets["KEY"].fingerprint == UNKNOWN) is is_doubted
 
 
 def test_forget_with_only_keeps_the_other_secrets(shop):

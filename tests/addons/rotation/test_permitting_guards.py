@@ -15,6 +15,7 @@ from factorywager.addons.rotation.drivers.rabbitmq import RabbitMqDriver
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.addons.rotation.schedule import ScheduledRotation
 from factorywager.cli.main import main
+from factorywager.cli.session import Session
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 
@@ -30,6 +31,23 @@ def test_a_scheduled_job_rotates_only_an_unprotected_value(monkeypatch, is_prote
     monkeypatch.setattr(due, "_is_protected", lambda *_: is_protected)
     assert main(["rotate", "--due", "--service", ref.service]) == (22 if is_protected else 0)
     assert (stored(ref) == "original") is is_protected
+
+
+@pytest.mark.parametrize(
+    ("has_terminal", "person", "may_unlock"),
+    [(True, None, True), (True, "it needs input", False), (False, None, False)],
+)
+def test_a_due_value_may_be_unlocked_only_to_rotate_it_at_a_terminal(monkeypatch, has_terminal, person, may_unlock):
+    ref = store("session-key", "original")
+    date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
+    plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=person, window=None)
+    allowed = []
+    monkeypatch.setattr(due, "_load_plans", lambda _: [plan])
+    monkeypatch.setattr(due, "_is_protected", lambda *_: True)
+    monkeypatch.setattr(Session, "can_prompt_at_terminal", has_terminal)
+    monkeypatch.setattr(Session, "allow_protected", lambda _, refs=(): allowed.extend(refs))
+    assert main(["rotate", "--due", "--service", ref.service]) == (0 if may_unlock else 22)
+    assert (ref in allowed) is may_unlock
 
 
 def test_a_scheduled_job_resumes_only_an_unprotected_value(monkeypatch):
@@ -52,6 +70,34 @@ def test_a_value_that_the_target_made_comes_back_only_until_it_is_revoked(tmp_pa
     with pytest.raises(ConflictError, match="cannot undo the rotation"):
         run(mine.undo(finished))
     assert stored(task.ref) != old
+
+
+def test_a_target_that_revokes_at_once_is_asked_before_an_undo(tmp_path):
+    door = Door(tmp_path / "door", Facts(overlap=True, mints=True, at_once=True))
+    old = door.renew()
+    task = RotationTask(store("login", old), "door", {}, overlap=3600)
+    mine = rotations(door.make)
+    run(mine.undo(run(mine.rotate(task))))
+    assert stored(task.ref) == old
+
+    waiting = run(mine.rotate(task))
+    door.renew()  # the target now rejects the old value, which the record does not show
+    with pytest.raises(ConflictError, match="cannot undo the rotation"):
+        run(mine.undo(waiting))
+    assert stored(task.ref) != old
+
+
+@pytest.mark.parametrize(("sessions", "expected"), [(True, [("DELETE", "connections/first")]), (False, [])])
+def test_rabbitmq_closes_connections_only_on_request(sessions, expected):
+    requests = []
+    driver = SimpleNamespace(
+        users=(),
+        login=lambda _: SimpleNamespace(user="app"),
+        _connections=lambda *_: ["first"],
+        _request=lambda method, path, _: requests.append((method, path)),
+    )
+    RabbitMqDriver._revoke(driver, "old", "new", sessions)
+    assert requests == expected
 
 
 @pytest.mark.parametrize(
