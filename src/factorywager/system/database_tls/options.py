@@ -240,7 +240,7 @@ def _choose_mode(engine: str, settings: TlsSettings, *, ca_implies_tls: bool = T
     if "mode" in settings:
         mode: TlsMode = settings["mode"]
     elif settings.get("enable"):
-        # `ssl=true` and `rediss://` verify the server, unless an option such as `ssl_cert_reqs=none` turns that off.
+        # `ssl=true` verifies the server, unless an option such as MySQL's `ssl_verify_cert=false` turns that off.
         mode = TlsMode.REQUIRE if settings.get("verify") is False else verifying_mode
     elif settings.get("ca") == "system":
         mode = TlsMode.VERIFY_FULL
