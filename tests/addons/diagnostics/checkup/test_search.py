@@ -7,12 +7,14 @@ import stat
 import threading
 from collections.abc import Mapping
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from factorywager.addons.diagnostics.checkup import search
 from factorywager.addons.diagnostics.checkup.reading import examine_environment
+from factorywager.addons.diagnostics.checkup.scope import FolderScope
 from factorywager.addons.diagnostics.checkup.search import CheckupSearchResult, search_files
 from factorywager.flow.progress import ignore_progress
 
@@ -206,6 +208,26 @@ def test_a_file_that_is_only_in_the_cloud_is_not_read(laptop: Path, monkeypatch:
     monkeypatch.setattr(search, "is_in_cloud", lambda status: stat.S_ISREG(status.st_mode))
     result = _search(laptop / "a")
     assert (result.files, result.gaps) == (0, [(str(laptop / "a/.env"), search.CLOUD_ONLY_REASON)])
+
+
+@pytest.mark.parametrize(("platform", "files"), [("darwin", 0), ("win32", 1)])
+def test_a_cloud_folder_is_skipped_only_on_macos(
+    laptop: Path, monkeypatch: pytest.MonkeyPatch, platform: str, files: int
+) -> None:
+    _write_files(laptop, {"a/.env": "API_TOKEN=@"})
+    monkeypatch.setattr(search, "sys", SimpleNamespace(platform=platform))
+    monkeypatch.setattr(search, "is_in_cloud", lambda status: stat.S_ISDIR(status.st_mode))
+    result = _search(laptop / "a")
+    assert result.files == files
+    assert result.gaps == ([] if files else [(str(laptop / "a"), search.CLOUD_ONLY_REASON)])
+
+
+def test_a_crowded_folder_is_read_only_near_the_top_or_for_likely_names() -> None:
+    assert FolderScope(depth=1).limit_size("notes.txt", neighbors=201)
+    assert FolderScope(depth=2).limit_size("notes.txt", neighbors=200)
+    assert FolderScope(depth=2).limit_size("credentials.json", neighbors=201)
+    assert not FolderScope(depth=2).limit_size("notes.txt", neighbors=201)
+    assert not FolderScope(depth=1, tool="doctl").limit_size("notes.txt", neighbors=201)
 
 
 def test_a_large_file_is_not_read(laptop: Path) -> None:
