@@ -37,23 +37,33 @@ class ReplacedValues:
     def find_variables(self, values: Mapping[str, LocalValue], expected: Collection[str]) -> Flow[dict[str, str]]:
         """Return the advice for each variable that has a replaced value, or is built from one.
 
-        A value that is not the profile's own is never sent unasked, so it counts only for an ``expected`` variable.
-        """
-        deployable = {name: local for name, local in values.items() if local.origin != "dotenv"}
-        places_by_secret = _collect_places(deployable.values())
-        used = _select_used(places_by_secret)
-        shared = self._select_team_refs(places_by_secret)
-        replaced, absent = yield from self._compare_secrets(places_by_secret, used, shared)
+        If DATABASE_URL is built from several such secrets, it gets the advice for the last one in the alphabet.
 
-        advice = {}
-        for name, local in deployable.items():
-            would_be_sent = name in expected or local.origin == "profile"
-            for secret in sorted(local.places):
-                if secret in absent:  # only a newer checkout has it
-                    advice[name] = absent[secret]
-                elif secret in replaced and would_be_sent:
-                    advice[name] = self._advise(secret, used[secret], replaced[secret])
-        return advice
+        Args:
+            expected: the variables that count even if their value is not the profile's own.
+        """
+        # The origin "dotenv" means that a line, such as one with a plaintext secret, already prevents deploying.
+        deployable = {variable: value for variable, value in values.items() if value.origin != "dotenv"}
+
+        # The team has DB_PASSWORD, not the DATABASE_URL that is built from it, so the secrets are what is compared.
+        places_by_secret = _collect_places(deployable.values())
+        advice_for_replaced, advice_for_absent = yield from self._compare_secrets(places_by_secret)
+        place_in_use = _select_used(places_by_secret)
+
+        advice_by_variable = {}
+        for variable, value in deployable.items():
+            # A value that is not the profile's own, such as an inherited one, is never sent to a host unasked.
+            would_be_sent = value.origin == "profile" or variable in expected
+
+            for secret in sorted(value.places):
+                if secret in advice_for_absent:
+                    # Only a newer checkout has the profile's own value, so this counts even if nothing is sent.
+                    advice_by_variable[variable] = advice_for_absent[secret]
+                elif secret in advice_for_replaced and would_be_sent:
+                    # The host would get an outdated value. How to update it depends on where it comes from.
+                    advice = advice_for_replaced[secret]
+                    advice_by_variable[variable] = self._add_next_step(advice, secret, place_in_use[secret])
+        return advice_by_variable
 
     def find_exposed(self, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
         """Return the variables that have, or are built from, a stored value that a removed member or outsider knows."""
@@ -84,15 +94,18 @@ class ReplacedValues:
         return refs
 
     def _compare_secrets(
-        self, names: Collection[str], places: Mapping[str, ValueLocation], shared: Collection[Ref]
+        self, places_by_secret: Mapping[str, Sequence[ValueLocation]]
     ) -> Flow[tuple[dict[str, str], dict[str, str]]]:
         """Return the advice for the secrets that were replaced, and for those that only a newer checkout has."""
+        places = _select_used(places_by_secret)
+        shared = self._select_team_refs(places_by_secret)
+
         values: dict[str, Secret | None] = {}
         compared: dict[Ref, Secret | None] = {}
         owners: dict[Ref, list[str]] = {}
         try:
             yield from self._read_values(places, values)
-            for name in names:
+            for name in places_by_secret:
                 refs = self._list_team_refs(name)
                 for ref, value in self._match_entries(refs, places.get(name), values.get(name), shared).items():
                     compared[ref] = value
@@ -188,7 +201,7 @@ class ReplacedValues:
         changes = yield from self._copies.find_changes(list(names))
         return {names[pair]: pair.team for pair, changed_side in changes.items() if changed_side in ("neither", "team")}
 
-    def _advise(self, name: str, place: ValueLocation, advice: str) -> str:
+    def _add_next_step(self, advice: str, name: str, place: ValueLocation) -> str:
         """Add the next step if the checkout is up to date, so that the value is a copy from somewhere else."""
         if advice != REPLACED_VALUE:
             return advice
