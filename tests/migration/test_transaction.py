@@ -225,7 +225,7 @@ def test_new_and_overwritten_entries_get_their_values(on_vault: Workshop, keyrin
     assert completed.changed == {str(workshop.file)}
 
 
-@pytest.mark.parametrize("keyring", [MockKeyring, _BulkKeyring])
+@pytest.mark.parametrize("keyring", [MockKeyring, _BulkKeyring, _OneFileStore])
 def test_new_entries_are_stored_before_any_is_overwritten(on_vault: Workshop, keyring: type[MockKeyring]) -> None:
     """A new entry may be the copy of the one that is overwritten."""
     store = keyring()

@@ -3,7 +3,7 @@
 import json
 from contextlib import closing
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
@@ -15,6 +15,7 @@ from factorywager.model.secret import is_protected
 from factorywager.operations import Operations
 from factorywager.operations.leaks import LeakRecords
 from factorywager.operations.previous_versions import find_previous_versions
+from factorywager.project.inventory import Inventory
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.terminal.prompts import Prompts
 from harness.in_process import run_in_process
@@ -65,6 +66,33 @@ def test_a_script_needs_yes_to_delete_the_targets_readable_versions(store):
 
     assert fw(f"{line} --yes").status == 0
     assert reveal(store, *PLAIN) == "example" != read_stored(store, *PLAIN)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("has_undo_data", [False, True])
+def test_a_script_needs_yes_to_delete_the_targets_undo_data(store, has_undo_data):
+    Path(".env").write_text("API_TOKEN=example\n")
+    line = "migrate .env --only API_TOKEN --service shop" if has_undo_data else "set fw://shop/api-token"
+    assert fw(line, "example").status == 0
+
+    copied = fw(f"copy fw://{LOCKED} fw://shop/api-token")
+    assert copied.status == (ConflictError.exit_status if has_undo_data else 0)
+    assert (read_stored(store, "shop", "api-token") == "example") == has_undo_data
+
+
+@pytest.mark.parametrize(("option", "read"), [("", []), ("--show", ["PLAIN"])])
+def test_list_reads_another_store_only_to_show_an_unprotected_value(store, monkeypatch, option, read):
+    MANIFEST.write_text(
+        '[project]\nname = "shop"\n[sources.other]\nkind = "vault"\n'
+        '[secrets.PLAIN]\nchain = ["other"]\n[secrets.LOCKED]\nchain = ["other"]\n'
+    )
+    assert fw("project allow").status == 0
+    monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
+
+    with patch.object(Inventory, "read_value", autospec=True, side_effect=Inventory.read_value) as read_value:
+        rows = json.loads(fw(f"list --json {option}").out)
+    assert [call.args[1].variable for call in read_value.call_args_list] == read
+    assert {row["name"]: row.get("value") for row in rows} == {"plain": "example" if read else None, "locked": None}
 
 
 def test_a_protected_copy_has_no_readable_version_and_can_be_repeated(store):

@@ -70,6 +70,18 @@ def test_no_file_is_written_if_one_cannot_be(shop):
     assert shop.read_files() == before
 
 
+@pytest.mark.posix("file modes")
+@pytest.mark.parametrize(("tracked", "mode"), [(".env", 0o600), ("factorywager.toml", 0o644)])
+def test_only_a_tracked_file_is_made_private_for_its_plaintext(shop, tracked, mode):
+    file = shop.directory / ".env"
+    file.write_text(f"API_KEY={SECRET}\n")
+    file.chmod(0o644)
+    shop.fw("import")
+    commit(shop, tracked)
+    shop.fw("import --undo --all")
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (f"API_KEY={SECRET}\n", mode)
+
+
 def test_the_plaintext_draft_of_a_killed_attempt_is_removed(shop, monkeypatch):
     shop.import_files({".env": ENV})
     with monkeypatch.context() as patch:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from factorywager.errors import ConflictError, NotFoundError
+from factorywager.migration.importing import verifying
 
 from .in_process import Shop
 from .workshop import NEXT, OTHER, SECRET, commit, read, read_lines, read_manifest, write
@@ -111,6 +112,22 @@ def test_a_profile_that_requires_a_reason_is_imported_without_one(shop: Shop, mo
     shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
     shop.fw("import")
     assert shop.read_store() == {"api-key": SECRET, "production/mail-token": OTHER}
+
+
+@pytest.mark.parametrize("has_reason", [False, True])
+def test_a_profile_that_requires_a_reason_is_checked_only_with_one(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, has_reason: bool
+) -> None:
+    shop.import_files({".env": _LINE})
+    shop.append("factorywager.toml", '\n[profiles.production]\ninherits = ["default"]\nreason = "required"\n')
+    monkeypatch.setenv("FACTORYWAGER_PROFILE", "production")
+    if has_reason:
+        monkeypatch.setenv("FACTORYWAGER_REASON", "a release")
+    shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
+
+    # Only an import that reads the values back can notice that the app would get a wrong one.
+    monkeypatch.setattr(verifying, "reveal_and_wipe", lambda outcomes: dict.fromkeys(outcomes, "wrong"))
+    shop.fw("import", ConflictError.exit_status if has_reason else 0)
 
 
 def test_the_home_directory_takes_no_file_below_it(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -137,6 +137,45 @@ def test_an_exported_value_stays_only_if_it_was_chosen_or_borrowed(
     assert ("KEY" in inner.inheritance.reusable) == (expected == REUSABLE)
 
 
+@pytest.mark.parametrize("exported", [["LOG_LEVEL"], ["LOG_LEVEL", "KEY"]])
+def test_an_equal_setting_counts_as_a_copy_only_beside_a_secret(repo: Repository, monkeypatch, exported) -> None:
+    monkeypatch.setattr(inheritance, "_returned", {})
+    repo.add('[secrets.KEY]\n[secrets.LOG_LEVEL]\nsecret = false\ndefault = "debug"')
+    repo.set("shop/key", "exported")
+    outer = repo.open()
+    outcomes = run(outer.resolve_all())
+    inheritance.remember_returned(outer, outcomes, names_profile=False)
+    os.environ.update({name: outcomes[name].value.reveal() for name in exported})
+
+    inner = repo.open()
+    inner.inheritance.exclude_copies(inner, names_profile=False, names_directory=False)
+    assert ("LOG_LEVEL" in inner.environment) == ("KEY" not in exported)
+
+
+@pytest.mark.parametrize(
+    ("value", "profile", "stays"), [("delivered", "", True), ("delivered", "test", False), ("the user's", "test", True)]
+)
+def test_a_loaders_copy_of_a_reference_yields_only_to_a_named_profile(
+    projects: Repository, monkeypatch, value, profile, stays
+) -> None:
+    monkeypatch.setattr(inheritance, "_returned", {})
+    enter_run(projects.open("shop"), {"FW_KEY_0123ABCD": "delivered"})
+    os.environ["KEY"] = value
+
+    inner = projects.open("shop", profile)
+    inner.inheritance.exclude_copies(inner, names_profile=bool(profile), names_directory=False)
+    assert ("KEY" in inner.environment) == stays
+
+
+@pytest.mark.parametrize(("profile", "stays"), [("", True), ("production", False)])
+def test_a_step_that_selects_the_profile_again_replaces_a_loaded_value(projects: Repository, profile, stays) -> None:
+    earlier = projects.open("shop", "production")
+    step = describe_step(earlier.manifest, earlier.settings)
+    record = encode_delivery_record({b"KEY": b"loaded"}, {b"KEY": (KIND_EXPECTED, "", step, 1)})
+    os.environ.update({"KEY": "loaded", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
+    assert ("KEY" in projects.open("shop", profile).inheritance.caller_variables) == stays
+
+
 def test_a_value_from_outside_of_any_project_is_only_a_fallback(projects: Repository) -> None:
     enter_run(None, {"KEY": "given"})
     assert _classify(projects.open("shop", "test").inheritance) == REUSABLE

@@ -184,6 +184,29 @@ def test_the_local_file_overrides_a_tracked_default(ada, shop, default):
     assert (change(ada, "set KEY"), read(shop), read(shop, ".env.local")) == ([], default, f"{OTHER_LINK}\n{LINK}")
 
 
+@pytest.mark.parametrize("is_tracked", [False, True])
+def test_a_tracked_default_is_not_offered_for_replacement(ada, shop, is_tracked):
+    shop.add({".env": "KEY=typed"}, declare=DECLARED)
+    if is_tracked:
+        track(ada, ".env")
+    ada.sit_at_terminal("yes")
+    ada.do("set KEY", NEW)
+    was_asked = any("Discard that value" in question for question in ada.questions)
+    assert (was_asked, read(shop)) == ((False, "KEY=typed") if is_tracked else (True, LINK))
+
+
+@pytest.mark.parametrize("answer", ["no", "yes"])
+def test_a_tracked_line_that_outlived_the_local_file_is_overridden_after_yes(ada, shop, answer):
+    shop.add({".env": "KEY=old # shadowed reference", ".env.local": "KEY=dev # reference"}, NEXT)
+    track(ada, ".env")
+    shop.write({".env.local": "PORT=1"})
+    before = read(shop)
+    ada.sit_at_terminal(answer)
+    ada.do("setup")
+    assert read(shop) == before
+    assert ("KEY=" in read(shop, ".env.local")) == (answer == "yes")
+
+
 def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
     shop.add({".env": "KEY=", ".env.local": OTHER}, declare=DECLARED | {"B": "required = false"})
     change(ada, "set KEY")

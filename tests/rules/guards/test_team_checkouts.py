@@ -129,6 +129,16 @@ def test_setup_with_a_profile_links_only_the_base_file(team):
     assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
 
 
+def test_import_declares_a_renamed_variable_again_only_if_it_is_named(team):
+    change_elsewhere(team, "rename API_KEY SHOP_KEY")
+    with (team.directory / ".env").open("a") as file:
+        file.write(f"NEW_TOKEN={NEW}\n")
+    team.alice.do("import --yes --only NEW_TOKEN")
+    assert "API_KEY" not in team.manifest.read_text()
+    team.alice.do("import --yes --only API_KEY")
+    assert "API_KEY" in team.manifest.read_text()
+
+
 def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     for member in (team.alice, team.carol):

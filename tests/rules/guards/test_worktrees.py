@@ -47,6 +47,13 @@ def test_only_setup_copies_and_only_once(ada, main):
     assert read_files(ada.directory) == copies
 
 
+def test_a_file_that_was_written_in_the_worktree_is_not_overwritten(ada, main):
+    own_file = ada.directory / ".env.test"
+    own_file.write_text("PORT=7\n")
+    ada.fw("setup")
+    assert own_file.read_text() == "PORT=7\n"
+
+
 def test_the_apps_of_a_monorepo_share_one_warning_and_one_setup(ada):
     texts = {".env": f"PORT=2\nAPI_TOKEN={TOKEN}\n", "package.json": '{"workspaces": ["apps/*"]}'}
     main = import_shop(
