@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from pathlib import Path
 
@@ -10,8 +11,11 @@ import pytest
 from factorywager.addons.integrations.setup import cargo
 from factorywager.addons.sandbox.git.policy import GitConfigPolicy
 from factorywager.addons.sandbox.git.sweep import GitSweeper
+from factorywager.addons.sandbox.mounts import Mounts
 from factorywager.addons.sandbox.programs import ProgramSearch
+from factorywager.addons.sandbox.project import Workspace
 from factorywager.addons.sandbox.tree import scan_tree
+from harness.parts import require
 
 from .installs.projects import write_files
 from .installs.test_credentials import prepare
@@ -90,3 +94,27 @@ def test_only_unchecked_git_files_are_moved_aside(
     warnings = [*sweeper.disable_changes(scan_tree(roots), snapshot)]
     assert (shop / name).exists() is is_kept
     assert bool(warnings) is not is_kept
+
+
+def test_a_pyproject_without_our_table_stays_writable(home: Path) -> None:
+    sandbox, _ = prepare(home, {"shop/pyproject.toml": "[project]"})
+    assert sandbox._mounts.is_writable(f"{home}/shop/pyproject.toml")
+
+
+@pytest.mark.external
+def test_outer_manifests_and_git_links_cannot_be_replaced(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", os.defpath)
+    require("git")
+    names = ["shop/factorywager.toml", "shared/factorywager.toml"]
+    write_files(home, dict.fromkeys([*names, "shop/.git/a", "shared/real/a"], ""))
+    (home / "shared/.git").symlink_to("real")
+    inner, outer = (f"{home}/{name}" for name in names)
+    mounts = Mounts()
+    mounts.bind(f"{home}/shared")
+
+    workspace = Workspace(mounts, f"{home}/shop", [inner, outer])
+    workspace.protect()
+    workspace.finish()
+    assert mounts.is_writable(inner)
+    assert not mounts.is_writable(outer)
+    assert mounts.pinned_links == [f"{home}/shared/.git"]

@@ -304,8 +304,9 @@ def test_a_real_value_needs_give_in_an_allowed_project(shop: Shop) -> None:
     assert "not in effect" in shop.behind("true").err
     assert shop("allow").status == 0
     assert "cannot pass the real value" in shop.behind("true", options=["--give", "GITHUB_TOKEN"]).err
-    (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\n")
-    shown = shop.behind("env", options=["--env-file", ".env"]).out.decode()
+    (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\nSECRET_KEY=made_up_9Tr4Ew2Qa8\n")
+    shown = shop.behind("env", options=["--env-file", ".env", "--give", "SECRET_KEY"]).out.decode()
+    assert "SECRET_KEY=made_up_9Tr4Ew2Qa8" in shown
     assert (DATABASE in shown, TOKEN in shown) == (True, False)
     packed = dict(line.partition("=")[::2] for line in shown.splitlines())["FACTORYWAGER_BROKER_ENV"]
     assert DATABASE not in zlib.decompress(bytes.fromhex(packed)).decode()
