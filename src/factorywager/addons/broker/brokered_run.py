@@ -229,7 +229,8 @@ class BrokeredRun:
         if not self._has_reported:
             self._has_reported = True
             withheld = [*map(encode_name, self._without_rule), *prepared.unresolved, *file_secrets]
-            inherited = [name for name in shell_secrets if environment[name] == parent[name]]
+            # By now, grpc_proxy has been removed. GIT_CONFIG_PARAMETERS has only been extended, so it keeps its secret.
+            inherited = [name for name in shell_secrets if parent[name] in environment.get(name, b"")]
             self._report(program, _decode_names(withheld), _decode_names(inherited), warnings)
 
         secret_values = _select_delivered(prepared.secret_values, environment)

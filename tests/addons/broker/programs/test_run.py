@@ -310,3 +310,16 @@ def test_a_real_value_needs_give_in_an_allowed_project(shop: Shop) -> None:
     assert (DATABASE in shown, TOKEN in shown) == (True, False)
     packed = dict(line.partition("=")[::2] for line in shown.splitlines())["FACTORYWAGER_BROKER_ENV"]
     assert DATABASE not in zlib.decompress(bytes.fromhex(packed)).decode()
+
+
+@pytest.mark.long
+@pytest.mark.smoke
+def test_a_shell_secret_is_reported_only_if_the_command_still_gets_it(shop: Shop) -> None:
+    password = "madeUp7Qb2Xd93"
+    url = f"http://ada:{password}@127.0.0.1:{shop.places[API]}"
+    removed = dict.fromkeys(["grpc_proxy", "no_grpc_proxy", "STY"], url)
+    extended = {"GIT_CONFIG_PARAMETERS": f"'http.proxy={url}'"}
+    done = shop.behind("env", env=removed | extended)
+    assert done.status == 0, done.err
+    assert [line.partition("=")[0] for line in done.out.decode().splitlines() if password in line] == [*extended]
+    assert "env inherits GIT_CONFIG_PARAMETERS from this shell" in done.err
