@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,7 +14,8 @@ from harness.servers.guarded_server import GuardedServer
 from harness.servers.web_server import Authority
 
 from .conftest import Helpers
-from .programs import PROGRAMS, Place, kubectl
+from .integrating import done_by, prepared
+from .programs import PROGRAMS, Place, kubectl, kubectl_path
 
 
 @pytest.fixture
@@ -43,6 +45,32 @@ def test_a_client_certificate_opens_the_cluster(helpers: Helpers, tmp_path: Path
         assert server.requests  # a client without a certificate gets no further than the handshake
     finally:
         server.stop()
+
+
+@pytest.mark.external
+def test_a_user_with_a_token_and_a_certificate_keeps_both(helpers: Helpers, tmp_path: Path) -> None:
+    """`az aks get-credentials` writes such a user."""
+    place = prepared(helpers, tmp_path)
+    authority = Authority(tmp_path)
+    certificate, key = (b64encode(Path(name).read_bytes()).decode() for name in authority.issue("client"))
+    server = GuardedServer(lambda _: b"{}", authority.server(clients=True))
+    try:
+        text = (
+            f"clusters:\n- name: k\n  cluster: {{server: '{server.url}', insecure-skip-tls-verify: true}}\n"
+            "current-context: c\ncontexts:\n- name: c\n  context: {cluster: k, user: work}\n"
+            f"users:\n- name: work\n  user:\n    client-certificate-data: {certificate}\n"
+            f"    client-key-data: {key}\n    token: 0made0up\n"
+        )
+        file = place.write("kubeconfig", text)
+        done_by(place, "kubectl")
+        assert key not in file.read_text()
+        assert "0made0up" not in file.read_text()
+        place.run([kubectl_path(), "get", "--raw", "/version"])
+        assert "Bearer 0made0up" in repr(server.said)  # after a handshake that needs the certificate
+    finally:
+        server.stop()
+    done_by(place, "kubectl", "--undo")
+    assert file.read_text() == text
 
 
 def test_a_certificate_without_its_key_is_refused(helpers: Helpers) -> None:

@@ -1,6 +1,6 @@
 """Client-go's exec credential plug-ins, which kubectl, helm and their like run.
 
-A value is a token, or the client's certificate and its key in PEM.
+A value is a token, or the client's certificate and its key in PEM, or both with the token on the first line.
 """
 
 from __future__ import annotations
@@ -43,14 +43,24 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     secret = found.value if found else None
     text = secret.reveal().strip() if secret else ""
-    status = _certificate(text) if text.startswith("-----BEGIN ") else {"token": text}
-    if "\n" in status.get("token", ""):
-        raise CorruptError("the value has multiple lines; expected a token, or a PEM certificate and private key")
+    status = _parse_credentials(text)
     expires = secret.expires if secret else None
     if expires is not None:
         status["expirationTimestamp"] = f"{expires:%Y-%m-%dT%H:%M:%SZ}"
     response = {"apiVersion": question.reply_format, "kind": "ExecCredential", "status": status}
     return ToolReply(json.dumps(response).encode() + b"\n")
+
+
+def _parse_credentials(text: str) -> dict[str, str]:
+    """Return a value as the fields of an ``ExecCredential``'s status."""
+    if text.startswith("-----BEGIN "):
+        return _certificate(text)
+    token, _, rest = text.partition("\n")
+    if not rest:
+        return {"token": token}
+    if not rest.startswith("-----BEGIN "):
+        raise CorruptError("the value has multiple lines; expected a token, or a PEM certificate and private key")
+    return {"token": token.strip(), **_certificate(rest)}
 
 
 def _certificate(text: str) -> dict[str, str]:

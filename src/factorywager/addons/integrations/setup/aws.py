@@ -60,6 +60,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     config, credentials = texts
     values: dict[str, str] = {}
+    removed: list[tuple[str, str]] = []
     entry = None
     for profile in places or _choose_profiles(config, credentials):
         if not _PROFILE.fullmatch(profile):
@@ -76,11 +77,14 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         name = format_credential_name("aws", profile)
         if found:
             values[name] = _join_keys(found)
+            # `aws_security_token` overrides `aws_session_token`, whose value may differ.
+            if _collect_values(found) != _collect_values(values[name].splitlines()):
+                removed.append((name, "".join(found)))
 
         if not is_set_up:
             entry = entry if found else name
             config = _add_lines(config, section, process)
-    return ToolChange((config, credentials), values, entry)
+    return ToolChange((config, credentials), values, entry, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -89,16 +93,20 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         if not (match := _OWN.fullmatch(line.strip())):
             continue
         profile, name = section.removeprefix("profile "), format_credential_name("aws", match[1].strip('"'))
-        others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
-        if any(_key(each) in (*_KEYS, *_OTHER_SOURCES) for each in others):
+
+        config_keys = {_key(other) for other in _lines(config, section) if other != line}
+        # Keys that came from the credentials file overrode those in the configuration, and must do so again.
+        if logins.was_moved(name) and paths[1] in logins.changed:
+            config_keys -= {*_KEYS}
+        # A profile that has got other credentials since the setup keeps them.
+        credential_keys = {_key(other) for other in _lines(credentials, profile) if other != line}
+        if (config_keys | credential_keys) & {*_KEYS, *_OTHER_SOURCES}:
             continue
-        if (value := (yield from logins.read(name, multiline=True))) is None:
-            continue
-        stored = helper.parse_keys(value)
-        keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
+
+        keys = yield from _read_keys(name, logins)
         if not keys:
-            logins.omit(name, "its value does not contain AWS credentials")
-        elif logins.was_elsewhere(name, paths[1]):
+            continue
+        if logins.was_elsewhere(name, paths[1]):
             config = _add_lines(config, section, *keys)
         else:
             credentials = _add_lines(credentials, profile, *keys)
@@ -133,6 +141,18 @@ def uses_entry(config: str, name: str) -> bool:
 def is_same_login(stored: str, value: str) -> bool:
     """Whether two values have the same keys. A value is a profile's lines, in any order and spacing."""
     return helper.parse_keys(stored) == helper.parse_keys(value)
+
+
+def _read_keys(name: str, logins: StoredLogins) -> Flow[list[str]]:
+    """Return an entry as a profile's lines, or none after noting why."""
+    value = yield from logins.read(name, multiline=True)
+    if value is None:
+        return []
+    stored = helper.parse_keys(value)
+    keys = [f"{key} = {stored[field]}" for key, field in zip(_KEYS, _FIELDS, strict=False) if field in stored]
+    if not keys:
+        logins.omit(name, "its value does not contain AWS credentials")
+    return keys
 
 
 def _list_section_names(profile: str) -> list[str]:
@@ -193,6 +213,10 @@ def _join_keys(lines: Sequence[str]) -> str:
     if old := keys.pop(_OLD_TOKEN, None):
         keys[_TOKEN] = _TOKEN + old[len(_OLD_TOKEN) :]
     return "".join(f"{line}\n" for line in keys.values())
+
+
+def _collect_values(lines: Sequence[str]) -> set[str]:
+    return {re.split("[=:]", line, maxsplit=1)[-1].strip() for line in lines}
 
 
 def _quote_word(word: str) -> str:

@@ -163,12 +163,16 @@ def _without_provider(text: str) -> str:
 def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:
     """The file of tokens without those of registries whose index is known, and these tokens."""
     known = {each: index for table, index in _find_registries(config).items() for each in _spell_table(table)}
-    values, left, place = {}, [], None
+    values: dict[str, str] = {}
+    left, place = [], None
     for line in (text or "").splitlines(keepends=True):
         if header := re.match(r"\s*\[\s*(.+?)\s*\]", line):
             place = known.get(header[1])
         if place is not None and re.match(r"\s*token\s*=", line):
-            values[format_credential_name("cargo", place)] = str(_read(line, path)["token"])
+            token = str(_read(line, path)["token"])
+            # An entry is named after the index, so two accounts there would end up with one token.
+            if values.setdefault(format_credential_name("cargo", place), token) != token:
+                raise setting_conflict_error(path, "two registries with the same index have different tokens")
         else:
             left.append(line)
     return ("".join(left) if values else text), values

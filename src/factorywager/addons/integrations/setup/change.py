@@ -32,6 +32,8 @@ class ToolChange(NamedTuple):
         passwords: what leaves the files too, by service and user, for `integrations.passwords`.
         advice: a step for the user, because no file of the tool can set it.
         warnings: settings that override ours; shown even if no file changes.
+        removed: entries and values that leave the files, which can have several values for one entry. Those that are
+            not in ``values`` go to the entry's history.
     """
 
     texts: Sequence[str | None]
@@ -40,6 +42,11 @@ class ToolChange(NamedTuple):
     passwords: Mapping[tuple[str, str], str] = MappingProxyType({})
     advice: str | None = None
     warnings: Sequence[str] = ()
+    removed: Sequence[tuple[str, str]] = ()
+
+    def list_surplus(self) -> list[tuple[str, str]]:
+        """Return the entries and values that only a history will keep."""
+        return [(name, value) for name, value in dict.fromkeys(self.removed) if value not in ("", self.values[name])]
 
 
 def expand_home(path: str, home: str) -> str:

@@ -49,7 +49,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     helpers = dict(old_helpers)
     in_creds_store = _find_in_creds_store(document, logins, helpers)
 
-    values: dict[str, str] = {}
+    removed: list[tuple[str, str]] = []
     for registry in dict.fromkeys(_choose_registries(places, logins, helpers, in_creds_store)):
         if helpers.get(registry, _OWN) != _OWN:
             raise setting_conflict_error(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
@@ -60,18 +60,18 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         # Docker prefers a login for `ghcr.io` to one for `https://ghcr.io`. Our helper prefers the one stored last.
         for key in sorted(logins, key=lambda key: key == registry):
             if isinstance(logins[key], dict) and _host(key) == registry:
-                values |= _extract_login(registry, logins[key], paths[0])
+                removed += _extract_login(registry, logins[key], paths[0])
     added = [registry for registry in helpers if registry not in old_helpers]
 
     # Podman and skopeo look for Docker Hub's helper under `docker.io`, and would be logged out without one.
     if helpers.get(_HUB) == _OWN and _HUB_ALIAS not in logins:
         helpers.setdefault(_HUB_ALIAS, _OWN)
-    if helpers == document.get("credHelpers") and not values:
+    if helpers == document.get("credHelpers") and not removed:
         return ToolChange(texts)
 
     advice = _describe_bypassed_store(document, added)
     document["credHelpers"] = helpers
-    return ToolChange((format_json_like(document, texts[0]),), values, advice=advice)
+    return ToolChange((format_json_like(document, texts[0]),), dict(removed), advice=advice, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -96,7 +96,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         login = yield from _read_login(registry, stored_names, logins, document.get("credsStore"))
         if login is not None:
             key = keys[0] if keys else registry
-            auths[key] = (auths.get(key) or {}) | login
+            auths[key] = _merge_login(auths.get(key) or {}, login)
             document["auths"] = auths
 
     if not helpers:
@@ -167,7 +167,22 @@ def _describe_bypassed_store(document: dict[str, Any], added: Sequence[str]) -> 
 
 
 def _has_credentials(login: object) -> bool:
-    return isinstance(login, dict) and any(map(login.get, _LOGIN))
+    """Whether a login has more than a username, which `change` leaves in the file."""
+    from ....formats.docker import decode_auth
+
+    if not isinstance(login, dict):
+        return False
+    if login.get("password") or login.get("identitytoken"):
+        return True
+    account = decode_auth(str(login.get("auth")))
+    return bool(account[1] if account else login.get("auth"))
+
+
+def _merge_login(in_file: dict[str, Any], stored: dict[str, str]) -> dict[str, Any]:
+    # An identity token is stored without its username, which has stayed in `auth`.
+    if "identitytoken" in stored and in_file.get("auth"):
+        return in_file | {"identitytoken": stored["identitytoken"]}
+    return in_file | stored
 
 
 def _read_login(
@@ -230,15 +245,26 @@ def _other_helper_error(path: str, store: str, registry: str) -> ConflictError:
     return error
 
 
-def _extract_login(registry: str, login: dict[str, Any], path: str) -> dict[str, str]:
-    """The login that docker keeps in the file without a helper; with one, it leaves an empty object there."""
-    user, password = login.pop("username", ""), login.pop("password", "")
-    if auth := login.pop("auth", None):  # it counts more than the two (docker/cli, config/configfile)
+def _extract_login(registry: str, login: dict[str, Any], path: str) -> list[tuple[str, str]]:
+    """Remove the secrets from a login, and return each with its entry. The last is the one that docker uses."""
+    user = login.get("username", "")
+    secrets = [login.get("password")]
+    if auth := login.get("auth"):  # it overrides those two fields (docker/cli, config/configfile)
         user, password = _read_auth(auth, registry, path)
-    token = login.pop("identitytoken", None)
-    if token:
-        return {format_credential_name("docker", registry, _IDENTITY): token}
-    return {format_credential_name("docker", registry, user): password} if password else {}
+        secrets.append(password)
+    if token := login.get("identitytoken"):
+        secrets.append(token)
+    # Without a password or token there is nothing to store, so nothing is removed.
+    if not secrets[-1]:
+        return []
+
+    for field in _LOGIN:
+        login.pop(field, None)
+    # A helper has no place for the username beside an identity token, as from `az acr login`. It stays for the undo.
+    if token and user:
+        login["auth"] = b64encode(f"{user}:".encode()).decode()
+    name = format_credential_name("docker", registry, _IDENTITY if token else user)
+    return [(name, secret) for secret in secrets if secret]
 
 
 def _read_auth(auth: object, registry: str, path: str) -> tuple[str, str]:

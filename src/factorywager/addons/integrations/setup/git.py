@@ -91,7 +91,7 @@ def change(
     disabled = git_helpers.find_disabled(known, added)
     _reject_custom_store(disabled, paths)
 
-    left, values = _extract_logins(texts[1:], urls, host_helpers, by_path=_asks_by_path(known))
+    left, values, removed = _extract_logins(texts[1:], urls, host_helpers, by_path=_asks_by_path(known))
     text = _pin_default_users(text, values, known.general, paths[0])
 
     # Nobody misses `git credential-store` if each login that git took from it has moved.
@@ -101,7 +101,7 @@ def change(
     advice, warnings = _report_disabled(disabled, known, paths, has_moved_logins=bool(values))
     for warning, fix in git_helpers.find_overrides(known, added):
         warnings.append(f"{warning}; to change that, {fix}")
-    return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings)
+    return ToolChange((text, *left), values, advice=advice if config else _NO_GIT, warnings=warnings, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -116,7 +116,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     text, urls, ordered_names = _without_sections(texts[0] or "", stored_names, helpers_elsewhere)
 
     login_texts = list(texts[1:])
-    _, logins_in_files = _extract_logins(login_texts, (), (), by_path=False)
+    _, logins_in_files, _ = _extract_logins(login_texts, (), (), by_path=False)
     # Without a journal, any login may have come from a file that exists.
     may_all_have_moved = logins.moved is None and login_texts != [None, None]
 
@@ -393,8 +393,8 @@ def _has_logins(texts: Sequence[str | None], urls: Sequence[str], others: Collec
 
 def _extract_logins(
     texts: Sequence[str | None], urls: Sequence[str], other_hosts: Collection[str], *, by_path: bool
-) -> tuple[list[str | None], dict[str, str]]:
-    """Return what stays in each file of `git credential-store`, and the passwords that leave, by their entries.
+) -> tuple[list[str | None], dict[str, str], list[tuple[str, str]]]:
+    """Return what stays in each file of `git credential-store`, and the ``values`` and ``removed`` of the change.
 
     Args:
         urls: the hosts whose logins move; empty for all.
@@ -403,6 +403,7 @@ def _extract_logins(
     """
     remaining_texts: list[str | None] = []
     values: dict[str, str] = {}
+    removed: list[tuple[str, str]] = []
     for text in texts:
         if text is None:
             remaining_texts.append(None)
@@ -412,11 +413,14 @@ def _extract_logins(
             entries = _plan_entries(line, urls, other_hosts, values, by_path=by_path)
             if not entries:
                 remaining_lines.append(line)
+                continue
+            # The first entry is the line's own. A second one is only a copy for its host.
+            removed.append(next(iter(entries.items())))
             # Git takes the first of two logins for the same place, and looks into the first file first.
             for name, password in entries.items():
                 values.setdefault(name, password)
         remaining_texts.append("".join(remaining_lines))
-    return remaining_texts, values
+    return remaining_texts, values, removed
 
 
 def _plan_entries(

@@ -25,6 +25,7 @@ from ....model import Ref, Secret
 from ....model.paths import format_path, identify_path
 from ....model.ref import HELPERS_SERVICE
 from ....model.settings import Settings
+from ....model.shell import quote_argument
 from ....operations import Operations
 from ....operations.follow import resolve_references
 from ....records.journal import Journal, Stage
@@ -37,7 +38,7 @@ from ....system.git import is_tracked, warn_of_unchecked_file
 from ....system.processes import require_in_path
 from .. import registry
 from ..passwords import Passwords
-from .change import LoginCall, ToolLogin
+from .change import LoginCall, ToolChange, ToolLogin
 from .files import (
     ChangedFile,
     check_writable,
@@ -149,7 +150,8 @@ class Integrations:
         if change.entry:
             existing = yield from self._operations.get(Ref(HELPERS_SERVICE, change.entry))
         missing = change.entry if existing is None else None
-        outcome = IntegrationOutcome(files, stored=[*map(_describe, values)], entry=missing, warnings=change.warnings)
+        warnings = [*change.warnings, *_describe_surplus(change)]
+        outcome = IntegrationOutcome(files, stored=[*map(_describe, values)], entry=missing, warnings=warnings)
         if not files:
             return outcome
 
@@ -167,14 +169,12 @@ class Integrations:
 
         earlier: dict[Entry, str | None] = {}
         if is_dry_run:
-            yield from self._store(values, earlier)
+            yield from self._store(values, change.list_surplus(), earlier)
             yield from self._records.check_writable()
             check_writable(files)
             verifications = [verifier.plan(login, login_calls) for login, login_calls in calls.items()]
         else:
-            verifications = yield from self._move(
-                tool, paths, before, after, values, earlier, verifier, calls, change.warnings
-            )
+            verifications = yield from self._move(tool, paths, before, after, values, earlier, verifier, calls, change)
         replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
         return outcome._replace(advice=change.advice, asked=verifications, replaced=replaced)
 
@@ -253,19 +253,33 @@ class Integrations:
                 hint="choose another store with FACTORYWAGER_STORE",
             )
 
-    def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
+    def _store(
+        self, values: Mapping[Entry, str], surplus: Sequence[tuple[str, str]], earlier: dict[Entry, str | None]
+    ) -> Flow[None]:
         """Store the credentials that are removed from the files.
 
         Args:
+            surplus: further values of the same entries. They are written first, so that the history keeps them.
             earlier: gets the former value of each entry that is written.
         """
+        for name, value in surplus:
+            entry = (HELPERS_SERVICE, name)
+            if not (yield from self._keeps_history()):
+                raise ConflictError(
+                    f"the files have several values for {name}, and the store has no history; nothing was changed",
+                    hint="remove those that you do not need from the tool's files, then try again",
+                )
+            present = yield from self._read(entry)
+            earlier.setdefault(entry, present)
+            yield from self._write(entry, value)
+
         for entry, value in values.items():
             present = yield from self._read(entry)
             if present == value:
                 continue
             if present is not None:
                 yield from self._require_history(Ref(*entry))
-            earlier[entry] = present
+            earlier.setdefault(entry, present)
             yield from self._write(entry, value)
 
     def _read(self, entry: Entry) -> Flow[str | None]:
@@ -283,12 +297,15 @@ class Integrations:
         secret = Secret(value.encode("utf-8", "surrogateescape"))
         return passwords.set(*entry, secret) if passwords else self._operations.set(Ref(*entry), secret)
 
+    def _keeps_history(self) -> Flow[bool]:
+        store = yield from self._operations.serving(self._operations.terms())
+        return isinstance(store, KeepsVersions) or (
+            is_system_keyring(store.name) and Settings.current().history is not False
+        )
+
     def _require_history(self, ref: Ref) -> Flow[None]:
         """Raise unless the store will keep the value that is replaced."""
-        store = yield from self._operations.serving(self._operations.terms())
-        if isinstance(store, KeepsVersions) or (
-            is_system_keyring(store.name) and Settings.current().history is not False
-        ):
+        if (yield from self._keeps_history()):
             return
         raise self._operations.error(
             ConflictError,
@@ -307,7 +324,7 @@ class Integrations:
         earlier: dict[Entry, str | None],
         verifier: LoginVerifier,
         calls: Mapping[ToolLogin, Sequence[LoginCall]],
-        warnings: Sequence[str],
+        change: ToolChange,
     ) -> Flow[list[Verification]]:
         """Store the credentials, rewrite the files, and verify that the tool gets them; or change nothing."""
         files = list_changes(before, after)
@@ -317,7 +334,7 @@ class Integrations:
             try:
                 fingerprints = writer.fingerprints
                 layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, fingerprints)
-                yield from self._store(values, earlier)
+                yield from self._store(values, change.list_surplus(), earlier)
                 if values:
                     terms = self._operations.terms()
                     store = yield from self._operations.serving(terms)
@@ -335,7 +352,7 @@ class Integrations:
                             raise
                         verifications.append(verifier.plan(login, login_calls))
                     except PlatformError as error:
-                        error.hint = "; ".join(warnings) or error.hint  # the likely cause
+                        error.hint = "; ".join(change.warnings) or error.hint  # the likely cause
                         raise
                 yield from writer.set_stage(journal, Stage.DONE)
                 return verifications
@@ -405,6 +422,14 @@ def _restore_files(files: Sequence[ChangedFile], private: Sequence[str] = ()) ->
     for each in reversed(files):
         make_draft(each.path).remove()
         write_change(each, is_private=each.path in private)
+
+
+def _describe_surplus(change: ToolChange) -> list[str]:
+    return [
+        f"the files have several values for {name}, and only one stays in use or returns with --undo; "
+        f"`fw secret history {quote_argument(name)} --service {HELPERS_SERVICE}` keeps the others"
+        for name in dict(change.list_surplus())
+    ]
 
 
 def _as_login(entry: Entry, value: str) -> ToolLogin:

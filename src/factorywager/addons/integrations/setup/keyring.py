@@ -146,7 +146,8 @@ def strip_passwords(
         service_for: the form in which the tool asks for a URL.
 
     Raises:
-        ConflictError: `migrate` has put a reference in the place of a whole URL, which the tool cannot read.
+        ConflictError: `migrate` has put a reference in the place of a whole URL, which the tool cannot read; or
+            a URL has two passwords.
     """
     left = []
     found: dict[tuple[str, str], dict[str, str]] = {}
@@ -158,7 +159,10 @@ def strip_passwords(
             error.hint = f"run `fw secret migrate --undo {quote_argument(path)}`, then try again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(content):
-            found.setdefault((host, unquote(user)), {})[service_for(f"{scheme}{host}{rest}")] = unquote(password)
+            urls = found.setdefault((host, unquote(user)), {})
+            # The store has one password for each URL and user, so a second one would be lost.
+            if urls.setdefault(service_for(f"{scheme}{host}{rest}"), unquote(password)) != unquote(password):
+                raise setting_conflict_error(path, "it has the same URL and username with two different passwords")
         left.append(_LOGIN.sub(r"\1\2@\4\5", content) + line[len(content) :])
     passwords = {}
     for (host, user), urls in found.items():

@@ -194,10 +194,13 @@ def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
     except CorruptError as error:
         logins.omit(name, error.message)
         return {}
+    fields = {}
+    if "clientKeyData" in status:
+        fields["client-certificate-data"] = b64encode(status["clientCertificateData"].encode()).decode()
+        fields["client-key-data"] = b64encode(status["clientKeyData"].encode()).decode()
     if token := status.get("token"):
-        return {"token": token if re.fullmatch(r"[A-Za-z][\w.+/=~-]{5,}", token) else json.dumps(token)}
-    parts = (status["clientCertificateData"], status["clientKeyData"])
-    return {key: b64encode(part.encode()).decode() for key, part in zip(_EMBEDDED_FIELDS[1:], parts, strict=True)}
+        fields["token"] = token if re.fullmatch(r"[A-Za-z][\w.+/=~-]{5,}", token) else json.dumps(token)
+    return fields
 
 
 def _replace_with_plugin(text: str, user: re.Match[str], name: str) -> str:
@@ -234,12 +237,10 @@ def _users(text: str) -> Iterator[re.Match[str]]:
 
 
 def _build_credential(fields: Mapping[str, str], name: str, path: str) -> str:
-    """A token, or a certificate and its key in PEM, as `tools.helpers.kubectl` reads it.
+    """A token, a certificate and its key in PEM, or both, as `helpers.kubectl` reads them.
 
     The key is the last, so that a reference in its place has an end.
     """
-    if "token" in fields:
-        return fields["token"]
     try:
         texts = [
             b64decode(fields.get(field, ""), validate=True).decode(errors="replace") for field in _EMBEDDED_FIELDS[1:]
@@ -250,4 +251,6 @@ def _build_credential(fields: Mapping[str, str], name: str, path: str) -> str:
             hint="fix the file, then try again",
         ) from None
     # kubectl skips the text around the blocks, such as OpenSSL's "Bag Attributes", which can be in any encoding
-    return "".join("".join(_PEM.findall(text)) or text for text in texts)
+    pem = "".join("".join(_PEM.findall(text)) or text for text in texts)
+    # `az aks get-credentials` writes both a token and a certificate, and kubectl sends both.
+    return "\n".join(filter(None, (fields.get("token"), pem)))

@@ -38,7 +38,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
-    values: dict[str, str] = {}
+    removed: list[tuple[str, str]] = []
     seen = {}
 
     def moved(found: re.Match[str]) -> str:
@@ -46,7 +46,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         if chosen and place not in chosen:
             return found[0]
         if "${" not in value:
-            values[_entry(place, key)] = parse_npmrc_value(value)
+            removed.append((_entry(place, key), parse_npmrc_value(value)))
         elif not LEGACY_REFERENCE.fullmatch(value):
             if chosen:
                 raise setting_conflict_error(
@@ -67,7 +67,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         "and Bun read the same file and no longer have a token; the same goes for pnpm before 11, except on Linux. "
         "To undo this, run `fw integrate npm --undo`."
     )
-    return ToolChange((listed, text), values, _entry(missing[-1], "_authToken") if missing else None, advice=advice)
+    entry = _entry(missing[-1], "_authToken") if missing else None
+    return ToolChange((listed, text), dict(removed), entry, advice=advice, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:

@@ -56,12 +56,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     ]
     helpers = dict(_HELPER.findall(pnpm_text))
     wanted = list(dict.fromkeys(chosen or existing or helpers or [npm.DEFAULT_REGISTRY]))
-    values: dict[str, str] = {}
+    removed: list[tuple[str, str]] = []
 
     def moved(found: re.Match[str]) -> str:
         if found[1] not in wanted or "${" in found[2]:
             return found[0]
-        values[format_credential_name("npm", found[1])] = parse_npmrc_value(found[2])
+        removed.append((format_credential_name("npm", found[1]), parse_npmrc_value(found[2])))
         return ""
 
     pnpm_text = _TOKEN.sub(moved, pnpm_text)
@@ -74,10 +74,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     of_npm = texts[1:]
     if kept:
         change = npm.change(paths[1:], of_npm, kept, program)
-        values |= change.values
+        removed += change.removed
         of_npm = change.texts
+    values = dict(removed)
     entry = format_credential_name("npm", wanted[0])
-    return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry)
+    return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:

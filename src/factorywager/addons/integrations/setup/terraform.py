@@ -86,27 +86,20 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             "terraform is set up for all hosts at once", hint="run `fw integrate terraform` without further arguments"
         )
     (helper, tokens), configurations = texts[1:3], [texts[0], *texts[3:]]
-    configured_tokens = {host: token for text in reversed(configurations) for host, token in _TOKEN.findall(text or "")}
+    configured_tokens = _TOKEN.findall("\n".join(filter(None, reversed(configurations))))
     text, *others = (each and _TOKEN.sub("", each) for each in configurations)
     for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
         if _BLOCK not in (each or "") and _OTHER.search(each or ""):
             raise setting_conflict_error(
                 path, "it has a `credentials` block that cannot be moved, or another credentials helper"
             )
-    document = parse_json_object(tokens, paths[2])
-    logins = {
-        host: login["token"]
-        for host, login in (document.get("credentials") or {}).items()
-        if isinstance(login, dict) and login.get("token")
-    }
-    if logins:
-        tokens = format_json_like(document | {"credentials": {}}, tokens)
-    # what `terraform login` has written counts more (`Merge` in cliconfig.go)
-    values = {format_credential_name("terraform", host): token for host, token in (configured_tokens | logins).items()}
+
+    tokens, saved_tokens, warnings = _extract_tokens(tokens, paths[2])
+    # What `terraform login` has written takes precedence (`Merge` in cliconfig.go), so it comes last.
+    removed = [(format_credential_name("terraform", host), token) for host, token in configured_tokens + saved_tokens]
     script = build_launcher(paths[1], helper, program)
-    return ToolChange(
-        (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others)), values
-    )
+    written = (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others))
+    return ToolChange(written, dict(removed), warnings=warnings, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -132,3 +125,21 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         return bool(json.loads(output)["token"] == login.value)
 
     return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), check_output),)
+
+
+def _extract_tokens(text: str | None, path: str) -> tuple[str | None, list[tuple[str, str]], list[str]]:
+    """Return the file of `terraform login` without its tokens, each host with its token, and warnings."""
+    document = parse_json_object(text, path)
+    tokens = []
+    kept = {}
+    for host, login in (document.get("credentials") or {}).items():
+        # The store holds only a token, so another field, such as `organization`, would be lost.
+        if not isinstance(login, dict) or login.keys() - {"token"}:
+            kept[host] = login
+        elif login.get("token"):
+            tokens.append((host, login["token"]))
+
+    if tokens:
+        text = format_json_like(document | {"credentials": kept}, text)
+    warnings = [f"{host} stays in plaintext in {path}; to move it, remove all its fields but `token`" for host in kept]
+    return text, tokens, warnings
