@@ -21,6 +21,7 @@ from factorywager.errors import UnavailableError
 from factorywager.model import __version__
 from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
+from harness.command_line import CommandLine
 from harness.process import WAIT_TIMEOUT, eventually
 
 from .conftest import OTHER
@@ -59,6 +60,7 @@ def credentials(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, read_values: Mo
     for path in (record, record.parent):  # the next change may come within one tick of the file system's clock
         os.utime(path, (1, 1))
     handover = {"root": project.root, "directory": project.root, "manifest": project.manifest.document}
+    handover |= {"record": str(record)}
     handover |= {"digest": project.digest, "history": Trust().read_history(project), "profiles": [], "timeout": 60}
     handover |= {"flags": {"store": "memory"}, "store": "memory", "program": "fw", "purpose": "test", "contained": True}
     handover |= {"credentials": {"TOKEN": (MARK, VALUE), "CACHE": ("cache-mark", "redis://:made-up@db.test:99")}}
@@ -138,3 +140,45 @@ def test_a_store_that_hangs_does_not_keep_a_removed_rule(credentials: ProjectCre
         finally:
             answered.set()
     assert not credentials.get_cached()[0].requests
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs Unix file modes")
+@pytest.mark.parametrize(("rules", "status"), [("", 0), (f'requests = ["{API}"]', 4)])
+def test_only_a_project_with_rules_needs_a_readable_record(
+    command: CommandLine, tmp_path: Path, rules: str, status: int
+) -> None:
+    environment = {"XDG_STATE_HOME": str(tmp_path / "state"), "TOKEN": VALUE}
+    (command.directory / _MANIFEST).write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rules}\n')
+    assert command("allow", env=environment).status == 0
+    (record,) = tmp_path.glob("state/factorywager/allowed/*.json")
+    record.chmod(0o666)
+    assert command("agent", "run", "--", "true", env=environment).status == status
+
+
+def test_after_an_unreadable_record_a_sandbox_cannot_bring_back_old_rules(credentials: ProjectCredentials) -> None:
+    credentials._handover["history"] = (0, None)
+    _allow(OTHER)
+    removed = _MANIFEST.read_text()
+    _allow()
+    _MANIFEST.write_text(removed)
+    credentials.refresh()
+    assert OTHER not in str(credentials.get_cached()[0].requests)
+    _allow()
+    credentials.refresh()
+    assert not credentials.get_cached()[0].requests
+
+
+@pytest.mark.parametrize(("other_states", "status"), [([], 200), (["another branch"], 403)])
+def test_a_failed_reload_keeps_rules_that_cannot_have_changed(
+    broker: Running,
+    credentials: ProjectCredentials,
+    monkeypatch: pytest.MonkeyPatch,
+    other_states: list[str],
+    status: int,
+) -> None:
+    credentials._handover["history"][1].extend(other_states)
+    monkeypatch.setitem(sys.modules, ProjectReader.__module__, None)
+    assert "cannot reload its rules" in broker.ask("GET", "/new", _KEY).reason
+    assert broker.ask("GET", "/user", _KEY).status == 200
+    _MANIFEST.unlink()
+    assert broker.ask("GET", "/user", _KEY).status == status

@@ -7,7 +7,7 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from ...cli.output import is_new_notice
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, FactoryWagerError
 from ...model import Secret
 from ...model.settings import BROKER_ENV, has_broker_address
 from ...model.suggestions import suggest_name
@@ -345,7 +345,8 @@ class BrokeredRun:
             "root": project.root,
             "manifest": project.manifest.document,
             "digest": project.digest,
-            "history": Trust().read_history(project),
+            "record": Trust().locate_record(project),
+            "history": _read_trust_history(project),
             "directory": get_current_directory(),
             "profiles": list(session.settings.profiles) or [project.manifest.profiles[-1]],
             "flags": {"store": options.store, "service": options.service, "reason": options.reason},
@@ -420,3 +421,13 @@ def _decode_names(names: Sequence[bytes]) -> list[str]:
 
 def _join_names(names: Sequence[str]) -> str:
     return " and ".join(filter(None, [", ".join(names[:-1]), names[-1]]))
+
+
+def _read_trust_history(project: Project) -> tuple[int, list[str] | None]:
+    """Return `Trust.read_history`, with ``None`` for the states if the record cannot be read."""
+    from ...project.trust import Trust
+
+    try:
+        return Trust().read_history(project)
+    except (FactoryWagerError, OSError):  # a project without rules needs no record; any other has failed by now
+        return 0, None

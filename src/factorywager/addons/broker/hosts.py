@@ -27,6 +27,10 @@ class HostPolicy:
         """Why the last reload failed, so that the rules may be outdated; empty if it did not."""
         return ""
 
+    def may_have_other_rules(self) -> bool:
+        """Whether the allowed rules may differ from those at the start. This works even if a reload does not."""
+        return True
+
     def allows(self, host: str, port: int) -> bool:
         """Whether a server that no rule names may be reached."""
         return True

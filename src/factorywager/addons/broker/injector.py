@@ -91,6 +91,11 @@ class CredentialInjector:
 
     def _require_current_rules(self) -> None:
         """Reject a request for a secret while its rule may have been removed. The broker has no other way to say so."""
+        policy = self._rules.policy
+        if policy.reload_failure and policy.may_have_other_rules():
+            self._reject_failed_reload()
+
+    def _reject_failed_reload(self) -> None:
         if reason := self._rules.policy.reload_failure:
             raise Rejection(403, describe_failed_reload(reason))
 
@@ -113,7 +118,7 @@ class CredentialInjector:
         try:
             return check(await self._reload())
         except Rejection as rejection:
-            self._require_current_rules()  # the advice to add a rule would have no effect
+            self._reject_failed_reload()  # the advice to add a rule would have no effect
             self._record("refused", rejection.name, rejection.request)
             raise
 

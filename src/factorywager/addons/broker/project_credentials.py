@@ -45,6 +45,7 @@ class ProjectCredentials(HostPolicy):
         self._blocked_lock = threading.Lock()
         self._watched: Sequence[str] = ()
         self._stamp: Sequence[int] = ()
+        self._first_manifest_time = 0
         self._lock = threading.Lock()
         self._store_lock = threading.Lock()  # separate, so that a store that hangs cannot keep a removed rule in effect
         self._read_at = float("-inf")
@@ -63,6 +64,7 @@ class ProjectCredentials(HostPolicy):
                 allowed = os.path.join(state_directory() or "", "allowed")  # `Trust` renames its records into this
                 self._watched = [allowed, os.path.join(handover["root"], MANIFEST_NAME)]
                 self.has_changed()
+                _, self._first_manifest_time = self._stamp
             self._cached = [
                 BrokerCredential(name, mark, None if value is None else value.encode("latin-1"), self._get_rules(name))
                 for name, (mark, value) in handover["credentials"].items()
@@ -83,6 +85,19 @@ class ProjectCredentials(HostPolicy):
     @property
     def reload_failure(self) -> str:
         return self._failures.get("rules") or self._failures.get("values", "")
+
+    def may_have_other_rules(self) -> bool:
+        allowed_at, digests = self._handover["history"]
+        try:
+            if os.stat(self._handover.get("record") or "").st_mtime_ns != allowed_at:
+                return True
+        except OSError:
+            return True
+        if digests == [self._handover["digest"]]:  # no other state of the manifest could take effect
+            return False
+        # Another branch may have a manifest that the user allowed earlier.
+        _, manifest_time = self._stamp
+        return manifest_time != self._first_manifest_time
 
     @contextmanager
     def _note_failure(self, step: str) -> Iterator[None]:

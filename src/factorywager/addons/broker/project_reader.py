@@ -91,6 +91,8 @@ class ProjectReader:
         """Whether the user has allowed this state since the current rules took effect."""
         if allowed_at == self._allowed_at or project.digest not in digests:
             return False
+        if self._known_digests is None:  # the record was unreadable, so any earlier state may have a removed rule
+            return project.digest == digests[-1]
         return project.digest == digests[-1] or project.digest not in self._known_digests
 
     def read_values(self, names: Sequence[str]) -> Mapping[str, bytes | None]:
