@@ -156,6 +156,14 @@ class NamesEntries(Protocol):
     def uses_entry(self, text: str, name: str, /) -> bool:
         """Whether a file with this text makes the tool get the entry of this name."""
 
+    def accepts_renewal(self, texts: Sequence[str], sources: Sequence[str], name: str, value: str, /) -> bool:
+        """Whether the new value of a shared entry also suits another configuration.
+
+        Args:
+            texts: the other configuration's files.
+            sources: the files that the value leaves.
+        """
+
 
 class FindsUsedEntry(Protocol):
     """A tool for which a new entry can take the place of one with another name."""

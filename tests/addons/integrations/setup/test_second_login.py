@@ -113,6 +113,44 @@ def test_a_renewal_a_copy_and_a_successor_are_accepted(place: Place, tool: str) 
     done_by(place, tool)
 
 
+def test_aws_folders_renew_a_shared_login_once_all_have_the_new_keys(place: Place) -> None:
+    for folder in ("a", "b", "c"):
+        configure(place, "aws", folder, LAB)
+        done_by(place, "aws")
+    for folder, token in (("a", NEW), ("b", NEW), ("c", PROD)):
+        configure(place, "aws", folder, token)
+        assert_refused(place, "aws")
+    configure(place, "aws", "c", NEW)
+    done_by(place, "aws")
+    assert ask_botocore(place)[1] == NEW
+
+
+def test_docker_folders_renew_a_shared_login_of_the_same_user(place: Place) -> None:
+    for folder, token in (("a", LAB), ("b", LAB), ("b", NEW), ("a", NEW), ("a", LAB)):
+        configure(place, "docker", folder, token)
+        done_by(place, "docker")
+    configure(place, "docker", "a", PROD, user="bob")
+    assert_refused(place, "docker")
+
+
+@pytest.mark.parametrize(
+    ("host", "authority", "status"), [("lab", "QQ==", 0), ("prod", "QQ==", 12), ("lab", "Qg==", 12)]
+)
+def test_kubeconfigs_renew_a_shared_login_only_for_one_cluster(
+    place: Place, host: str, authority: str, status: int
+) -> None:
+    def log_in(folder: str, token: str, host: str, authority: str) -> int:
+        file = configure(place, "kubectl", folder, token)
+        fields = f"    server: https://{host}.test\n    certificate-authority-data: {authority}\n"
+        file.write_text(f"clusters:\n- name: k\n  cluster:\n{fields}{file.read_text()}")
+        return integrate(place, "kubectl").status
+
+    assert log_in("a", LAB, "lab", "QQ==") == 0
+    assert log_in("b", NEW, host, authority) == 12
+    assert log_in("b", LAB, host, authority) == 0
+    assert log_in("b", NEW, host, authority) == status
+
+
 def test_each_kubeconfig_sends_its_own_token(place: Place, cluster: GuardedServer) -> None:
     context = (
         f"current-context: c\nclusters:\n- name: k\n  cluster: {{server: '{cluster.url}', "

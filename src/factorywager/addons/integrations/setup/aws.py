@@ -138,6 +138,16 @@ def uses_entry(config: str, name: str) -> bool:
     return any(_is_own(line, name.removeprefix("aws:")) for line in config.splitlines())
 
 
+def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, value: str) -> bool:
+    """Keys do not name their account, so the other configuration must have been given the same ones."""
+    config, credentials = texts
+    profile = name.removeprefix("aws:")
+    _, keys = _without_keys(credentials, profile)
+    if not keys:
+        _, keys = _without_keys(config, _find_section(config, profile))
+    return bool(keys) and is_same_login(_join_keys(keys), value)
+
+
 def is_same_login(stored: str, value: str) -> bool:
     """Whether two values have the same keys. A value is a profile's lines, in any order and spacing."""
     return helper.parse_keys(stored) == helper.parse_keys(value)

@@ -126,6 +126,11 @@ def uses_entry(text: str, name: str) -> bool:
     return bool(helpers.get(_host(registry), document.get("credsStore")) == _OWN)
 
 
+def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, value: str) -> bool:
+    """An entry is named after its user and registry, so `docker login` would renew it for both as well."""
+    return True
+
+
 def find_used_entry(operations: Operations, entry: Entry) -> Flow[Entry]:
     """Return the entry that Docker gets today for the registry of this one."""
     from ....operations.tool_credentials import find_candidates

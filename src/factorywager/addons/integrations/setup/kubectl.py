@@ -31,6 +31,7 @@ _USERS: Final = re.compile(r"^users:\n(?:(?:-| ).*\n?)*", re.MULTILINE)
 _USER: Final = re.compile(
     r"^( *)- name: (\S+(?: +[^\s#]\S*)*)(?: +#.*)?\n\1  user:(?: \{\})?\n?((?:\1    .*(?:\n|\Z))*)", re.MULTILINE
 )
+_CLUSTER_FIELD: Final = re.compile(r"\b(server|certificate-authority(?:-data)?): +(\S+)")
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
 _EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
 _CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
@@ -155,6 +156,14 @@ def uses_entry(text: str, name: str) -> bool:
         if fields.keys().isdisjoint(_CREDENTIALS):
             return True
     return False
+
+
+def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, value: str) -> bool:
+    """Whether the kubeconfigs have one and the same cluster, so that no other server gets the credentials."""
+    # Behind a tunnel, different clusters have the same address, but not the same authority.
+    first, *others = [sorted(_CLUSTER_FIELD.findall(text)) for text in (*texts, *sources)]
+    servers = {address for key, address in first if key == "server"}
+    return len(servers) == 1 and all(fields == first for fields in others)
 
 
 def _parse_user_fields(block: str) -> dict[str, str]:

@@ -9,7 +9,7 @@ A tool's module can refine each step here. `interfaces` has the protocols for th
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from ....errors import ConflictError
@@ -28,10 +28,16 @@ if TYPE_CHECKING:
 
 
 class _Owner(NamedTuple):
-    """A configuration that gets an entry from the store."""
+    """A configuration that gets an entry from the store.
+
+    Attributes:
+        path: the file to name in a message.
+        paths: all of its files.
+    """
 
     tool: str
     path: str
+    paths: Sequence[str]
 
 
 class OtherConfigurations:
@@ -71,14 +77,27 @@ class OtherConfigurations:
 
         for entry, value in values.items():
             used_entry = yield from self._find_used_entry(entry)
-            owner = self._find_owner(used_entry, runs)
-            if owner is None:
+            owners = self._list_owners(used_entry, runs)
+            if not owners:
                 continue
-            if used_entry == entry:
-                stored = yield from read_stored_value(self._operations, entry)
-                if stored is None or self._is_same_login(stored, value):
-                    continue
-            raise _make_takeover_error(owner, used_entry)
+            if used_entry != entry:
+                raise _make_takeover_error(owners[0], used_entry)
+            stored = yield from read_stored_value(self._operations, entry)
+            if stored is None or self._is_same_login(stored, value):
+                continue
+            for owner in owners:
+                if not self._is_shared_renewal(owner, entry, value, runs):
+                    raise _make_takeover_error(owner, entry)
+
+    def _is_shared_renewal(self, owner: _Owner, entry: Entry, value: str, runs: Sequence[IntegrationRun]) -> bool:
+        """Whether this configuration shares the entry with the owner already, and the new value suits both."""
+        if not hasattr(self._module, "accepts_renewal"):
+            return False
+        if not any(entry in run.entries and self._reads_sources(run) for run in runs):
+            return False
+        texts = list(map(_read_other_file, owner.paths))
+        sources = list(map(_read_other_file, self._source_paths))
+        return cast("NamesEntries", self._module).accepts_renewal(texts, sources, entry[1], value)
 
     def _find_used_entry(self, entry: Entry) -> Flow[Entry]:
         """Return the entry that the tool gets today, where it would get this one afterwards."""
@@ -91,14 +110,14 @@ class OtherConfigurations:
             return cast("ComparesLogins", self._module).is_same_login(stored, value)
         return stored == value
 
-    def _find_owner(self, entry: Entry, runs: Sequence[IntegrationRun]) -> _Owner | None:
-        """Return another configuration that gets this entry."""
+    def _list_owners(self, entry: Entry, runs: Sequence[IntegrationRun]) -> list[_Owner]:
+        """Return the other configurations that get this entry."""
         tool_runs = [run for run in runs if run.tool == self._tool]
         if hasattr(self._module, "uses_entry"):
             module = cast("NamesEntries", self._module)
             if module.HAS_STANDALONE_FILES:
-                return self._find_standalone_file(module, entry, tool_runs)
-            return self._find_owner_by_setting(module, entry, tool_runs)
+                return list(self._find_standalone_files(module, entry, tool_runs))
+            return list(self._find_owners_by_setting(module, entry, tool_runs))
 
         # The other tools' settings do not name their entries, so the journals decide. Those of all tools count,
         # because pip and uv share their passwords.
@@ -106,34 +125,33 @@ class OtherConfigurations:
         if not owning_runs:  # the user has stored it, or a command such as `cargo login`
             owning_runs = tool_runs
         if any(map(self._reads_sources, owning_runs)):  # this configuration renews its own credentials
-            return None
+            return []
+        owners = []
         for run in owning_runs:
             path = self._find_other_file(run)
             if path is not None and find_setting(run.tool, run.paths, [*map(_read_other_file, run.paths)]):
-                return _Owner(run.tool, path)
-        return None
+                owners.append(_Owner(run.tool, path, run.paths))
+        return owners
 
-    def _find_standalone_file(
+    def _find_standalone_files(
         self, module: NamesEntries, entry: Entry, runs: Sequence[IntegrationRun]
-    ) -> _Owner | None:
+    ) -> Iterator[_Owner]:
         """Each file can be used alone, so one that the tool reads in this environment can be the owner too."""
         recorded_paths = [path for run in runs for path in run.paths]
         for path in dict.fromkeys([*recorded_paths, *self._paths]):
             if module.uses_entry(_read_other_file(path), entry[1]):
-                return _Owner(self._tool, path)
-        return None
+                yield _Owner(self._tool, path, [path])
 
-    def _find_owner_by_setting(
+    def _find_owners_by_setting(
         self, module: NamesEntries, entry: Entry, runs: Sequence[IntegrationRun]
-    ) -> _Owner | None:
+    ) -> Iterator[_Owner]:
         """The first file of a configuration names each profile or registry that uses the store."""
         for run in runs:
             path = self._find_other_file(run)
             if path is None or self._reads_sources(run):
                 continue
             if module.uses_entry(_read_other_file(run.paths[0]), entry[1]):
-                return _Owner(self._tool, path)
-        return None
+                yield _Owner(self._tool, path, run.paths)
 
     def _reads_sources(self, run: IntegrationRun) -> bool:
         """Whether a run's configuration includes the files that the credentials leave, so that they are its own."""
