@@ -48,9 +48,19 @@ def test_a_function_keeps_its_variables(command: CommandLine) -> None:
         ("yml", PLUGIN + "custom: {dotenv: {variableExpansion: false}}", 0),
         ("yml", PLUGIN + "custom: {dotenv: {path: .env.lambda}}", 0),
         ("yml", "service: shop", 0),
+        ("yml", PLUGIN + "provider: ${file(./shared.yml)}", 0),
+        ("yml", PLUGIN + "provider:\n  environment: ${file(shared.yml):environment}", 0),
+        ("yml", PLUGIN + "provider: ${file(missing.yml)}", 20),
+        (
+            "yml",
+            PLUGIN + "custom: {a: '${env:API_TOKEN}'}\nprovider: {environment: {API_TOKEN: '${self:custom.a}'}}",
+            0,
+        ),
+        ("yml", PLUGIN + "provider: ${self:provider}", 20),
     ],
 )
 def test_a_dollar_stays_only_if_a_function_would_lose_it(shop: Shop, suffix: str, config: str, status: int) -> None:
+    write(shop, {"shared.yml": LISTED})
     write(shop, {**PROJECT, f"serverless.{suffix}": config, ".env": f"API_TOKEN={SECRET}$\nPORT=1\n"})
     assert ("stays in .env: serverless-dotenv-plugin" in shop.fw("import --dry-run", status)) == bool(status)
 

@@ -48,6 +48,16 @@ def test_an_export_is_named_if_the_shell_keeps_the_reference(shop: Shop, recipe:
 
 
 @pytest.mark.parametrize(
+    ("rest", "warns"),
+    [("\ncd app\nfw run -- app", False), ("\nfw run -- app\nseed", True), ("; seed\nfw run -- app", True), ("", True)],
+)
+def test_check_accepts_an_export_that_only_fw_run_inherits(shop: Shop, rest: str, warns: bool) -> None:
+    write(shop, {**PASSWORD, "compose.yaml": APP, "start.sh": f"export $({LINES} | xargs){rest}\n"})
+    shop.fw("import")
+    assert ("sets DB_PASS to the text" in shop.fw("check")) == warns
+
+
+@pytest.mark.parametrize(
     ("service", "warns"),
     [
         ("{image: redis}", False),

@@ -21,6 +21,7 @@ _EXPORT: Final = re.compile(
 )
 _ONLY_FILTERS: Final = frozenset({"awk", "cat", "dirname", "echo", "egrep", "grep", "sed", "sort", "tr", "xargs"})
 _RUNS_FW: Final = re.compile(r"\b(?:fw|factorywager) run\b")
+_NEEDS_NO_SECRET: Final = re.compile(r"|#.*|fi|(?:cd|echo|set) [^$`;&|]*")
 _TOKEN: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|[()`]""")
 _END_OF_COMMAND: Final = re.compile(r"""\s*(?:2> *\S+\s*)?(?:$|;|&(?!>)|\|\||[)}#\\])|["']""")
 _PUNCTUATION: Final = "|()<>;&"
@@ -96,6 +97,14 @@ def _is_expanded_later(opening: re.Match[str]) -> bool:
     if re.search(r"\beval [\"']?$", opening.string[: opening.start()]):
         return True
     return _RUNS_FW.search(opening.string, opening.end()) is not None  # it replaces an inherited reference
+
+
+def is_only_for_fw(pipeline: ExportPipeline, line: str, later_lines: Sequence[str]) -> bool:
+    """Whether a script only calls `fw run` after a line's export, which replaces the inherited references."""
+    if not line.rstrip()[:-1].endswith(pipeline.commands):  # another command follows on the same line
+        return False
+    commands = [text for text in map(str.strip, later_lines) if not _NEEDS_NO_SECRET.fullmatch(text)]
+    return bool(commands) and all(map(_RUNS_FW.search, commands))
 
 
 def list_selected_references(pipeline: str, text: str) -> list[str]:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ....flow.progress import track_search
 from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
-from .bare_exports import ExportPipeline, find_export_pipelines
+from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
 from .paths import mask_variables, strip_comments
@@ -94,7 +94,7 @@ def find_mentions(
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
 
         for index in _find_lines_with(needles, lines):
-            for file, mention in _find_exports(targets, DotenvMention(path, index + 1), lines[index]):
+            for file, mention in _find_exports(targets, DotenvMention(path, index + 1), lines):
                 mentions[file].append(mention)
 
             # A line that names fw, even in a comment such as "# fw: only the settings", needs no warning.
@@ -130,9 +130,14 @@ def _find_lines_with(needles: Collection[str], lines: Sequence[str]) -> Iterator
             yield index
 
 
-def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Iterator[tuple[str, DotenvMention]]:
+def _find_exports(
+    targets: _FileIndex, place: DotenvMention, lines: Sequence[str]
+) -> Iterator[tuple[str, DotenvMention]]:
     """The files that a line's ``export $(…)`` reads.  It counts in tests and beside `fw` too, since it can leak."""
-    for pipeline in find_export_pipelines(os.path.basename(place.path), _COMMENT.sub("", line)):
+    line = _COMMENT.sub("", lines[place.line - 1])
+    for written in find_export_pipelines(os.path.basename(place.path), line):
+        is_replaced = is_only_for_fw(written, line, lines[place.line :])
+        pipeline = written._replace(is_literal=False) if is_replaced else written
         words = _WORD.findall(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", pipeline.commands))
         files = {word: targets.locate(place.path, mask_variables(word)) for word in words if "env" in word}
         for word, found in files.items():

@@ -29,6 +29,8 @@ _DOLLAR: Final = Caveat(
     "obstacle",
     r"\w+=.*\$",
 )
+_LINK: Final = re.compile(r"\$\{(?:self|file\((?P<file>[\w./-]+\.(?:ya?ml|json))\)):?(?P<keys>[\w.-]*)\}")
+_MAX_STEPS: Final = 50  # keys and links in one lookup, because links can form a cycle
 # In a configuration that is code: the provider's `environment`, whose values may have one level of braces.
 _PROVIDER_ENVIRONMENT: Final = re.compile(
     r"(?s)\bprovider: *\{(?:(?!\bfunctions\b).){0,5000}?\benvironment: *\{((?>[^{}]|\{[^{}]*\})*+)\}"
@@ -41,9 +43,9 @@ def find_serverless_uses(tree: RepositoryTree, packages: Iterable[PackageManifes
     for folder, names in tree.folders.items():
         configs = join_paths(folder, sorted(_CONFIG_FILES.intersection(names)))
         if not configs and folder in dependents:  # the configuration has another name
-            yield from _find_uses(tree, _Service(dependents[folder], ""))
+            yield from _find_uses(tree, _Service(tree, dependents[folder], ""))
         for path in configs:
-            service = _Service(path, tree.read_text(path))
+            service = _Service(tree, path, tree.read_text(path))
             if service.has_plugin(is_installed=bool(dependents)):
                 yield from _find_uses(tree, service)
 
@@ -80,13 +82,12 @@ def _is_secret(line: DotenvLine) -> bool:
 class _Service:
     """The configuration of one service.  Where it is not understood, the plugin's defaults count."""
 
-    def __init__(self, path: str, text: str) -> None:
+    def __init__(self, tree: RepositoryTree, path: str, text: str) -> None:
+        self._tree = tree
         self.path = path
         self._text = remove_comments(text)
-        self._document: Mapping[str, Any] = {}
-        if path.endswith(_DATA_FILES):
-            with suppress(CorruptError, IndexError):  # Serverless reports an invalid or empty file
-                self._document = _get_table(read_documents(text, path)[0])
+        self._document = _parse_document(path, text) if path.endswith(_DATA_FILES) else {}
+        self._included: dict[str, Mapping[str, Any]] = {}  # by path
         self._options = _get_table(self._document, "custom", "dotenv")
         self.expands = self._options.get("variableExpansion") != "false"
 
@@ -105,7 +106,7 @@ class _Service:
 
     def reads(self, name: str) -> bool:
         """Whether the configuration takes a variable from the environment."""
-        return _reads_variable(self._text, name)
+        return _reads_variable(self._text, name) or self._passes(name)
 
     def needs_line(self, name: str) -> bool:
         """Whether a function gets a variable only if a dotenv file has a line for it."""
@@ -118,14 +119,44 @@ class _Service:
 
     def _passes(self, name: str) -> bool:
         """Whether the configuration itself gives every function a variable from the environment."""
-        if environment := _PROVIDER_ENVIRONMENT.search(self._text):
+        environment = _PROVIDER_ENVIRONMENT.search(self._text)
+        if environment and not self._document:  # the configuration is code
             values = re.findall(rf"\b{re.escape(name)}['\"]?:([^,\n]*)", environment[1])
             return _reads_variable(" ".join(values), name)
-        if _reads_variable(_get_table(self._document, "provider", "environment").get(name), name):
+        if _reads_variable(self._look_up(self._document, ["provider", "environment", name]), name):
             return True
-        functions = _get_table(self._document, "functions").values()
-        values = [_get_table(function, "environment").get(name) for function in functions]
+        functions = _get_table(self._look_up(self._document, ["functions"])).values()
+        values = [self._look_up(function, ["environment", name]) for function in functions]
         return bool(values) and all(_reads_variable(value, name) for value in values)
+
+    def _look_up(self, node: object, keys: Sequence[str]) -> object:
+        """Return what is under these keys, following ``${self:…}`` and ``${file(…)}``; ``None`` if that is unknown."""
+        pending = list(keys)
+        for _ in range(_MAX_STEPS):
+            link = _LINK.fullmatch(node) if isinstance(node, str) else None
+            if link:
+                node = self._read_included(link["file"]) if link["file"] else self._document
+                pending = re.findall(r"[^.]+", link["keys"]) + pending
+            elif pending:
+                node = _get_table(node).get(pending.pop(0))
+            else:
+                return node
+        return None
+
+    def _read_included(self, name: str) -> Mapping[str, Any]:
+        path = os.path.normpath(os.path.join(os.path.dirname(self.path), name))
+        folder, file = os.path.split(path)
+        if file not in self._tree.folders.get(folder, ()):  # it is missing, or outside the repository
+            return {}
+        if path not in self._included:
+            self._included[path] = _parse_document(path, self._tree.read_text(path))
+        return self._included[path]
+
+
+def _parse_document(path: str, text: str) -> Mapping[str, Any]:
+    with suppress(CorruptError, IndexError):  # Serverless reports an invalid or empty file
+        return _get_table(read_documents(text, path)[0])
+    return {}
 
 
 def _reads_variable(value: object, name: str) -> bool:
