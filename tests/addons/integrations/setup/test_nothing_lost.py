@@ -73,6 +73,7 @@ def _terraform(logins: dict[str, object]) -> str:
         ("git", "git:https://ada@a.test", [None, f"https://ada:{USED}@a.test\n", f"https://ada:{OTHER}@a.test\n"]),
         ("npm", "npm:a.test", _TWO_NPM_TOKENS),
         ("pnpm", "npm:a.test", [_NPM.format(OTHER), None, _NPM.format(USED)]),
+        ("terraform", "terraform:a.test", [None, None, _terraform({"a.test": {"token": USED, "org": OTHER}})]),
         ("terraform", "terraform:a.test", [_TERRAFORM.format(OTHER), None, _terraform({"a.test": {"token": USED}})]),
     ],
 )
@@ -116,7 +117,7 @@ def test_a_dry_run_or_failure_stores_neither_value(place: Place, monkeypatch: py
         ("aws", [_AWS.format(OTHER), _AWS.format(USED)]),
         ("docker", _docker({"a.test": _login("", identitytoken=USED)})),
         ("docker", _docker({"a.test": _login(""), "b.test": _login(USED)})),
-        ("terraform", [None, None, _terraform({"a.test": {"token": USED}, "b.test": {"token": OTHER, "org": "shop"}})]),
+        ("terraform", [None, None, _terraform({"a.test": {"token": USED}, "b.test": {"org": "shop"}})]),
     ],
 )
 def test_an_undo_brings_back_every_field(place: Place, tool: str, texts: list) -> None:

@@ -94,12 +94,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                 path, "it has a `credentials` block that cannot be moved, or another credentials helper"
             )
 
-    tokens, saved_tokens, warnings = _extract_tokens(tokens, paths[2])
+    tokens, saved_tokens = _extract_tokens(tokens, paths[2])
     # What `terraform login` has written takes precedence (`Merge` in cliconfig.go), so it comes last.
     removed = [(format_credential_name("terraform", host), token) for host, token in configured_tokens + saved_tokens]
     script = build_launcher(paths[1], helper, program)
     written = (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others))
-    return ToolChange(written, dict(removed), warnings=warnings, removed=removed)
+    return ToolChange(written, dict(removed), removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -127,19 +127,20 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), check_output),)
 
 
-def _extract_tokens(text: str | None, path: str) -> tuple[str | None, list[tuple[str, str]], list[str]]:
-    """Return the file of `terraform login` without its tokens, each host with its token, and warnings."""
+def _extract_tokens(text: str | None, path: str) -> tuple[str | None, list[tuple[str, str]]]:
+    """Return the file of `terraform login` without its tokens, and each host with what it loses, its token last."""
     document = parse_json_object(text, path)
-    tokens = []
+    removed = []
     kept = {}
     for host, login in (document.get("credentials") or {}).items():
-        # The store holds only a token, so another field, such as `organization`, would be lost.
-        if not isinstance(login, dict) or login.keys() - {"token"}:
+        if not isinstance(login, dict) or not login.get("token"):
             kept[host] = login
-        elif login.get("token"):
-            tokens.append((host, login["token"]))
+            continue
+        # An entry holds only the token, so its history keeps other fields, such as `organization`.
+        if len(login) > 1:
+            removed.append((host, json.dumps(login)))
+        removed.append((host, login["token"]))
 
-    if tokens:
+    if removed:
         text = format_json_like(document | {"credentials": kept}, text)
-    warnings = [f"{host} stays in plaintext in {path}; to move it, remove all its fields but `token`" for host in kept]
-    return text, tokens, warnings
+    return text, removed
