@@ -49,7 +49,15 @@ def test_an_export_is_named_if_the_shell_keeps_the_reference(shop: Shop, recipe:
 
 @pytest.mark.parametrize(
     ("rest", "warns"),
-    [("\ncd app\nfw run -- app", False), ("\nfw run -- app\nseed", True), ("; seed\nfw run -- app", True), ("", True)],
+    [
+        ("\ncd app\nfw run -- app", False),
+        ('\nexec fw run -- app "$@"', False),
+        ('\nfw run -- app "$API_KEY"', True),
+        ("\nseed && fw run -- app", True),
+        ("\nfw run -- app\nseed", True),
+        ("; seed\nfw run -- app", True),
+        ("", True),
+    ],
 )
 def test_check_accepts_an_export_that_only_fw_run_inherits(shop: Shop, rest: str, warns: bool) -> None:
     write(shop, {**PASSWORD, "compose.yaml": APP, "start.sh": f"export $({LINES} | xargs){rest}\n"})

@@ -21,6 +21,8 @@ _EXPORT: Final = re.compile(
 )
 _ONLY_FILTERS: Final = frozenset({"awk", "cat", "dirname", "echo", "egrep", "grep", "sed", "sort", "tr", "xargs"})
 _RUNS_FW: Final = re.compile(r"\b(?:fw|factorywager) run\b")
+# A line that only starts `fw run`. In `fw run -- psql "$DATABASE_URL"`, the shell would insert the reference.
+_ONLY_RUNS_FW: Final = re.compile(r"[^$`;&|]{0,200}\b(?:fw|factorywager) run\b(?:[^$`;&|]|\$[@*\d])*")
 _NEEDS_NO_SECRET: Final = re.compile(r"|#.*|fi|(?:cd|echo|set) [^$`;&|]*")
 _TOKEN: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|[()`]""")
 _END_OF_COMMAND: Final = re.compile(r"""\s*(?:2> *\S+\s*)?(?:$|;|&(?!>)|\|\||[)}#\\])|["']""")
@@ -104,7 +106,7 @@ def is_only_for_fw(pipeline: ExportPipeline, line: str, later_lines: Sequence[st
     if not line.rstrip()[:-1].endswith(pipeline.commands):  # another command follows on the same line
         return False
     commands = [text for text in map(str.strip, later_lines) if not _NEEDS_NO_SECRET.fullmatch(text)]
-    return bool(commands) and all(map(_RUNS_FW.search, commands))
+    return bool(commands) and all(map(_ONLY_RUNS_FW.fullmatch, commands))
 
 
 def list_selected_references(pipeline: str, text: str) -> list[str]:
