@@ -64,6 +64,10 @@ def test_an_old_branch_may_miss_a_deleted_secret(tmp_path):
     assert "switch to an old branch" in check_walk(tmp_path, "python", 345482).steps
 
 
+def test_a_value_of_an_unmerged_branch_is_named_on_the_main_branch(tmp_path):
+    assert "switch to the main branch" in check_walk(tmp_path, "node", 320563).steps
+
+
 def test_pruning_a_profile_s_key_as_documented_leaves_no_warning(tmp_path):
     assert "remove a production key" in check_walk(tmp_path, "python-modes", 357398).steps
 

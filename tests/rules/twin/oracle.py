@@ -15,7 +15,8 @@ from .checkout import mentions, parse_messages
 NOT_STARTED = "(the app did not start)"
 
 # These repair nothing: they start the app, leave for good, change other people's values, or show something.
-_NO_REPAIR = ("run", "import --undo", "team push", "get", "list", "project explain", "help")
+# `team trust` accepts this branch's value, while the twin's untracked file keeps that of an unmerged branch.
+_NO_REPAIR = ("run", "import --undo", "team push", "team trust", "get", "list", "project explain", "help")
 
 # A script's `fw set` may be a forgotten push, and a typed value an old one of the team's, so the twin's value need not
 # be the right one. The choice of the store is announced once, by whichever command comes first. So is what depends on
