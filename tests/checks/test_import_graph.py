@@ -26,7 +26,6 @@ CLOSING_IMPORTS = {
     "addons.broker.commands.mcp_server": "addons.broker.commands.mcp_tools",
     "cli.secrets.commands.get": "cli.secrets.commands.get_variable",
     "middleware.history": "middleware.history.store",
-    "project.dotenv.layout": "project.dotenv.defaults",
 }
 
 

@@ -15,7 +15,8 @@ from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .environment import encode_name
 
 if TYPE_CHECKING:
-    from ..project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+    from ..project.dotenv.delivery import DotenvDelivery
+    from ..project.dotenv.request import DeliveryRequest
     from ..project.manifest.compiled import DeliveryFile, Manifest
     from ..project.resolver import Resolver
 

@@ -352,7 +352,7 @@ def _read_declared_values(
 
     dotenv_request = None
     if manifest.dotenvs or manifest.members:
-        from ..project.dotenv.delivery import DeliveryRequest, make_name_filter
+        from ..project.dotenv.request import DeliveryRequest, make_name_filter
 
         is_selected = make_name_filter(manifest, names, only, excluded_names, is_scoped=command.scope is not None)
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ..addons.leases.renewal import LeaseRenewal
     from ..cli.session import Session
     from ..flow import Flow
-    from ..project.dotenv.delivery import DeliveryRequest
+    from ..project.dotenv.request import DeliveryRequest
     from ..project.manifest.compiled import Declaration, DeliveryFile, Manifest
     from ..project.project import Project
     from ..project.resolver import Resolver

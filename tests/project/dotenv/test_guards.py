@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.project.dotenv.delivery import DeliveryRequest
 from factorywager.project.dotenv.guards import find_names_to_guard, lift_guards
 from factorywager.project.dotenv.lines import GUARD, GUARD_VARIABLE
+from factorywager.project.dotenv.request import DeliveryRequest
 
 from .checkout import PYTHON, Checkout
 

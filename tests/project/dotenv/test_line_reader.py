@@ -7,8 +7,9 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.flow.blocking import run
-from factorywager.project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+from factorywager.project.dotenv.delivery import DotenvDelivery
 from factorywager.project.dotenv.line_reader import LineReader
+from factorywager.project.dotenv.request import DeliveryRequest
 
 from .checkout import PYTHON, REFERENCE, Checkout
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ...cli.session import Session
     from ...flow import Flow
-    from ...project.dotenv.delivery import DeliveryRequest
+    from ...project.dotenv.request import DeliveryRequest
     from ...project.manifest.compiled import Declaration
     from ...project.manifest.requests import AllowedRequest
     from ...project.project import Project

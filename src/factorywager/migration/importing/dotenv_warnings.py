@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from ...flow import Deadline, Flow
 from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
-from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.hiding import find_hidden_values
+from ...project.dotenv.other_setters import list_setter_warnings
 from ...project.dotenv.settings import describe_own_settings
 from ...project.dotenv.team_lines import describe_retired_plaintext, find_typed_lines
 from ...system.repositories import find_worktree_root

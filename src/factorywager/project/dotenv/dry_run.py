@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
-from .delivery import DeliveryRequest, DotenvDelivery
+from .delivery import DotenvDelivery
+from .request import DeliveryRequest
 
 if TYPE_CHECKING:
     from ...flow import Flow

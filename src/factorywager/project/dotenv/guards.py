@@ -16,8 +16,8 @@ from .lines import GUARD, GUARD_VARIABLE
 from .source_files import YAML_SUFFIXES, read_source
 
 if TYPE_CHECKING:
-    from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
+    from .request import DeliveryRequest
 
 GUARD_EFFECT: Final = "every Compose command now needs `fw run`, also `ps`, `logs`, `exec` and `down`"
 

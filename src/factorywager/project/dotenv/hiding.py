@@ -19,8 +19,8 @@ from .values import is_sample, list_example_values, list_used_variables
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..resolver import Resolver
-    from .delivery import DeliveryRequest
     from .layout import DotenvFile, DotenvLayout
+    from .request import DeliveryRequest
 
 HidingKind: TypeAlias = Literal["sample", "typed", "disabled", "unlinked", "shadowed"]
 

@@ -19,7 +19,7 @@ from .grouping import VariableWarning
 if TYPE_CHECKING:
     from ..project import Project
     from ..resolver import Resolver
-    from .delivery import DeliveryRequest
+    from .request import DeliveryRequest
 
 
 class MemberVariables:

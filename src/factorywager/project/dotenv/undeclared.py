@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
     from ...flow import Flow
     from ..resolver import Resolver
-    from .delivery import DeliveryRequest
     from .layout import DotenvLayout
     from .lines import DotenvLine
+    from .request import DeliveryRequest
 
 
 def read_undeclared(

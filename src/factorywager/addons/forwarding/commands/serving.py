@@ -15,7 +15,7 @@ from ....errors import ArgumentValueError, NotFoundError, PlatformError
 from ....model import Ref
 from ....model.ref import HELPERS_SERVICE, escape_text
 from ....operations.tool_credentials import find_login
-from ....project.dotenv.delivery import make_name_filter
+from ....project.dotenv.request import make_name_filter
 from ....project.inventory import Inventory
 from ....system.launch import NotStartedError
 from ..collect import add_entry, add_variables, choose_variables, hold_back, list_stored, select_folders
