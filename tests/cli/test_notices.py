@@ -44,7 +44,11 @@ FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.p
 FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervision/files.py")
 FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed_run.py", "running/options.py")
 # parts of whole commands, and the names of other programs
-FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team/copies.py")
+FOR_COMMAND_LINES += (
+    "project/dotenv/delivery/delivery.py",
+    "project/dotenv/syntax/loaders.py",
+    "project/team/copies.py",
+)
 FOR_COMMAND_LINES += ("addons/scan/installed_files.py", "addons/scan/proof.py", "addons/sync/merging.py")
 FOR_COMMAND_LINES += (
     "running/exports/hooks.py",

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from factorywager.migration import unparsed
-from factorywager.project.dotenv.header import HEADER
+from factorywager.project.dotenv.syntax.header import HEADER
 from factorywager.project.value_files import parse_value_file
 
 OWN_LINES = (*HEADER, "# API_TOKEN=fw://local.shop%2Fproduction/api-token")

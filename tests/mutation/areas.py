@@ -28,8 +28,8 @@ AREAS = {
         folders="project running migration rules",
     ),
     "delivery": Area(
-        files="""project/dotenv/delivery project/dotenv/member_variables project/dotenv/resolving
-            project/dotenv/routing""",
+        files="""project/dotenv/delivery/delivery project/dotenv/delivery/member_variables project/dotenv/resolving
+            project/dotenv/delivery/routing""",
         folders="project migration running rules",
     ),
     "import": Area(

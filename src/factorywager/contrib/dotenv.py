@@ -135,7 +135,7 @@ class _DotEnv(main.DotEnv):
                 raise
             return None, {}
         from ..formats.dotenv import find_commented_references
-        from ..project.dotenv.loading import read_imported
+        from ..project.dotenv.delivery.loading import read_imported
 
         with opened as resolver:
             if not (self._has_references or resolver.manifest.dotenvs):
@@ -154,7 +154,7 @@ class _DotEnv(main.DotEnv):
         if resolver is None:
             inherited = InheritedEnvironment(os.environ)
             return inherited.replaceable - inherited.reusable.keys()
-        from ..project.dotenv.loading import find_base_layout
+        from ..project.dotenv.delivery.loading import find_base_layout
 
         inherited = resolver.inheritance
         has_profile = resolver.manifest.dotenvs and resolver.manifest.has_selected_profile

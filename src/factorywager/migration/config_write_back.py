@@ -12,7 +12,7 @@ from ..formats.found import rewrite_values
 from ..model.paths import identify_path
 from ..model.reference import is_reference
 from ..project import value_files
-from ..project.dotenv.file_names import is_dotenv_name
+from ..project.dotenv.syntax.file_names import is_dotenv_name
 from . import drafts
 from .checkout import load_project
 from .write_back import (

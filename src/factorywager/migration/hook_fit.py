@@ -12,7 +12,7 @@ from ..model.paths import format_path
 from ..model.plurals import join_first
 from ..project.delivery import list_deliverable
 from ..project.dotenv.layout import DotenvLayout
-from ..project.dotenv.loaders import LOADERS, RUNNERS
+from ..project.dotenv.syntax.loaders import LOADERS, RUNNERS
 from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ..system.repositories import find_worktree_root
 from .checkout import load_project

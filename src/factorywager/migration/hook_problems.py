@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ..errors import FactoryWagerError, join_hint
 from ..model.paths import format_path, identify_path
 from ..model.settings import Settings, is_behind_broker
-from ..project.dotenv.loaders import PYTHON
+from ..project.dotenv.syntax.loaders import PYTHON
 from ..project.hints import HintBuilder, format_project_command
 from ..project.location import MANIFEST_NAME
 from ..project.main_worktree import find_in_main_worktree

@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ..project.dotenv.header import remove_header
-from ..project.dotenv.lines import DotenvLine, index_lines, list_disabled
+from ..project.dotenv.syntax.header import remove_header
+from ..project.dotenv.syntax.lines import DotenvLine, index_lines, list_disabled
 
 BOM: Final = "\ufeff"
 

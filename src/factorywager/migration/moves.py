@@ -12,7 +12,7 @@ from pathlib import PurePath
 
 from ..errors import FactoryWagerError
 from ..model.paths import make_relative_path
-from ..project.dotenv.lines import index_lines
+from ..project.dotenv.syntax.lines import index_lines
 from ..project.location import is_within
 from ..project.migrated import file_records
 from ..project.migrated.file_records import FileRecord, FileTreatment

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ..errors import CanceledError, FactoryWagerError
 from ..model import Ref, Secret
 from ..operations.follow import reject_reserved_service
-from ..project.dotenv.lines import get_shadowed_entry_name
+from ..project.dotenv.syntax.lines import get_shadowed_entry_name
 from ..project.inventory import take_inventory
 from ..project.outcome import ValueStatus, wipe_outcomes
 from ..project.team.copies import update_shadowed_value

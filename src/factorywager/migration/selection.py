@@ -23,7 +23,7 @@ from ..model.shell import quote_argument
 from ..model.suggestions import suggest_name
 from ..operations import Operations
 from ..project import legacy_names
-from ..project.dotenv.file_names import is_example
+from ..project.dotenv.syntax.file_names import is_example
 from ..project.needs.declarable import is_declarable
 from ..project.value_files import ValueFile
 from .earlier_entries import find_earlier_entries

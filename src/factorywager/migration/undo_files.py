@@ -8,8 +8,8 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ..model.paths import identify_path
-from ..project.dotenv.file_names import is_dotenv_name
-from ..project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
+from ..project.dotenv.syntax.file_names import is_dotenv_name
+from ..project.dotenv.syntax.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ..project.inventory import take_inventory
 from ..system.repositories import find_worktree_root
 from .checkout import Checkout, open_resolver

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..detection.indirect_values import describe_indirect_value
 from ..formats.classification import find_command_passwords, find_suspicion
 from ..matching.detector import find_possible_secrets
-from ..project.dotenv.header import KNOWN_LINES
+from ..project.dotenv.syntax.header import KNOWN_LINES
 
 if TYPE_CHECKING:
     from ..project.value_files import ValueFile

@@ -122,7 +122,7 @@ def is_imported_file(path: str) -> bool:
         return False
     if b"FW_" not in raw and not (b"fw://" in raw and b"#" in raw):
         return False
-    from .dotenv.lines import index_lines
+    from .dotenv.syntax.lines import index_lines
 
     return any(line.form != "value" for line in index_lines(decode_file_text(raw)).values())
 

@@ -29,8 +29,8 @@ def set_variables(
     imported: Collection[str] = ()
     warnings: list[str] = []
     if resolver.manifest.dotenvs:
+        from .dotenv.delivery.loading import begin_delivery, load_variables
         from .dotenv.grouping import group_warnings
-        from .dotenv.loading import begin_delivery, load_variables
 
         delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
         imported = resolver.dotenv.layout_by_variable

@@ -18,8 +18,8 @@ from ..stores.team.advice import advise_merge
 from ..system.branch_files import read_past_versions, read_unmerged_versions
 from ..system.files.reading import decode_file_text, may_be_planted
 from ..system.repositories import find_worktree_root
-from .dotenv.file_names import LOCAL_SUFFIX, parse_mode
-from .dotenv.lines import index_lines
+from .dotenv.syntax.file_names import LOCAL_SUFFIX, parse_mode
+from .dotenv.syntax.lines import index_lines
 from .location import is_within
 from .variable_inputs import collect_inputs, find_deciding_file
 

@@ -15,7 +15,7 @@ from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .environment import encode_name
 
 if TYPE_CHECKING:
-    from ..project.dotenv.delivery import DotenvDelivery
+    from ..project.dotenv.delivery.delivery import DotenvDelivery
     from ..project.dotenv.request import DeliveryRequest
     from ..project.manifest.compiled import DeliveryFile, Manifest
     from ..project.resolver import Resolver
@@ -193,10 +193,10 @@ def resolve_declared(
 
 def _begin_delivery(resolver: Resolver, request: DeliveryRequest, *, is_for_hook: bool) -> DotenvDelivery:
     if is_for_hook:
-        from ..project.dotenv.hook_delivery import StartHookDelivery
+        from ..project.dotenv.delivery.hook_delivery import StartHookDelivery
 
         return StartHookDelivery(resolver, request)
-    from ..project.dotenv.delivery import DotenvDelivery
+    from ..project.dotenv.delivery.delivery import DotenvDelivery
 
     return DotenvDelivery(resolver, request)
 

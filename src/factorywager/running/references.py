@@ -69,7 +69,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
         if find_folder_service(get_current_directory(), above=False) is None:  # a person has made the comments
             commented = []
     if b"FW_" in text:
-        from ..project.dotenv.lines import index_lines
+        from ..project.dotenv.syntax.lines import index_lines
 
         commented += [line.name for line in index_lines(decode_file_text(text)).values() if line.form == "reference"]
     referring = [name for name, value in values.items() if is_reference(value)]

@@ -67,7 +67,7 @@ class VariableSelection:
     def warn_of_doubts(self, names: Iterable[str], *, is_for_program: bool = False) -> None:
         """Add the warnings of `describe_doubts`."""
         if self.resolver.manifest.dotenvs:
-            from ..project.dotenv.doubts import describe_doubts
+            from ..project.dotenv.checks.doubts import describe_doubts
 
             self.warnings += describe_doubts(self.resolver, names, is_for_program=is_for_program)
 

@@ -10,7 +10,7 @@ from factorywager.flow.blocking import run
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.project.dotenv.lines import get_shadowed_entry_name
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.stores.memory import MemoryStore
 from harness.command_line import CommandLine
 

@@ -12,7 +12,7 @@ from factorywager.cli.output import Output
 from factorywager.cli.terminal import progress
 from factorywager.migration.importing.detection import mentions
 from factorywager.migration.importing.readers import RepositorySurvey
-from factorywager.project.dotenv import committed_examples
+from factorywager.project.dotenv.usage import committed_examples
 from harness.monorepo import create_monorepo
 
 COMMANDS = (["import", "--yes"], ["check"], ["status"])

@@ -7,7 +7,7 @@ import json
 import pytest
 from dotenv import dotenv_values
 
-from factorywager.project.dotenv.header import HEADER
+from factorywager.project.dotenv.syntax.header import HEADER
 from rules.user import User, parse_environment
 
 from .workshop import NEXT, OTHER, SECRET, read, write

@@ -8,7 +8,7 @@ from factorywager.errors import NotFoundError
 from factorywager.migration.checkout import load_project
 from factorywager.migration.undo_files import LoaderFinder
 from factorywager.migration.write_back import FileWithPlaceholders, find_line_entry
-from factorywager.project.dotenv.header import HEADER
+from factorywager.project.dotenv.syntax.header import HEADER
 from factorywager.project.ownership.owners import read_record
 
 from .in_process import SERVICE

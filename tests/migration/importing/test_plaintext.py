@@ -11,10 +11,10 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.formats.classification import find_suspicion
 from factorywager.migration.importing.plaintext import list_plaintext_warnings
-from factorywager.project.dotenv.committed_examples import read_committed_examples
-from factorywager.project.dotenv.file_names import is_example
-from factorywager.project.dotenv.header import HEADER, add_header, remove_header
 from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.file_names import is_example
+from factorywager.project.dotenv.syntax.header import HEADER, add_header, remove_header
+from factorywager.project.dotenv.usage.committed_examples import read_committed_examples
 from factorywager.project.manifest.compiled import DotenvTable
 from harness.command_line import CommandLine
 from migration.importing.workshop import NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write

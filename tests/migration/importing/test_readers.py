@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.migration.importing.detection import tree
 from factorywager.migration.importing.readers import DotenvReader, RepositorySurvey, is_project_folder
-from factorywager.project.dotenv.loaders import LOADERS, RUNNERS
+from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
 
 
 def package(*needs: str, name: str = "app", **scripts: str) -> str:

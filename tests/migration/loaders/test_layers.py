@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.project.dotenv.loaders import LOADERS
+from factorywager.project.dotenv.syntax.loaders import LOADERS
 from harness.command_line import CommandLine
 from harness.imported import Project, make_secret
 from harness.loader_apps import APPS, LAYERED_APPS

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.dotenv.loaders import LOADERS, escape_for_loaders
-from factorywager.project.dotenv.value_syntax import is_plain_assignment, parse_written_value
+from factorywager.project.dotenv.syntax.loaders import LOADERS, escape_for_loaders
+from factorywager.project.dotenv.syntax.value_syntax import is_plain_assignment, parse_written_value
 from harness.loaders import PROBES
 
 # Harmless if a faulty rule lets a shell see them: no piece names a program or redirects output.

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.dotenv.loaders import LOADERS, UNKNOWN
+from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN
 from harness.loaders import PROBES, build_environment
 
 FILE = "REFERENCE=${FW_SET}\nUNSET=${FW_UNSET}\nDOLLAR=${FW_DOLLAR}\nBOTH=file\n"

@@ -26,9 +26,9 @@ from typing import Any, NamedTuple
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret, __version__
 from factorywager.operations import Operations
-from factorywager.project.dotenv.delivery import DotenvDelivery
-from factorywager.project.dotenv.header import HEADER
+from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
 from factorywager.project.dotenv.request import DeliveryRequest, make_name_filter
+from factorywager.project.dotenv.syntax.header import HEADER
 from factorywager.project.outcome import reveal_and_wipe
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver

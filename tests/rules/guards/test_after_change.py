@@ -16,8 +16,8 @@ from factorywager.cli.terminal.pasted_values import warn_of_pasted_extras
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.project.dotenv import dry_run
-from factorywager.project.dotenv.hiding import describe_broken_uses, find_hidden_values
+from factorywager.project.dotenv.checks.hiding import describe_broken_uses, find_hidden_values
+from factorywager.project.dotenv.delivery import dry_run
 from factorywager.project.folder_services import plan_service_record
 from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import COMMENT, NEXT, PRODUCTION, PYTHON

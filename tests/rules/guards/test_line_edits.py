@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.project.dotenv.header import remove_header
-from factorywager.project.dotenv.rewriting import remove_link, rename_link, replace_lines
+from factorywager.project.dotenv.editing.rewriting import remove_link, rename_link, replace_lines
+from factorywager.project.dotenv.syntax.header import remove_header
 
 REFERENCE = "${FW_KEY_7F3A9C1E}"
 COMMENT = "# KEY=fw://shop/key"

@@ -11,8 +11,8 @@ import pytest
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model.home import state_directory
-from factorywager.project.dotenv.header import HEADER, remove_header
-from factorywager.project.dotenv.linking import is_fresh, plan_blanks, plan_copies
+from factorywager.project.dotenv.editing.linking import is_fresh, plan_blanks, plan_copies
+from factorywager.project.dotenv.syntax.header import HEADER, remove_header
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.lock import FileLock

@@ -17,7 +17,7 @@ from factorywager.errors import BestPracticeWarning, StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
-from factorywager.project.dotenv.hook_delivery import StartHookDelivery
+from factorywager.project.dotenv.delivery.hook_delivery import StartHookDelivery
 from factorywager.project.dotenv.request import DeliveryRequest
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.project.process_environment import set_variables

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NoReturn
 from ...cli.project.origin_warnings import report_origins
 from ...errors import ArgumentValueError, ConflictError
 from ...project.delivery import list_deliverable
-from ...project.dotenv.deployed_files import describe_expanding_lines
+from ...project.dotenv.checks.deployed_files import describe_expanding_lines
 from ...project.hints import HintBuilder, format_project_command
 from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
 from ...project.manifest.compiled import DEFAULT_PROFILE

@@ -29,7 +29,8 @@ from ...detection.samples import has_issued_token, is_default_password
 from ...errors import PlatformError
 from ...flow.time_slices import Steps
 from ...model.paths import format_path, identify_path
-from ...project.dotenv.committed_examples import (
+from ...project.dotenv.syntax.file_names import is_dotenv_example
+from ...project.dotenv.usage.committed_examples import (
     LIST_TREE,
     READ_BLOBS,
     CommittedExamples,
@@ -37,7 +38,6 @@ from ...project.dotenv.committed_examples import (
     may_be_real,
     parse_example_blobs,
 )
-from ...project.dotenv.file_names import is_dotenv_example
 from ...project.location import is_within
 from ...system.git import parse_blobs
 from ...system.repositories import find_worktree_root

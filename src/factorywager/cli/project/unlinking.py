@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ...errors import FactoryWagerError
 from ...model.paths import format_path
 from ...model.plurals import join_with_and
-from ...project.dotenv.linking import plan_edit
-from ...project.dotenv.rewriting import remove_link, rename_link, rename_uses
+from ...project.dotenv.editing.linking import plan_edit
+from ...project.dotenv.editing.rewriting import remove_link, rename_link, rename_uses
 from ...project.dotenv.values import list_built_lines
 from ...project.location import is_within
 

@@ -143,8 +143,8 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
     """In a monorepo, name the apps' lines that win over the shared values."""
     if not project.manifest.members:
         return
+    from ...project.dotenv.checks.hiding import find_hidden_values
     from ...project.dotenv.grouping import group_warnings
-    from ...project.dotenv.hiding import find_hidden_values
 
     with closing(current.create_resolver(session, project)) as resolver:
         for member in resolver.open_members():

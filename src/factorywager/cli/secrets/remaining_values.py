@@ -42,7 +42,7 @@ def warn_of_hiding_line(session: Session, ref: Ref) -> None:
     project = naming.find_project(session, ref.service)
     if project is None or not project.manifest.dotenvs:
         return
-    from ...project.dotenv.hiding import find_hidden_values
+    from ...project.dotenv.checks.hiding import find_hidden_values
 
     names = [declaration.variable for declaration in naming.list_declarations(session, ref)]
     with suppress(FactoryWagerError), closing(current.create_resolver(session, project)) as resolver:

@@ -132,7 +132,7 @@ def _find_problem(
     """Why `run` does not deliver the entry's value, with the next step; ``None`` if it does."""
     # A line such as `STRIPE_KEY=` in .env hides the stored value.
     if resolver.manifest.dotenvs and any(place.ref is not None for place in places):
-        from ...project.dotenv.hiding import find_hiding_line
+        from ...project.dotenv.checks.hiding import find_hiding_line
 
         if (hiding := find_hiding_line(resolver, name)) is not None:
             return hiding.warning
@@ -212,7 +212,7 @@ def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) ->
 
 def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
     """Pass on what `run` would say about these variables, such as a character that the loader would alter."""
-    from ...project.dotenv.dry_run import try_delivery
+    from ...project.dotenv.delivery.dry_run import try_delivery
 
     warnings: list[str] = []
     error = session.run(try_delivery(resolver, outcomes, warnings))

@@ -136,7 +136,7 @@ def _check_values(session: Session, manifest: Manifest, names: Sequence[str]) ->
         findings.groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
         findings.failure = _find_failure(session, outcomes)
         if findings.failure is None and manifest.dotenvs:
-            from ...project.dotenv.dry_run import try_delivery
+            from ...project.dotenv.delivery.dry_run import try_delivery
 
             findings.delivery_error = session.run(try_delivery(current.resolver(session), outcomes, findings.warnings))
         return findings
@@ -199,7 +199,7 @@ def _check_start_hooks(session: Session, *, offline: bool) -> list[str]:
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
-    from ...project.dotenv.dry_run import try_delivery
+    from ...project.dotenv.delivery.dry_run import try_delivery
     from ...project.outcome import wipe_outcomes
 
     count = 0

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from ...cli.project import current
 from ...cli.terminal.progress import show_search_progress
 from ...model.home import default_vault_directory
+from ...project.dotenv.checks.other_setters import SetterWarning
 from ...project.dotenv.grouping import VariableWarning
-from ...project.dotenv.other_setters import SetterWarning
 from ...records.vaults import has_vault
 from ..importing.dotenv_warnings import find_dotenv_warnings
 from .temporary_vault import TEMPORARY_VAULT, is_vault_temporary

@@ -12,7 +12,7 @@ from ...errors import NotFoundError
 from ...formats import dotenv
 from ...model.paths import format_path, identify_path
 from ...project import folder_services
-from ...project.dotenv.file_names import parse_profile
+from ...project.dotenv.syntax.file_names import parse_profile
 from ...project.location import may_have_project
 from ...project.manifest_file import find_manifest_in
 from ...project.needs.declaration_drafts import DeclarationDrafts

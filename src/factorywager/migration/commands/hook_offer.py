@@ -19,7 +19,7 @@ from ...model.paths import format_path, identify_path
 from ...model.ref import escape_text
 from ...model.settings import is_behind_broker
 from ...model.shell import chain_commands
-from ...project.dotenv.loaders import NODE, PYTHON
+from ...project.dotenv.syntax.loaders import NODE, PYTHON
 from ...project.location import is_within
 from ...project.start_hooks.checkouts import is_own_project
 from ...project.start_hooks.node_hook import is_node_hook_broken

@@ -25,7 +25,7 @@ from ...model.paths import format_path, identify_path
 from ...model.plurals import format_count, join_first
 from ...model.settings import DEFAULT_SERVICE
 from ...model.shell import join_arguments, quote_argument
-from ...project.dotenv.file_names import is_dotenv_name
+from ...project.dotenv.syntax.file_names import is_dotenv_name
 from ...project.manifest_file import ManifestChange
 from ...project.needs.discovery import discover_variables
 from ...project.needs.initial import (

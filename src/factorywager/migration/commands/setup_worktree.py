@@ -11,9 +11,9 @@ from ...detection.samples import has_issued_token
 from ...model.paths import format_path, identify_path, make_relative_path
 from ...model.plurals import join_first
 from ...model.settings import is_sandboxed
-from ...project.dotenv.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
 from ...project.dotenv.layout import DotenvLayout
-from ...project.dotenv.lines import index_lines
+from ...project.dotenv.syntax.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
+from ...project.dotenv.syntax.lines import index_lines
 from ...project.dotenv.values import has_plaintext_secret
 from ...project.location import is_imported_file
 from ...project.main_worktree import find_main_worktree

@@ -12,7 +12,7 @@ from ...cli.project import current
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.paths import format_path, identify_path
 from ...model.shell import quote_argument
-from ...project.dotenv.file_names import parse_profile
+from ...project.dotenv.syntax.file_names import parse_profile
 from ...project.migrated.file_records import FileTreatment
 from ..start_command import find_start_command
 from ..starting.edits import SuggestedEdit, find_edits

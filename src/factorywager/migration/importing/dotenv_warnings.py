@@ -7,11 +7,11 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from ...flow import Deadline, Flow
-from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
-from ...project.dotenv.hiding import find_hidden_values
-from ...project.dotenv.other_setters import list_setter_warnings
+from ...project.dotenv.checks.hiding import find_hidden_values
+from ...project.dotenv.checks.other_setters import list_setter_warnings
+from ...project.dotenv.checks.team_lines import describe_retired_plaintext, find_typed_lines
 from ...project.dotenv.settings import describe_own_settings
-from ...project.dotenv.team_lines import describe_retired_plaintext, find_typed_lines
+from ...project.dotenv.usage.committed_examples import CommittedExamples, read_committed_examples
 from ...system.repositories import find_worktree_root
 from .cautions import list_guard_warnings, list_reader_warnings
 from .plaintext import READ_TIMEOUT, list_plaintext_warnings

@@ -17,8 +17,8 @@ from ...model.op_references import has_op_reference
 from ...model.ref import variable_to_entry_name
 from ...model.reference import is_reference
 from ...model.shell import quote_argument
-from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.layout import DotenvFile
+from ...project.dotenv.syntax.file_names import parse_mode
 from ...project.folder_services import plan_service_record
 from ...project.manifest import conversion
 from ...project.migrated.file_records import FileTreatment

@@ -12,7 +12,7 @@ from ...formats.found import FoundValue
 from ...model import Ref, standard_names
 from ...model.reference import is_reference, parse
 from ...project import legacy_names
-from ...project.dotenv.lines import get_shadowed_entry_name
+from ...project.dotenv.syntax.lines import get_shadowed_entry_name
 from ...project.outcome import reveal_and_wipe
 from ..checkout import load_project, open_resolver
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import FactoryWagerError
 from ...model.paths import format_path, identify_path
 from ...project import value_files
-from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
+from ...project.dotenv.usage.committed_examples import CommittedExamples, read_committed_examples
 from ...project.location import COMMON_DOTENV_NAMES, is_within
 from ...system.git import read_committed_file, read_staged_file
 from ...system.repositories import find_worktree_root

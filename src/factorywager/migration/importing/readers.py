@@ -10,9 +10,9 @@ from functools import cached_property
 from typing import Final, NamedTuple
 
 from ...model.paths import identify_path, make_relative_path
-from ...project.dotenv.file_names import is_example, parse_mode
-from ...project.dotenv.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
-from ...project.dotenv.source_files import read_source
+from ...project.dotenv.syntax.file_names import is_example, parse_mode
+from ...project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
+from ...project.dotenv.usage.source_files import read_source
 from ...project.location import is_within
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions

@@ -7,7 +7,7 @@ from codecs import BOM_UTF8
 from collections.abc import Collection, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.header import add_header
+from ...project.dotenv.syntax.header import add_header
 from ..merging_edits import split_statements
 
 if TYPE_CHECKING:

@@ -10,12 +10,12 @@ from ...errors import ConflictError, LockedError, NotFoundError
 from ...formats import dotenv
 from ...model.dangerous_variables import is_dangerous
 from ...project.delivery import list_deliverable
-from ...project.dotenv.delivery import DotenvDelivery
+from ...project.dotenv.delivery.delivery import DotenvDelivery
 from ...project.dotenv.forms import encode_value
 from ...project.dotenv.grouping import group_warnings
-from ...project.dotenv.lines import index_lines
-from ...project.dotenv.loaders import LOADERS
 from ...project.dotenv.request import DeliveryRequest
+from ...project.dotenv.syntax.lines import index_lines
+from ...project.dotenv.syntax.loaders import LOADERS
 from ...project.inheritance import InheritedEnvironment
 from ...project.outcome import ValueStatus, reveal_and_wipe
 from ...system.files.reading import decode_file_text

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.loaders import PYTHON, DotenvLoader
-from ...project.dotenv.source_files import read_source, remove_comments, walk_sources
+from ...project.dotenv.syntax.loaders import PYTHON, DotenvLoader
+from ...project.dotenv.usage.source_files import read_source, remove_comments, walk_sources
 from ...project.dotenv.values import collect_dependencies
 from .detection.tree import MAX_ENTRIES
 from .public_names import is_bundled_name

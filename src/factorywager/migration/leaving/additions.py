@@ -11,7 +11,7 @@ from ...flow import Deadline
 from ...model import Ref, Secret
 from ...model.paths import format_path, identify_path
 from ...project.delivery import list_deliverable
-from ...project.dotenv.file_names import LOCAL_SUFFIX, is_example, parse_mode
+from ...project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example, parse_mode
 from ...project.dotenv.values import is_sample
 from ...project.location import is_within
 from ...project.manifest.compiled import DEFAULT_PROFILE

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import FactoryWagerError
 from ...model import Ref, Secret
 from ...model.paths import identify_path
-from ...project.dotenv.lines import index_lines
+from ...project.dotenv.syntax.lines import index_lines
 from ...project.migrated import file_records
 from ...project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
 from ..mcp.undoing import revert_import
@@ -20,7 +20,7 @@ from ..write_back import has_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...project.dotenv.loaders import DotenvLoader
+    from ...project.dotenv.syntax.loaders import DotenvLoader
     from ...records.fingerprints import Fingerprints
     from ...records.journal import Journal
     from ...records.reader import JournalReader

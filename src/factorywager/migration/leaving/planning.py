@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...model import Ref, Secret
 from ...model.paths import format_path
-from ...project.dotenv.lines import list_disabled
+from ...project.dotenv.syntax.lines import list_disabled
 from ...project.migrated.file_records import FileTreatment
 from .. import drafts
 from ..config_write_back import plan_config_write_back

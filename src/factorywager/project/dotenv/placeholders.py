@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from .loaders import SCRIPT_LOADERS
-from .mode_files import list_sources
-from .source_files import read_source, remove_comments
+from .syntax.loaders import SCRIPT_LOADERS
+from .usage.mode_files import list_sources
+from .usage.source_files import read_source, remove_comments
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout

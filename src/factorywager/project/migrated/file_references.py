@@ -13,7 +13,7 @@ from ...model.reference import SCHEME, format_reference
 from ...operations import Operations
 from ...records.reader import JournalReader
 from ...system.files.reading import read_regular_file
-from ..dotenv.lines import DotenvLine, get_shadowed_entry_name, index_lines
+from ..dotenv.syntax.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from ..value_files import MAX_FILE_BYTES
 from .file_records import MIGRATION_JOURNALS
 

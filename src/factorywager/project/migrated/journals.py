@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...model.paths import respell_path
 from ...records.reader import JournalReader
 from ...stores.abilities import Lasting
-from ..dotenv.file_names import parse_profile
+from ..dotenv.syntax.file_names import parse_profile
 from ..folder_services import find_folder_service
 from . import file_records
 

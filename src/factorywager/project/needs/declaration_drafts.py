@@ -22,7 +22,7 @@ from ...model.dangerous_variables import is_dangerous
 from ...model.ref import is_reserved, variable_to_entry_name
 from ...model.reference import is_reference, parse
 from ...model.standard_names import name_for_variable
-from ..dotenv.file_names import parse_profile
+from ..dotenv.syntax.file_names import parse_profile
 from ..folder_services import find_folder_service
 from ..kinds.inference import infer_type
 from ..value_files import ValueFile

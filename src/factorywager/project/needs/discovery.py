@@ -14,7 +14,7 @@ from ...flow.progress import OnProgress, ignore_progress
 from ...formats import dotenv, shell
 from ...model.paths import identify_path
 from .. import value_files
-from ..dotenv.file_names import is_backup_copy, is_example
+from ..dotenv.syntax.file_names import is_backup_copy, is_example
 from ..location import MANIFEST_NAME
 from . import foreign_manifests, varlock, wrangler
 from .declaration_drafts import DeclarationDrafts

@@ -59,7 +59,7 @@ def warn_of_deployed_lines(
     """Name the committed dotenv lines that would spoil an exported secret on a server."""
     if is_default_profile(resolver) or not resolver.manifest.dotenvs:
         return
-    from ...project.dotenv.deployed_files import describe_expanding_lines, describe_overriding_lines
+    from ...project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
 
     with_dollar = [name for name in secret if "$" in values.get(name, "")]
     for layout in resolver.dotenv.layouts:
@@ -76,7 +76,7 @@ def describe_kept_escapes(resolver: Resolver, values: Mapping[str, str]) -> list
     with_dollar = [name for name, value in values.items() if "$" in value]
     if not with_dollar or not resolver.manifest.dotenvs:
         return []
-    from ...project.dotenv.loaders import keeps_escaped_dollar
+    from ...project.dotenv.syntax.loaders import keeps_escaped_dollar
 
     titles: set[str] = set()
     for layout in resolver.dotenv.layouts:

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from ....migration.importing.detection.tree import is_project_file
-from ....project.dotenv.file_names import is_example
+from ....project.dotenv.syntax.file_names import is_example
 from .clones import GitClone
 
 # What these rules exclude, for the report.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ....detection.tokens import identify_token
 from ....errors import ArgumentValueError, NotFoundError
 from ....model.paths import identify_path, make_relative_path
-from ....project.dotenv.modes import normalize_modes
+from ....project.dotenv.usage.modes import normalize_modes
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....records.pushes import PushRecord, PushTarget
 from ..destinations import NO_ARGUMENTS, format_label

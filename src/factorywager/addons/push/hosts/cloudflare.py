@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....errors import ArgumentValueError, ConflictError
-from ....project.dotenv.modes import normalize_modes
+from ....project.dotenv.usage.modes import normalize_modes
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....records.pushes import Destination
 from .host import Call, Changes, Host, Listing

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 from ....errors import ArgumentValueError
-from ....project.dotenv.file_names import is_dotenv_name, is_example
+from ....project.dotenv.syntax.file_names import is_dotenv_name, is_example
 from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
 from ..git.committed import compare_with_head
 from ..git.config import format_paths

@@ -106,7 +106,7 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
     others = _list_other_locations(session, outcome)
 
     if manifest.dotenvs:
-        from ....project.dotenv.hiding import find_hidden_values
+        from ....project.dotenv.checks.hiding import find_hidden_values
 
         for line in session.run(find_hidden_values(resolver, [name])):
             session.output.warning(line.warning)

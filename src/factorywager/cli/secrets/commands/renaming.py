@@ -10,8 +10,8 @@ from ....model import Ref
 from ....model.paths import format_path
 from ....model.plurals import join_first, join_with_and
 from ....model.ref import variable_to_entry_name
-from ....project.dotenv.lines import get_shadowed_entry_name
-from ....project.dotenv.team_lines import list_retired
+from ....project.dotenv.checks.team_lines import list_retired
+from ....project.dotenv.syntax.lines import get_shadowed_entry_name
 from ....project.inventory import ValueLocation, take_inventory
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.team.checkout import find_readers

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from ....flow.progress import track_search
 from ....matching.gitignore import IgnoreRules
-from ....project.dotenv.file_names import is_dotenv_name
+from ....project.dotenv.syntax.file_names import is_dotenv_name
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile

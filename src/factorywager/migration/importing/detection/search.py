@@ -10,7 +10,7 @@ from typing import Final
 
 from ....flow.progress import track_search
 from ....model.paths import make_relative_path
-from ....project.dotenv.loaders import LOADERS
+from ....project.dotenv.syntax.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script, may_be_program
 from .containers import find_compose_uses

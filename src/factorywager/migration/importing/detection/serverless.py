@@ -16,8 +16,8 @@ from ....errors import CorruptError
 from ....formats.classification import find_suspicion
 from ....formats.compose import list_values
 from ....formats.yaml_tree import read_documents
-from ....project.dotenv.lines import DotenvLine, index_lines
-from ....project.dotenv.source_files import remove_comments
+from ....project.dotenv.syntax.lines import DotenvLine, index_lines
+from ....project.dotenv.usage.source_files import remove_comments
 from .code import MODE_FILES
 from .dependencies import SERVERLESS_PLUGIN, PackageManifest
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
-from ....project.dotenv.file_names import is_dotenv_name
-from ....project.dotenv.source_files import walk_sources
+from ....project.dotenv.syntax.file_names import is_dotenv_name
+from ....project.dotenv.usage.source_files import walk_sources
 from ....system.files.reading import convert_to_utf8, read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.

@@ -1,0 +1,195 @@
+"""For Python programs that load their dotenv files through this library, without `run`."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ....errors import BestPracticeWarning, warn, warn_and_continue
+from ....formats.dotenv import read_values
+from ....model.paths import format_path, identify_path
+from ....model.plurals import join_first
+from ....system.files.reading import read_regular_file
+from ...outcome import reveal_and_wipe
+from ..layout import MAX_DOTENV_BYTES, DotenvFile, DotenvLayout
+from ..request import DeliveryRequest
+from ..settings import expand_settings
+from ..values import collect_dependencies, has_1password_reference
+from .delivery import DotenvDelivery
+
+if TYPE_CHECKING:
+    from ....flow import Flow
+    from ...resolver import Resolver
+
+
+def begin_delivery(
+    resolver: Resolver, environment: Mapping[str, str], report: Callable[[str], None], *, override: bool
+) -> DotenvDelivery:
+    """Create the delivery for the current process, which passes its warnings to ``report``."""
+    words = ["pytest"] if "pytest" in sys.modules else sys.argv
+    request = DeliveryRequest(environment, report, words, callers_first=not override, warn_softly=_warn_softly)
+    return DotenvDelivery(resolver, request._replace(may_deliver=lambda name: not resolver.is_inherited(name)))
+
+
+def _warn_softly(text: str) -> None:
+    warn_and_continue(BestPracticeWarning(text))
+
+
+def load_variables(
+    resolver: Resolver,
+    delivery: DotenvDelivery,
+    values: Mapping[str, str],
+    environment: Mapping[str, str],
+    *,
+    override: bool,
+) -> Flow[dict[str, str]]:
+    """The variables that `load` sets: what `run` would, and then the files' own, as ``load_dotenv()`` does.
+
+    A variable is left out if a file of the program's evident mode sets it, since the program loads that file itself.
+
+    Raises:
+        CorruptError: a file is not a dotenv file.
+    """
+    yield from delivery.compute_variables(values)
+    if resolver.manifest.has_selected_profile and not override:
+        warn_of_preloaded(resolver, environment)
+    variables = {**_read_profile_settings(resolver, {} if override else environment, values), **delivery.variables}
+    outer = {name: value for name, value in environment.items() if name not in delivery.unset}
+
+    # The strongest file comes first, so a variable keeps the first value that it gets.
+    for layout in reversed(resolver.dotenv.layouts):
+        for warning in layout.describe_foreign_links():
+            _warn_softly(warning)
+        for file in _list_files_to_load(layout):
+            file_values = _read_file_values(file, values, known={**outer, **values, **variables})
+            for name, value in file_values.items():
+                if name in outer and not override:
+                    continue
+                if not _is_left_to_program(delivery, layout, file, name):
+                    variables.setdefault(name, value)
+    return variables
+
+
+def _list_files_to_load(layout: DotenvLayout) -> list[DotenvFile]:
+    """The files of the selected profiles, and the imported ones that every mode loads."""
+    files = layout.select_modes().imported
+    return [file for file in files if file.mode is None and file.lines and layout.may_read_values(file)]
+
+
+def _read_file_values(file: DotenvFile, secrets: Mapping[str, str], known: Mapping[str, str]) -> dict[str, str]:
+    """A file's variables in python-dotenv's syntax, with the secrets in place of their references.
+
+    Args:
+        known: the variables that a line may be built from.
+    """
+    raw = read_regular_file(file.real_path, MAX_DOTENV_BYTES)
+    # Like `import`, accept the unescaped JSON that `vercel env pull` writes.
+    texts = read_values(raw, format_path(file.path), known, lenient=True)
+
+    values = {}
+    for name, text in texts.items():
+        if name in file.lines and file.lines[name].form == "reference":
+            values[name] = secrets.get(name, text)
+            continue
+        # `compute_variables` has warned of the references that stay unresolved.
+        is_unresolved = has_1password_reference(text) or (name in secrets and text.startswith("fw://"))
+        if not is_unresolved:
+            values[name] = text
+    return values
+
+
+def _is_left_to_program(delivery: DotenvDelivery, layout: DotenvLayout, file: DotenvFile, name: str) -> bool:
+    """Whether the program evidently loads another file with this variable, and no selected profile overrides that."""
+    if layout.is_set_by_profile(name):
+        return False
+    return any(delivery.router.is_loaded(layout, other) for other in layout.find_other_files(name, file))
+
+
+def read_imported(resolver: Resolver, path: str, commented: Sequence[str], *, override: bool) -> Flow[dict[str, str]]:
+    """Return the values that were moved out of one dotenv file, and those that a selected profile puts over it.
+
+    Args:
+        commented: the variables whose references are comments in the file.  In a project without ``[dotenv]``,
+            `migrate` has done that to the ones that the manifest declares.
+        override: whether the file wins over the caller's variables.
+    """
+    declared = resolver.manifest.declarations
+    if not resolver.dotenv.layouts:
+        names = [name for name in commented if name in declared and declared[name].allows_delivery("get")]
+        outcomes = yield from resolver.resolve_for_program(names)
+        resolver.require(outcomes)
+        return reveal_and_wipe(outcomes)
+
+    delivery = begin_delivery(
+        resolver, resolver.environment, lambda text: warn(text, BestPracticeWarning), override=True
+    )
+    values = yield from delivery.read_file(path)
+    layout = find_base_layout(resolver, path)
+    if layout is None or not resolver.manifest.has_selected_profile:
+        return values
+
+    warn_of_missing_profiles(resolver)
+
+    # The profile may have a secret for which this file has a plain value, or no line.
+    others = yield from delivery.read_variables([name for name in layout.table.variables if name not in values])
+    values |= {name: value for name, value in others.items() if layout.is_set_by_profile(name)}
+    environment = resolver.environment
+    if override:
+        environment = {name: value for name, value in environment.items() if layout.find_line(name) is None}
+    else:
+        warn_of_preloaded(resolver, environment)
+    return values | _read_profile_settings(resolver, environment, others | values)
+
+
+def warn_of_missing_profiles(resolver: Resolver) -> None:
+    """Warn if a profile gets development's settings, unless an outer `fw run` or a hook has said so."""
+    from ..missing_files import describe_missing_profiles
+
+    if not resolver.inheritance.reusable:
+        for layout in resolver.dotenv.layouts:
+            for warning in describe_missing_profiles(layout):
+                warn(str(warning), BestPracticeWarning)
+
+
+def warn_of_preloaded(resolver: Resolver, names: Iterable[str]) -> None:
+    """Warn if another loader seems to have set these variables from the base file, so that they override a profile."""
+    set_names = (resolver.environment.keys() & names) - resolver.inheritance.origins.keys()
+    for layout in resolver.dotenv.layouts:
+        parts = [name for name in collect_dependencies(layout, set_names) if _has_base_value(layout, name)]
+        if parts and not resolver.inheritance.reusable:  # or an outer `fw run` has delivered this profile
+            problem = f"the default profile's {join_first(sorted(parts))} is already set, and overrides this profile"
+            advice = "read the profile before .env is loaded, or use `fw run --profile`"
+            _warn_softly(f"{problem}; {advice}")
+
+
+def _has_base_value(layout: DotenvLayout, name: str) -> bool:
+    base, own = layout.find_base_line(name), layout.find_line(name)
+    if base is None or own is None or name not in os.environ or not layout.is_set_by_profile(name):
+        return False
+    value = os.environ.get(base.text) if base.form == "reference" else base.unquoted
+    return os.environ[name] == value != own.unquoted
+
+
+def find_base_layout(resolver: Resolver, path: str) -> DotenvLayout | None:
+    """Return the layout of an imported file that every mode loads, or ``None`` for any other file."""
+    real_path = identify_path(path)
+    for layout in resolver.dotenv.layouts:
+        if any(file.mode is None and file.real_path == real_path for file in layout.imported):
+            return layout
+    return None
+
+
+def _read_profile_settings(
+    resolver: Resolver, environment: Mapping[str, str], secrets: Mapping[str, str]
+) -> dict[str, str]:
+    """The settings that a selected profile sets or has a part of; no file can be read by itself for these."""
+    if not resolver.manifest.has_selected_profile:
+        return {}
+    settings = {
+        name: layout
+        for name, layout in resolver.dotenv.settings.items()
+        if name not in environment and any(map(layout.is_set_by_profile, collect_dependencies(layout, [name])))
+    }
+    return expand_settings(settings, environment, secrets, is_portable=True)

@@ -1,0 +1,159 @@
+"""Merge the plain variables of a monorepo's members with those of its root.
+
+A command such as ``fw run -- turbo dev`` starts several apps with one environment, in which a name has only one value.
+If two members need ``API_KEY`` with the same value, the command gets it. If their values differ, neither is added,
+and the user is told to run `fw run` in the app's folder.
+
+`delivery` defines the terms. It records each member here, and then calls `MemberVariables.merge_into`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ....model.paths import format_path
+from ....model.plurals import join_first
+from ..grouping import VariableWarning
+
+if TYPE_CHECKING:
+    from ...project import Project
+    from ...resolver import Resolver
+    from ..request import DeliveryRequest
+
+
+class MemberVariables:
+    """Collects what each member needs, and decides which plain variables all apps can share.
+
+    Args:
+        root: the project that the command runs in.
+        shared_values: the root's plain variables, except those that the user asked for by name or the caller has set.
+    """
+
+    def __init__(self, root: Project, request: DeliveryRequest, shared_values: Mapping[str, str]) -> None:
+        self._root = root
+        self._request = request
+        self._shared_values = shared_values
+
+        # All of the following are keyed by a variable's name, and identify a member by its folder.
+
+        # The members that have a line for the variable in an imported file.
+        self._folders_with_line: dict[str, set[str]] = {}
+        # The members that need it as a plain variable, with the value that each one needs.
+        self._needed_values: dict[str, dict[str, str]] = {}
+        # The service of the last of those members.
+        self._services: dict[str, str] = {}
+        # The members that have their own definition of a shared variable, each with whether the root's value would
+        # override a different one of the member's.
+        self._owners: dict[str, dict[str, bool]] = {}
+
+    def record_files(self, member: Resolver) -> None:
+        """Note the variables that a member's files have lines for, even if the member gets no secrets."""
+        folder = format_path(member.project.directory)
+        own_layout = member.dotenv.layouts[-1]
+        for file in own_layout.imported:
+            for name in file.lines:
+                self._folders_with_line.setdefault(name, set()).add(folder)
+
+    def record_values(self, member: Resolver, stored_values: Mapping[str, str], plain: Mapping[str, str]) -> None:
+        """Note the plain variables that a member needs, and the root's variables that it defines too."""
+        folder = format_path(member.project.directory)
+        for name, value in plain.items():
+            self._needed_values.setdefault(name, {})[folder] = value
+            self._services[name] = member.manifest.service
+
+        for name, root_value in self._shared_values.items():
+            if member.dotenv.is_own(name):
+                is_overridden = _is_overridden_by_root(member, name, root_value, stored_values.get(name))
+                self._owners.setdefault(name, {})[folder] = is_overridden
+
+    def merge_into(self, plain: dict[str, str]) -> dict[str, str]:
+        """Add the members' variables to the root's plain variables, and warn of those on which the apps disagree.
+
+        Returns:
+            The member's service for each variable that a member needs and that does not have the root's value.
+        """
+        withdrawn_names = self._withdraw_root_values(plain)
+        services = {name: service for name, service in self._services.items() if name not in plain}
+
+        for name, value_by_folder in self._needed_values.items():
+            has_root_value = name in plain
+            distinct_values = set(value_by_folder.values())
+            if has_root_value:
+                distinct_values.add(plain[name])
+
+            # A plain variable would also override the line of a member that does not need one.
+            other_folders = self._folders_with_line.get(name, set()) - value_by_folder.keys()
+            # If the root declares the variable and goes without it, a member's value must not take its place.
+            is_declared_at_root = name in self._root.manifest.declarations
+            is_unset_by_root = is_declared_at_root and not has_root_value and name not in withdrawn_names
+
+            if len(distinct_values) == 1 and not other_folders and not is_unset_by_root:
+                plain[name] = distinct_values.pop()
+                continue
+
+            folders = list(value_by_folder)
+            if has_root_value:
+                folders += [folder for folder in self._owners.get(name, ()) if folder not in value_by_folder]
+            self._request.warn(_describe_conflict(name, "the apps have different values for", folders))
+        return services
+
+    def _withdraw_root_values(self, plain: dict[str, str]) -> list[str]:
+        """Remove the root's variables that would override a member's value and that no started app needs.
+
+        A variable stays, with a warning, unless the command starts only members that define it themselves.
+
+        Returns:
+            The names that were removed from ``plain``.
+        """
+        withdrawn_names = []
+        for name, owners in self._owners.items():
+            overridden_folders = [folder for folder, is_overridden in owners.items() if is_overridden]
+            if not overridden_folders:
+                continue
+            from ..usage.workspaces import list_started_packages
+
+            started_folders = list_started_packages(self._request.argv, self._root.directory)
+            if started_folders and started_folders.issubset(owners):
+                del plain[name]
+                withdrawn_names.append(name)
+            elif name not in self._needed_values:
+                # `merge_into` has its own warning for a variable that a member needs.
+                fact = "an app that starts from the root may get the shared"
+                self._request.warn(_describe_conflict(name, fact, overridden_folders))
+        return withdrawn_names
+
+
+def _describe_conflict(name: str, fact: str, folders: Sequence[str]) -> VariableWarning:
+    fix = f"run `fw run` in {' or '.join(folders)} to use that app's own value"
+    return VariableWarning(name, lambda names: f"{fact} {join_first(names)}; {fix}")
+
+
+def _is_overridden_by_root(member: Resolver, name: str, root_value: str, stored_value: str | None) -> bool:
+    """Return whether a plain variable with the root's value keeps a member from getting a different one of its own.
+
+    Args:
+        stored_value: the member's value in the store, if it has one.
+    """
+    own_layout = member.dotenv.layouts[-1]
+    layouts_above = member.dotenv.layouts[:-1]
+
+    # A manifest above can say that its values are meant to override the member's file.
+    file = own_layout.find_base_file(name)
+    if file is not None and any(layout.may_override(file) for layout in layouts_above):
+        return False
+
+    # Without a line that a loader reads, the member's value could arrive only as the plain variable.
+    line = own_layout.find_base_line(name)
+    if line is None or line.form == "comment":
+        return stored_value != root_value
+
+    loaders = own_layout.loaders
+    all_prefer_file = all(loader.overrides or loader.ignores_environment for loader in loaders)
+    if loaders and all_prefer_file:
+        return False
+
+    if stored_value is not None:
+        return stored_value != root_value
+    written_value = line.unquoted
+    return written_value != root_value

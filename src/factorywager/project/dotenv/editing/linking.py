@@ -1,0 +1,302 @@
+"""Plan edits of a checkout's dotenv files: copy example files, and add lines for stored secrets."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from ....errors import ArgumentValueError, ConflictError
+from ....model import Ref
+from ....model.paths import format_path, identify_path
+from ....model.reference import format_reference
+from ....system.files.exchange import read_if_exists
+from ....system.git import read_committed_file
+from ...location import is_within
+from ...manifest_file import ManifestChange
+from ...value_files import CREDENTIALS_FILE
+from ..forms import choose_form
+from ..layout import DotenvFile
+from ..syntax.file_names import LOCAL_SUFFIX, list_examples_of, parse_mode
+from ..syntax.header import HEADER
+from ..syntax.lines import make_reference
+from ..syntax.loaders import TURBO
+from ..usage.source_files import read_folder
+from ..values import is_sample, list_used_variables
+from .guards import find_names_to_guard
+from .rewriting import replace_lines
+
+if TYPE_CHECKING:
+    from ....flow import Deadline, Flow
+    from ...manifest.compiled import Manifest
+    from ..layout import DotenvLayout
+
+
+def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
+    """The missing files that have an example, each after the example's path."""
+    copies = []
+    for path, example in _find_examples(layout).items():
+        is_present = os.path.lexists(path) or layout.read_file(path) is not None  # in a dry run, as a planned copy
+        raw = None if is_present else read_if_exists(identify_path(example), CREDENTIALS_FILE)
+        if raw is not None:
+            copies.append((example, ManifestChange(path, None, raw)))
+    return copies
+
+
+def list_example_only(layout: DotenvLayout) -> Iterator[tuple[str, str, list[str]]]:
+    """Yield each imported file whose example has undeclared variables that it lacks, that example, and their names."""
+    for path, example in _find_examples(layout).items():
+        sample = layout.read_file(example)
+        if sample is None or not os.path.lexists(path):
+            continue
+        siblings = [file for file in layout.files if os.path.dirname(file.path) == os.path.dirname(path)]
+        known = {*layout.table.variables, *(name for file in siblings if file.mode is None for name in file.lines)}
+        if names := [name for name in sample.lines if name not in known]:
+            yield path, example, names
+
+
+def plan_blanks(layout: DotenvLayout, names: Iterable[str], deadline: Deadline) -> Flow[ManifestChange | None]:
+    """The change that gives skipped secrets an empty line, so that `run` does without them."""
+    lacking = [name for name in names if name in layout.table.variables and layout.find_primary_file(name) is None]
+    if not lacking:
+        return None
+    for path in _list_paths(layout, None):
+        if _is_own(layout, path) and (yield from read_committed_file(path, deadline)) is None:
+            raw = _read_editable(identify_path(path))
+            text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
+            lines = [text.removesuffix(newline)] * bool(text) + [f"{name}=".encode() for name in lacking]
+            return ManifestChange(identify_path(path), raw, newline.join([*lines, b""]))
+    return None
+
+
+def list_editable_files(layout: DotenvLayout, manifest: Manifest, deadline: Deadline) -> Flow[list[DotenvFile]]:
+    """The selected profile's files in which a secret may get a line, the strongest first; they need not exist.
+
+    A file that git tracks only has defaults, unless `import` has moved secrets out of it and there is no other.
+    """
+    mode = next((each for each in reversed(manifest.profiles) if _list_paths(layout, each)), None)
+    untracked, imported = [], []
+    for path in _list_paths(layout, mode):
+        if not _is_own(layout, path):
+            continue
+        file = layout.read_file(path) or DotenvFile(path, identify_path(path), mode, {})
+        committed = yield from read_committed_file(path, deadline)
+        if committed is None:
+            untracked.append(file)
+        elif _has_links(file):
+            imported.append(file)
+    return untracked or imported
+
+
+def plan_links(
+    layout: DotenvLayout,
+    manifest: Manifest,
+    editable: Sequence[DotenvFile],
+    stored: Mapping[str, str],
+    replaced: Collection[str],
+    *,
+    replaces_samples: bool,
+    agreed: Collection[str] = (),
+) -> list[tuple[ManifestChange, list[str]]]:
+    """The changes that give stored secrets the lines that `import` would have left, each with its variables.
+
+    Missing lines are added.
+
+    Args:
+        editable: see `list_editable_files`.
+        stored: the values, by variable.
+        replaced: the variables whose lines are replaced, whatever they are.
+        replaces_samples: whether all empty and sample lines are replaced too.
+        agreed: the variables whose line is also replaced in a weaker file, if it is the same or a copy of the example.
+    """
+    if not editable:
+        return []
+    files = [file for file in layout.imported if file.mode == editable[0].mode and _is_own(layout, file.path)]
+
+    # A variable belongs to the strongest file that has its line, even if that is commented out.
+    owners = {name: file for file in reversed(editable) for name in (*file.disabled, *file.lines)}
+    file_for_new_lines = _choose_file_for_new_lines(layout, manifest, editable)
+    formatter = _LinkFormatter(layout, manifest, files, editable)
+
+    def should_link(name: str) -> bool:
+        if name in replaced:
+            return True
+        # The user switches a secret off with a line such as `STRIPE_KEY=`, or by commenting its line out.
+        if name in owners:
+            is_commented_out = name not in owners[name].lines
+            if is_commented_out or not replaces_samples:
+                return False
+        return _has_only_samples(layout, name, files, editable)
+
+    texts: dict[str, dict[str, str]] = {}
+    for name in filter(should_link, stored):
+        owner = owners.get(name, file_for_new_lines)
+        targets = [owner]
+        if name in agreed:
+            targets += [file for file in editable if _has_overridden_copy(layout, file, owner, name)]
+
+        for file in targets:
+            link = formatter.format_link(file, name, stored[name])
+            if link is not None:
+                texts.setdefault(file.real_path, {})[name] = link
+    return _plan_replacements(texts)
+
+
+def _choose_file_for_new_lines(layout: DotenvLayout, manifest: Manifest, editable: Sequence[DotenvFile]) -> DotenvFile:
+    """Return the strongest file that exists, preferring one that the manifest lists to one that `setup` has adopted."""
+    listed = [name for table in manifest.dotenvs if table.directory == layout.table.directory for name in table.files]
+    adopted_last = sorted(editable, key=lambda file: file.path not in map(layout.resolve_path, listed))
+    for file in adopted_last:
+        if os.path.exists(file.path):
+            return file
+    return editable[0]
+
+
+class _LinkFormatter:
+    """Makes the texts that stand for stored secrets in the ``editable`` ones of a mode's ``files``."""
+
+    def __init__(
+        self, layout: DotenvLayout, manifest: Manifest, files: Sequence[DotenvFile], editable: Sequence[DotenvFile]
+    ) -> None:
+        self._layout = layout
+        self._manifest = manifest
+        self._assigned: set[str] = set()
+        self._used_by_lines: set[str] = set()
+        for file in files:
+            for line in file.lines.values():
+                self._assigned.add(line.name)
+                self._used_by_lines.update(list_used_variables(line.text))
+        self._has_other_apps = len(manifest.members) > 1 and layout.table.directory in manifest.members
+        self._guarded = {file.path: find_names_to_guard(file.path, layout.table.loaders) for file in editable}
+
+    def format_link(self, file: DotenvFile, name: str, value: str) -> str | None:
+        """Return a ``${FW_…}`` reference, the ``fw://…`` of a comment, or ``None`` if no line is needed."""
+        layout = self._layout
+        prefers_reference = name in self._used_by_lines or self._has_other_apps
+        choice = choose_form(layout, file, name, value, is_wanted=prefers_reference, is_shared=self._has_other_apps)
+
+        # Without `fw run`, Compose would silently use the default in `${SESSION_SECRET:-changeme}`. A guard stops it.
+        if name in self._guarded[file.path]:
+            return make_reference(name, turbo=False, guarded=True)
+        if choice.form == "reference":
+            return make_reference(name, turbo=TURBO in layout.table.loaders)
+
+        # A file is not created just for a comment, unless that has to override the line of another file.
+        if not os.path.exists(file.path) and name not in self._assigned:
+            return None
+        ref = Ref(self._manifest.find_home_service(name), self._manifest.declarations[name].entry)
+        return format_reference(ref, None)
+
+
+def _has_overridden_copy(layout: DotenvLayout, file: DotenvFile, owner: DotenvFile, name: str) -> bool:
+    """Whether the line in ``.env`` only repeats that of ``.env.local`` (the ``owner``), or the file is the example's.
+
+    Tests skip ``.env.local``, so they would keep that value when the team changes it.
+    """
+    if not owner.overrides(file) or name not in file.lines or name not in owner.lines:
+        return False
+    return file.lines[name].text == owner.lines[name].text or layout.is_fresh_copy(file)
+
+
+def require_unchanged(layout: DotenvLayout, file: DotenvFile, names: Collection[str]) -> None:
+    """Call this after a question about these variables' lines.
+
+    Raises:
+        ConflictError: one of the lines has been edited since the file was read.
+    """
+    current = layout.read_file(file.path) if names else None
+    if current is None:
+        return
+    for name, line in current.lines.items():
+        if (
+            name in names
+            and not line.refers_to_store
+            and (name not in file.lines or line.text != file.lines[name].text)
+        ):
+            raise ConflictError(
+                f"{name} was edited in {format_path(file.path)} meanwhile", hint="run the command again"
+            )
+
+
+def plan_references(layout: DotenvLayout, stored: Mapping[str, str]) -> list[tuple[ManifestChange, list[str]]]:
+    """Like `plan_links`, for variables with a comment in a base file: those that need a reference now get one."""
+    texts: dict[str, dict[str, str]] = {}
+    for name, value in stored.items():
+        file = layout.find_base_file(name)
+        if file and _is_own(layout, file.path) and choose_form(layout, file, name, value).form == "reference":
+            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
+    return _plan_replacements(texts)
+
+
+def _plan_replacements(texts: Mapping[str, Mapping[str, str]]) -> list[tuple[ManifestChange, list[str]]]:
+    before = {path: _read_editable(path) for path in texts}
+    return [
+        (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))
+        for path, new in texts.items()
+    ]
+
+
+def plan_edit(file: DotenvFile, edit: Callable[[bytes], bytes]) -> ManifestChange | None:
+    """The change that applies an edit to a file as it is now; ``None`` if it has no effect."""
+    before = _read_editable(file.real_path)
+    if before is None:
+        return None
+    after = edit(before)
+    return None if after == before else ManifestChange(file.real_path, before, after)
+
+
+def is_fresh(file: DotenvFile) -> bool:
+    """Whether no secret was ever moved out of a file.  In any other, a sample may be how the user switches one off."""
+    return not (_has_links(file) or file.disabled or HEADER[0] in file.text)
+
+
+def _has_links(file: DotenvFile) -> bool:
+    return file.has_form("comment") or file.has_form("reference")
+
+
+def _read_editable(path: str) -> bytes | None:
+    raw = read_if_exists(path, CREDENTIALS_FILE)
+    if b"\0" in (raw or b""):  # Windows PowerShell's `>` writes UTF-16
+        raise ArgumentValueError(
+            f"cannot update {format_path(path)}, which is not UTF-8",
+            hint="save it as UTF-8, then run the command again",
+        )
+    return raw
+
+
+def _find_examples(layout: DotenvLayout) -> dict[str, str]:
+    """The example of each file that every mode loads, if it has one."""
+    paths = _list_paths(layout, None)
+    example_by_path = {}
+    for path in paths:
+        twin = path.removesuffix(LOCAL_SUFFIX)
+        stems = [path] if twin in paths or os.path.lexists(twin) else [path, twin]
+        folder = os.path.dirname(path)
+        beside = [os.path.join(folder, name) for name in read_folder(folder, None).files]
+        examples = [example for stem in stems for example in list_examples_of(stem, beside)]
+        if usable := [example for example in examples if os.path.isfile(example) and _is_own(layout, example)]:
+            example_by_path[path] = usable[0]
+    return example_by_path
+
+
+def _has_only_samples(
+    layout: DotenvLayout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]
+) -> bool:
+    """Whether no line of a variable is `import`'s or the user's own; a tracked file only has defaults."""
+    untracked_paths = {file.path for file in untracked}
+    lines = [(file.path in untracked_paths, file.lines[name]) for file in files if name in file.lines]
+    return all(line.form == "value" and (not is_own or is_sample(layout, line)) for is_own, line in lines)
+
+
+def _list_paths(layout: DotenvLayout, mode: str | None) -> list[str]:
+    """The table's files of one mode, the strongest first."""
+    paths = [layout.resolve_path(file) for file in layout.table.files if parse_mode(os.path.basename(file)) == mode]
+    return sorted(
+        (path for path in paths if is_within(path, layout.search_root)),
+        key=lambda path: not path.endswith(LOCAL_SUFFIX),
+    )
+
+
+def _is_own(layout: DotenvLayout, path: str) -> bool:
+    """Whether a path stays in the repository; a manifest or a link may name any file."""
+    return is_within(identify_path(path), layout.search_root)

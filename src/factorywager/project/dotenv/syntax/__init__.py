@@ -1,0 +1,1 @@
+"""The names and lines of dotenv files, and how each loader reads them. No I/O."""

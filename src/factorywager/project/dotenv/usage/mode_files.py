@@ -1,0 +1,84 @@
+"""Find out whether a project's code or scripts may load a file such as ``.env.production``.
+
+`run` asks this, so the search is short.  `import` searches the whole project, and records what this one misses.  A
+wrong yes costs only a reference where a comment would do, so any mention of the file counts.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final
+
+from ...location import is_within
+from .source_files import (
+    MAX_ENTRIES,
+    MAX_FOLDERS,
+    MAX_SOURCE_FILES,
+    may_set_defaults,
+    read_folder,
+    read_source,
+    remove_comments,
+    walk_sources,
+)
+
+_OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
+_LIKELY_NAME: Final = r"env|conf|setting|package\.json|compose"
+
+# A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
+_COMPUTED_NAME: Final = r"""\.env(?<![\w)\]]\.env)(?:\.?(?:[$#]?\{|\$[\w(]|%[sv(])|\.["'`]|["'`]\s*(?:\+|\.\s))"""
+# Dependencies and options that choose a file by mode, where the loader's row in `LOADERS` does not show it.
+_FRAMEWORKS: Final = {
+    "package.json": (
+        r'"(?:@vue/cli-service|@rsbuild/core|@adonisjs/core|nx|gatsby|react-native-dotenv|custom-env)"'
+        r"|\bdotenv\b[^\n]* -c\b"
+    ),
+    "composer.json": r'"laravel/',
+    "Gemfile": r"\b(?:rails|railties)\b",
+}
+_CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
+
+
+def collect_mentions(directory: str, top: str) -> str:
+    """The text of the nearby files that mention dotenv files, for `is_mentioned`."""
+    paths = sorted(list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
+    texts = []
+    for path in paths[:MAX_SOURCE_FILES]:
+        text = read_source(path)
+        framework = _FRAMEWORKS.get(os.path.basename(path))
+        if (framework and re.search(framework, text)) or ("dotenvx" in text and re.search(_CONVENTION, text)):
+            return ".env.${mode}"
+        if ".env" in text.replace("process.env", ""):
+            texts.append(remove_comments(text))
+    return "\n".join(texts)
+
+
+def is_mentioned(mode: str, mentions: str) -> bool:
+    """Whether the result of `collect_mentions` names the files of a mode, or computes a name that may be theirs."""
+    pattern = rf"\.env(?<![\w)\]]\.env)\.{re.escape(mode)}(?![\w-]|\.(?:example|sample|template))|{_COMPUTED_NAME}"
+    return bool(mentions) and re.search(pattern, mentions) is not None
+
+
+def _is_likely(path: str, directory: str) -> bool:
+    relative = path.removeprefix(directory + os.sep).lower()
+    return os.sep not in relative or re.search(_LIKELY_NAME, relative) is not None
+
+
+def list_sources(directory: str, top: str) -> Iterator[str]:
+    """The code, scripts and configuration in the folders above a folder, and then breadth-first below it."""
+    parent, above = directory, []
+    while parent != top and is_within(parent, top):
+        parent = os.path.dirname(parent)
+        above.append(read_folder(parent))
+    # Unlike the other searches, this one enters nested repositories and conda environments.
+    below = islice(walk_sources(directory, MAX_ENTRIES, marks=["pyvenv.cfg"]), MAX_FOLDERS)
+    for folder in (*above, *below):
+        yield from (os.path.join(folder.path, name) for name in filter(_is_source, folder.files))
+
+
+def _is_source(name: str) -> bool:
+    if name == "factorywager.toml" or "-lock." in name:
+        return False
+    return may_set_defaults(name) or name.endswith(_OTHER_SUFFIXES)

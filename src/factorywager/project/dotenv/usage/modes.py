@@ -1,0 +1,115 @@
+"""Detect the mode (test, production) that a command runs in.
+
+Most commands do not show their mode, so no reference depends on this.  It only decides when `run` leaves a plain
+variable unset, and it errs towards test mode: tests must not get the development database.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from ....model.paths import make_relative_path
+from ....system.files.reading import decode_file_text, read_regular_file
+
+TEST: Final = "test"
+
+MODE_NAMES: Final = ("NODE_ENV", "BUN_ENV", "APP_ENV", "RAILS_ENV", "RACK_ENV", "FLASK_ENV", "MIX_ENV", "ENVIRONMENT")
+_ALIASES: Final = {"tests": TEST, "testing": TEST, "prod": "production", "dev": "development"}
+_TEST_FOLDERS: Final = frozenset({"e2e", "spec", "integration", "testdata", "__tests__"})
+# These two are compiled on import, because the daemon would otherwise do that again for each start.
+_TEST_PATTERN: Final = re.compile(
+    r"(?<![a-z])(?:tests?|testing|spec|e2e|jest|vitest|mocha|ava|pytest|unittest|tox|nox|phpunit|pest|rspec)(?![a-z])"
+)
+# A folder such as /tmp/test, or the shell's own `test`.
+_NOT_A_TEST: Final = re.compile(r"(?<![\w.])/\S*/|(?:^|[;&|(!]|\bif)\s*test\s")
+_MODE_PATTERN: Final = r"(?:\b(?:[A-Z]+_ENV|ENVIRONMENT)=|--(?:mode|env)[= ]|\.env\.)([a-z][\w-]*)"
+_BUILD: Final = r"(?:(?<![^\s'\"])build|\bnext start)(?![^\s;&|'\"])(?![^;&|\n]*--mode)"
+_PHP: Final = r"\b(?:php|artisan|phpunit|pest)\b"
+_NODE: Final = r"\b(?:node|npm|npx|pnpm|yarn|bun|vite)\b"
+_PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
+_MAX_BYTES: Final = 1 << 20  # bytes of a package.json
+
+
+def find_modes(argv: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
+    """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
+    modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
+    short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
+    text = " ".join(_NOT_A_TEST.sub(" ", each) for each in [*short_words, *find_scripts(short_words, directory)])
+    if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
+        modes += re.findall(_MODE_PATTERN, text)
+    if _TEST_PATTERN.search(text) or short_words[:2] == ["npm", "t"]:
+        modes.append(TEST)
+    return normalize_modes(modes)
+
+
+def is_production_build(argv: Sequence[str], directory: str) -> bool:
+    """Whether a command makes or serves a build, for which frameworks choose production without showing the mode."""
+    return any(re.search(_BUILD, text) for text in find_scripts(argv, directory) or [" ".join(argv)])
+
+
+def normalize_modes(names: Iterable[str]) -> set[str]:
+    """The same modes under their usual names: ``prod`` is ``production``."""
+    return {_ALIASES.get(name, name) for name in names}
+
+
+def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
+    """Whether a file's path below a folder names one of these modes: ``.env.test``, ``tests/.env``."""
+    relative = make_relative_path(path, directory)
+    if TEST in modes and not _TEST_FOLDERS.isdisjoint(relative.split(os.sep)[:-1]):
+        return True
+    return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", relative)))
+
+
+def is_test_path(path: str, directory: str) -> bool:
+    """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
+    words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", make_relative_path(path, directory)).lower())
+    return any(word in ("conftest", "playwright", "cypress") or _TEST_PATTERN.fullmatch(word) for word in words)
+
+
+def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
+    """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too.
+
+    That counts only for a command that runs PHP alone: Vite, in the same project, loads both.
+    """
+    text = " ".join(argv)
+    if not re.search(_PHP, text) or re.search(_NODE, text):
+        return False
+    name = environment.get("APP_ENV") or ("testing" if TEST in modes else None)
+    has_artisan = os.path.isfile(os.path.join(os.path.dirname(path), "artisan"))
+    return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")
+
+
+def add_lifecycle_scripts(argv: Sequence[str]) -> list[str]:
+    """The words of a command, and the names of the scripts that npm runs before and after them, for `find_scripts`."""
+    return [*argv, *(hook + word for word in argv for hook in ("pre", "post"))]
+
+
+def _parse_package(text: str) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError:  # Bun accepts comments and trailing commas
+        from ....formats.json_text import blank_comments
+
+        return json.loads(blank_comments(text))
+
+
+def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
+    """The scripts that a package manager runs for these words, and the scripts that those run."""
+    if not argv or argv[0] not in _PACKAGE_MANAGERS:
+        return []
+    try:
+        text = decode_file_text(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES))
+        scripts = dict(_parse_package(text)["scripts"])
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+        return []  # the package manager reports it
+    found, pending = [], list(argv[1:])
+    while pending:
+        script = scripts.pop(pending.pop(), None)
+        if isinstance(script, str):
+            found.append(script)
+            pending += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
+    return found

@@ -1,0 +1,322 @@
+"""The variables that a program gets for the comments, references and settings of one imported folder."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from contextlib import closing
+
+import pytest
+
+from factorywager.errors import NotFoundError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref
+from factorywager.operations import Operations
+from factorywager.project.dotenv.request import make_name_filter
+from factorywager.project.inheritance import build_record_variables
+from factorywager.stores.vault.store import VaultStore
+from harness.protection import make_unlocker, protect
+
+from ..checkout import COMMENT, NEXT, PRODUCTION, PYTHON, REFERENCE, TEST_FILE, Checkout
+
+Files = dict[str, str]
+
+
+@pytest.mark.parametrize(
+    ("only", "excluded", "is_scoped", "expected"),
+    [([], [], False, "KEY A B"), ([], ["A"], False, "KEY B"), (["A"], [], False, "KEY A"), ([], [], True, "KEY")],
+)
+def test_the_options_of_run_decide_on_undeclared_names(
+    shop: Checkout, only: list[str], excluded: list[str], is_scoped: bool, expected: str
+) -> None:
+    shop.add({}, declare={"KEY": "", "HIDDEN": ""})
+    may_deliver = make_name_filter(shop.open().manifest, ["KEY"], only, excluded, is_scoped=is_scoped)
+    assert list(filter(may_deliver, ["KEY", "HIDDEN", "A", "B"])) == expected.split()
+
+
+# --- missing values ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("files", "keys", "command", "expected", "message"),
+    [
+        ({".env": "KEY="}, "", "./app", {"KEY": ""}, None),
+        ({".env": "KEY=", **TEST_FILE}, "", "pytest", {}, None),
+        ({".env": "KEY= # disabled"}, "", "./app", {}, None),
+        ({".env": ""}, "", "./app", {}, "warning: no value for KEY*`fw setup KEY`"),
+        ({".env": ""}, "required = false", "./app", {}, None),
+        ({".env": "KEY= # comment", **TEST_FILE}, "", "pytest", {}, None),
+        ({".env": "KEY=${UNSET}"}, "", "./app", {}, None),
+    ],
+)
+def test_a_program_starts_without_a_value_that_it_did_not_have(
+    shop: Checkout, files: Files, keys: str, command: str, expected: Files, message: str | None
+) -> None:
+    shop.add(files, declare={"KEY": keys})
+    delivered = shop.deliver(command)
+    assert delivered.variables == expected
+    delivered.assert_messages(message)
+
+
+@pytest.mark.parametrize(
+    ("files", "keys", "is_set_up"),
+    [
+        ({".env": "KEY= # comment", **TEST_FILE}, "", True),
+        ({".env": "KEY= # reference"}, "", True),
+        ({".env": ""}, "required = true", True),
+        ({".env": "KEY=", ".env.example": "KEY="}, "", False),
+        ({}, "", False),
+    ],
+)
+def test_a_missing_secret_stops_a_program_that_needs_it(
+    shop: Checkout, files: Files, keys: str, is_set_up: bool
+) -> None:
+    shop.add(files, declare={"KEY": keys}, is_set_up=is_set_up)
+    with pytest.raises(NotFoundError, match="KEY is missing"):
+        shop.deliver("./app")
+
+
+def test_an_unused_member_of_a_group_is_not_noted(shop: Checkout) -> None:
+    shop.add(COMMENT, declare={"A": ""}, toml="[groups.keys]\nexactly_one = ['KEY', 'A']")
+    shop.deliver().assert_messages()
+
+
+def test_an_empty_line_is_left_to_the_loader(shop: Checkout) -> None:
+    shop.add({".env": "KEY="}, PYTHON, declare={"KEY": ""})
+    assert shop.deliver().variables == {}
+
+
+def test_a_variable_outside_the_table_ignores_the_files(shop: Checkout) -> None:
+    shop.add({".env": "KEY=typed\nA=a # comment", **TEST_FILE}, declare={"KEY": ""}, toml="variables = ['A']")
+    with pytest.raises(NotFoundError, match="KEY is missing"):
+        shop.deliver("pytest")
+    shop.store("shop/key", "dev")
+    assert shop.deliver("pytest").variables == {"KEY": "dev", "A": "a"}
+
+
+# --- the caller's variables ----------------------------------------------------------------------
+
+
+def test_the_shell_wins_unless_it_is_not_inherited(shop: Checkout) -> None:
+    shop.add({".env": "KEY=dev # reference\nA=a # comment\nPORT=80", **TEST_FILE}, PYTHON)
+    command = "KEY=mine A=mine PORT=1 python"
+    assert shop.deliver(command).variables == {"KEY": "mine", ".env:KEY": "dev", "A": "mine"}
+    assert shop.deliver(command, callers_first=False).variables == {".env:KEY": "dev", "A": "a", "PORT": "80"}
+    assert "PORT" not in shop.deliver(command, callers_first=False, kept={"PORT": "1"}).variables
+
+
+@pytest.mark.parametrize(("other", "expected"), [({}, "dev"), (TEST_FILE, None)])
+def test_what_a_shell_made_of_a_reference_is_replaced_or_removed(
+    shop: Checkout, other: Files, expected: str | None
+) -> None:
+    shop.add(REFERENCE | other, PYTHON)
+    delivered = shop.deliver("KEY= python")
+    assert delivered.environment.get("KEY") == expected
+    assert delivered.delivery.unset == ([] if expected else ["KEY"])
+
+
+def test_a_nested_run_keeps_the_profile_of_the_outer_one(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.add({**REFERENCE, **TEST_FILE}, PYTHON, toml=PRODUCTION)
+    variable = shop.find_variable(".env:KEY")
+    outer = {variable: "live"}
+    outer |= build_record_variables(outer, shop.open(profiles="production"))
+    command = " ".join(f"{name}={value}" for name, value in outer.items())
+    assert shop.deliver(command).environment[variable] == "live"
+    assert shop.deliver(command, callers_first=False).environment[variable] == "dev"
+    assert shop.deliver(command, excluded=["KEY"]).environment[variable] == ""
+    assert shop.deliver(f"{variable}=live").environment[variable] == "dev"  # no `fw run` has set this one
+
+
+def test_a_nested_run_replaces_what_the_outer_one_has_read(shop: Checkout) -> None:
+    shop.add(REFERENCE, PYTHON)
+    outer = {shop.find_variable(".env:KEY"): "outdated"}
+    outer |= build_record_variables(outer, shop.open())
+    command = " ".join(f"{name}={value}" for name, value in outer.items())
+    assert shop.deliver(command).variables[".env:KEY"] == "dev"
+
+
+# --- the files of modes --------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("form", ["comment", "uncommented"])
+def test_a_command_gets_the_secrets_of_the_mode_that_it_runs_in(shop: Checkout, form: str) -> None:
+    shop.add({**COMMENT, ".env.test": f"KEY=test # {form}\nA=a # shadowed comment\nPORT=81"})
+    in_tests = shop.deliver("pytest")
+    assert in_tests.variables == {"KEY": "test"}
+    assert in_tests.delivery.modes == {"test"}
+    assert in_tests.delivery.list_secrets_to_mask(["KEY"]) == {"KEY_2": "test"}
+    for command, expected in (("./app", "dev"), ("KEY=mine pytest", "mine")):
+        delivered = shop.deliver(command)
+        assert delivered.variables == {"KEY": expected}
+        assert delivered.delivery.modes == set()
+
+
+def test_the_selected_profile_wins_over_the_mode_of_the_command(shop: Checkout) -> None:
+    shop.add({".env.test": "KEY=test # comment", ".env.production": "KEY=live # comment"})
+    delivered = shop.deliver("pytest", profiles="production")
+    assert delivered.variables == {"KEY": "live"}
+    assert delivered.delivery.modes == set()
+
+
+def test_a_file_that_nothing_loads_gives_no_secret(shop: Checkout) -> None:
+    shop.add({".env.production": "KEY=live # reference\nA=a # comment\nPORT=80"}, PYTHON)
+    delivered = shop.deliver("python")
+    assert delivered.variables == {".env.production:KEY": ""}
+    assert delivered.delivery.declared_elsewhere == {"KEY", "A"}
+    assert shop.deliver(is_hook=True).variables == {}
+    assert shop.deliver("NODE_ENV=production python").variables == {".env.production:KEY": "live", "A": "a"}
+
+
+@pytest.mark.parametrize(("code", "expected"), [("", {}), ("load_dotenv('.env.production')", {"KEY": "live"})])
+def test_a_mode_selects_a_file_only_if_the_code_loads_it(shop: Checkout, code: str, expected: Files) -> None:
+    shop.add({".env.production": "KEY=live # comment", "app.py": code}, PYTHON)
+    assert shop.deliver("APP_ENV=production python").variables == expected
+    assert shop.deliver("python").variables == {}
+
+
+def test_read_file_returns_the_secrets_of_just_that_file(shop: Checkout) -> None:
+    shop.add({**COMMENT, ".env.test": "KEY=test # reference\nA=a # comment\nPORT=81", ".env.ci": "KEY=ci"}, PYTHON)
+    delivered = shop.deliver()
+    delivered.messages.clear()
+    assert run(delivered.delivery.read_file(".env.test")) == {"KEY": "test", "A": "a"}
+    assert run(delivered.delivery.read_file(".env.ci")) == {}
+    delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("command", "excluded", "expected"),
+    [("pytest", [], "key a b"), ("make", [], "key b"), ("pytest", ["A", "B"], "key")],
+)
+def test_one_prompt_names_all_protected_secrets_that_are_read(
+    shop: Checkout, command: str, excluded: list[str], expected: str
+) -> None:
+    shop.add({".env": "KEY= # comment", ".env.test": "A= # comment"}, members=["web"])
+    shop.add({".env": "B= # comment"}, folder="web")
+    store = VaultStore(os.environ["FACTORYWAGER_HOME"])
+    for service, name in (("shop", "key"), ("shop/test", "a"), ("shop.web", "b")):
+        protect(store, service, name, "made-up")
+    prompts: list[Sequence[Ref]] = []
+    with closing(Operations(store, unlocker=make_unlocker(prompts))) as shop.operations:
+        delivered = shop.deliver(command, excluded=excluded)
+    assert set(delivered.variables) == set(expected.upper().split())
+    assert [{ref.name for ref in refs} for refs in prompts] == [set(expected.split())]
+
+
+# --- settings and profiles -----------------------------------------------------------------------
+
+
+def test_a_file_sets_no_variable_that_decides_what_runs(shop: Checkout) -> None:
+    shop.add({".env": "LD_PRELOAD=./a.so\nFACTORYWAGER_PROFILE=production\nPORT=80"})
+    delivered = shop.deliver(only=["LD_PRELOAD", "PORT"])
+    assert delivered.variables == {"PORT": "80"}
+    delivered.assert_messages("advice: `fw` ignores FACTORYWAGER_PROFILE in .env")
+
+
+def test_only_sets_a_setting_that_another_file_has_too(shop: Checkout) -> None:
+    shop.add({".env": "KEY=1\nPORT=80\nA=a", ".env.test": "KEY=2\nPORT=81"}, PYTHON)
+    assert shop.deliver(only=["KEY"]).variables == {"KEY": "1", "A": "a"}
+
+
+def test_a_line_of_a_profile_that_loaders_differ_on_is_left_to_them(shop: Checkout) -> None:
+    shop.add({".env": "PORT=3000", ".env.production": "PORT=80\nKEY='${PORT}'"}, NEXT, toml=PRODUCTION)
+    delivered = shop.deliver("jest", profiles="production")
+    assert delivered.variables == {"PORT": "80"}
+    delivered.assert_messages("note: your app gets KEY from .env.production only if")
+
+
+def test_a_line_of_a_profile_that_cannot_be_built_is_named(shop: Checkout) -> None:
+    shop.add({".env.production": "KEY=${UNSET}"}, declare={"KEY": ""}, toml=PRODUCTION)
+    shop.deliver(profiles="production").assert_messages("warning: *the profile's KEY: dotenv loaders differ")
+
+
+@pytest.mark.parametrize(
+    ("command", "options", "is_warned"),
+    [
+        ("python", {}, True),
+        ("PORT=1 python", {}, False),
+        ("PORT=1 python", {"callers_first": False}, True),
+        ("python", {"excluded": ["PORT"]}, False),
+    ],
+)
+def test_a_value_of_the_profile_that_the_loader_overrides_is_named(
+    shop: Checkout, command: str, options: dict[str, object], is_warned: bool
+) -> None:
+    files = {".env": "PORT=3000", ".env.production": "PORT=80"}
+    shop.add(files, "python-dotenv-override", toml=PRODUCTION)
+    delivered = shop.deliver(command, profiles="production", **options)
+    delivered.assert_messages("warning: *takes PORT from .env, not from production" if is_warned else None)
+
+
+# --- lines that keep a stored value from the program ---------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("text", "loaders", "message"),
+    [
+        ("KEY=\nKEY=dev # deleted", PYTHON, "note: KEY is empty in .env:3*`fw setup KEY`"),
+        ("KEY=dev # deleted", "dotenv-values", "warning: dotenv_values does not get KEY from .env*`fw setup KEY`"),
+        ("KEY=dev # comment", f"{PYTHON} turbo", "warning: Turborepo does not get KEY from .env*`fw import`"),
+    ],
+)
+def test_a_stored_value_that_does_not_reach_the_app_is_noted(
+    shop: Checkout, text: str, loaders: str, message: str
+) -> None:
+    shop.add({".env": text}, loaders)
+    shop.deliver().assert_messages(message)
+    shop.deliver(excluded=["KEY"]).assert_messages()
+    shop.deliver("KEY=mine").assert_messages()
+
+
+def test_a_typed_value_that_breaks_an_earlier_line_is_reported(shop: Checkout) -> None:
+    shop.add({".env": "KEY=dev # reference\nURL=${KEY}@db\nKEY=changeme"}, PYTHON)
+    shop.deliver(excluded=["KEY"]).assert_messages("warning: URL may get an empty KEY, because .env:5")
+    shop.deliver(mention=None).assert_messages()
+
+
+def test_a_line_that_a_profile_comments_out_does_not_fall_back(shop: Checkout) -> None:
+    shop.add({**COMMENT, ".env.production": "KEY= # disabled\nA=a # disabled"})
+    delivered = shop.deliver(profiles="production")
+    assert delivered.variables == {}
+    delivered.assert_messages("warning: KEY is commented out in .env.production:3")
+
+
+@pytest.mark.parametrize(
+    ("address", "is_own"),
+    [("fw://shop/key", True), ("'fw://vault@shop/key'", True), ("fw://shop/a", False), ("fw://bank/key", False)],
+)
+def test_an_address_in_the_file_stands_only_for_its_own_secret(shop: Checkout, address: str, is_own: bool) -> None:
+    shop.add({".env": f"KEY={address}\nKEY=dev # deleted\nA=a # comment"})
+    delivered = shop.deliver()
+    assert delivered.variables.get("KEY") == ("dev" if is_own else None)
+    delivered.assert_messages("advice: *put the # back" if is_own else "warning: KEY refers to another secret")
+
+
+@pytest.mark.parametrize(
+    ("loaders", "command", "reader"),
+    [
+        (f"{PYTHON} make shell compose-env-file", "python app.py", None),
+        (f"{PYTHON} make", "make test", "make"),
+        (f"{PYTHON} make", "./unknown", "make"),
+        (f"{PYTHON} make compose-env-file", "docker compose up", "Compose's env_file"),
+        ("dotenv-values make", "python app.py", "dotenv_values"),
+        ("python-dotenv-override make", "python app.py", "python-dotenv with override"),
+    ],
+)
+def test_a_copied_example_is_blamed_only_for_the_loaders_of_the_command(
+    shop: Checkout, loaders: str, command: str, reader: str | None
+) -> None:
+    shop.add({".env": "KEY=changeme"}, loaders, declare={"KEY": ""}, is_set_up=False)
+    shop.store("shop/key", "dev")
+    shop.deliver(command).assert_messages(reader and f"warning: {reader} does not get KEY from .env; run `fw setup`")
+
+
+@pytest.mark.parametrize(("line", "kind"), [("KEY=changeme", "warning"), ("KEY=dummy", "note")])
+def test_only_a_sample_that_the_user_has_typed_is_a_note(shop: Checkout, line: str, kind: str) -> None:
+    shop.add({".env": f"{line}\nA=a # comment\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
+    shop.deliver().assert_messages(f"{kind}: KEY is set in .env:3")
+
+
+@pytest.mark.parametrize(("keys", "message"), [("", "note: using the plaintext"), ("secret = false", None)])
+def test_a_variable_that_is_not_secret_may_stay_in_the_file(shop: Checkout, keys: str, message: str | None) -> None:
+    shop.add({".env": "KEY=Vx8Rm2Kq9TzLw4aa"}, PYTHON, declare={"KEY": keys})
+    shop.deliver().assert_messages(message)

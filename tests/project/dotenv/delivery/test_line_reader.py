@@ -1,0 +1,31 @@
+"""When `LineReader` may bring up the prompt for a protected secret."""
+
+from __future__ import annotations
+
+from unittest.mock import patch
+
+import pytest
+
+from factorywager.flow.blocking import run
+from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+from factorywager.project.dotenv.delivery.line_reader import LineReader
+from factorywager.project.dotenv.request import DeliveryRequest
+
+from ..checkout import PYTHON, REFERENCE, Checkout
+
+
+@pytest.mark.parametrize(
+    ("is_hook", "skipped", "unlock"), [(False, None, True), (False, [], False), (True, None, False)]
+)
+def test_a_shell_hook_or_an_unneeded_file_unlocks_nothing(
+    shop: Checkout, is_hook: bool, skipped: list[str] | None, unlock: bool
+) -> None:
+    shop.add(REFERENCE, PYTHON)
+    resolver = shop.open()
+    request = DeliveryRequest({}, pytest.fail, is_hook=is_hook)
+    reader = LineReader(request, DotenvDelivery(resolver, request).router)
+
+    with patch.object(resolver, "resolve_for_program", wraps=resolver.resolve_for_program) as resolve:
+        assert run(reader.resolve_values(resolver, ["KEY"], skipped)) == {"KEY": "dev"}
+
+    resolve.assert_called_once_with(["KEY"], unlock=unlock)

@@ -1,0 +1,227 @@
+"""What a command at the root of a monorepo gets of its apps' secrets."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.project.trust import Trust
+
+from ..checkout import COMMENT, DJANGO, NODE, PRODUCTION, PYTHON, REFERENCE, TEST_FILE, Checkout
+
+Files = dict[str, str]
+
+_DIFFERENT = "warning: the apps have different values for KEY; run `fw run` in {} to"
+_SHARED = "warning: an app*may get the shared KEY; run `fw run` in {} to"
+
+
+def _add_monorepo(shop: Checkout, root: str, loader: str, toml: str = "", **apps: str) -> None:
+    """Add the root and its apps, each with the text of its `.env`. Only the apps have a loader."""
+    shop.add({".env": root}, members=list(apps), toml=toml)
+    for folder, text in apps.items():
+        shop.add({".env": text, "package.json": "{}"}, loader, folder=folder)
+
+
+@pytest.mark.parametrize("loader", [PYTHON, NODE])
+def test_each_app_gets_its_own_value_through_its_reference(shop: Checkout, loader: str) -> None:
+    _add_monorepo(shop, "", loader, api="KEY=a # reference", web="KEY=w # reference")
+    delivered = shop.deliver()
+    assert bool(delivered.variables.pop("NODE_OPTIONS", None)) == (loader == NODE)
+    assert delivered.variables == {"api/.env:KEY": "a", "web/.env:KEY": "w"}
+    assert delivered.delivery.list_secrets_to_mask(()) == {"KEY": "a", "KEY_2": "w"}
+    delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("api", "web", "expected", "named"),
+    [
+        ("KEY=a # comment", "", "a", None),
+        ("KEY=a # deleted", "", "a", None),
+        ("KEY=a # comment", "KEY=a # comment", "a", None),
+        ("KEY=a # comment", "KEY=w # comment", None, "api or web"),
+        ("KEY=a # comment", "KEY=w # reference", None, "api"),
+        ("KEY=a # comment", "KEY=setting", None, "api"),
+    ],
+)
+def test_a_plain_variable_is_set_only_if_all_apps_agree(
+    shop: Checkout, api: str, web: str, expected: str | None, named: str | None
+) -> None:
+    _add_monorepo(shop, "", PYTHON, api=api, web=web)
+    delivered = shop.deliver()
+    assert delivered.variables.get("KEY") == expected
+    delivered.assert_messages(named and _DIFFERENT.format(named))
+
+
+def test_a_disagreement_does_not_affect_other_variables(shop: Checkout) -> None:
+    _add_monorepo(shop, "ROOT=r # comment", "", api="A=a # comment\nKEY=a # comment\nB=b # comment", web="KEY=w")
+    delivered = shop.deliver()
+    assert delivered.variables == {"ROOT": "r", "A": "a", "B": "b"}
+    assert delivered.delivery.services["A"] == "shop.api"
+
+
+@pytest.mark.parametrize(
+    ("web", "loader", "message"),
+    [
+        ("", PYTHON, None),
+        ("KEY=root # comment", PYTHON, None),
+        ("KEY=root # reference", PYTHON, None),
+        ("KEY='root'", PYTHON, None),
+        ("KEY=w # reference", "python-dotenv-override", None),
+        ("KEY=w # reference", "dotenv-values", None),
+        ("KEY=w # reference", PYTHON, _SHARED),
+        ("KEY=w # reference", f"{PYTHON} dotenv-values", _SHARED),
+        ("KEY=typed", PYTHON, _SHARED),
+        ("KEY=typed", "", _SHARED),
+        ("KEY=w # comment", PYTHON, _DIFFERENT),
+    ],
+)
+def test_the_root_keeps_its_value_and_names_the_apps_that_differ(
+    shop: Checkout, web: str, loader: str, message: str | None
+) -> None:
+    _add_monorepo(shop, "KEY=root # comment", loader, web=web)
+    delivered = shop.deliver("make dev")
+    assert delivered.variables["KEY"] == "root"
+    assert delivered.delivery.services == {}
+    delivered.assert_messages(message and message.format("web"))
+
+
+def test_the_warning_names_every_app_with_its_own_value(shop: Checkout) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, api="KEY=a # reference", docs="", web="KEY=w # comment")
+    shop.deliver("make dev").assert_messages(_DIFFERENT.format("web or api"))
+
+
+def test_the_root_may_hide_the_file_of_an_app(shop: Checkout) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, "hides = ['web/.env']", web="KEY=w # reference")
+    delivered = shop.deliver("make dev")
+    assert delivered.variables["KEY"] == "root"
+    delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("api", "web", "loader", "expected", "message"),
+    [
+        ("KEY=a # reference", "KEY=w # reference", PYTHON, None, None),
+        ("KEY=root # reference", "KEY=root # reference", PYTHON, "root", None),
+        ("", "KEY=w # reference", PYTHON, "root", _SHARED.format("web")),
+        ("KEY=w # comment", "KEY=w # comment", "python-dotenv-override", "w", None),
+        ("KEY=w # deleted", "KEY=w # deleted", PYTHON, "w", None),
+        ("KEY=a # comment", "KEY=w # reference", PYTHON, None, _DIFFERENT.format("api")),
+    ],
+)
+def test_a_command_that_starts_only_apps_leaves_each_its_own_value(
+    shop: Checkout, api: str, web: str, loader: str, expected: str | None, message: str | None
+) -> None:
+    _add_monorepo(shop, "ALL=all # comment\nKEY=root # comment", loader, api=f"ALL=all\n{api}", web=web)
+    delivered = shop.deliver("turbo run dev")
+    assert delivered.variables["ALL"] == "all"
+    assert delivered.variables.get("KEY") == expected
+    delivered.assert_messages(message)
+
+
+def test_what_the_user_chose_holds_for_every_app(shop: Checkout) -> None:
+    _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
+    from_shell = shop.deliver("KEY=mine turbo run dev")
+    assert from_shell.variables == {"KEY": "mine", "web/.env:KEY": "w"}
+    from_shell.assert_messages()
+    assert shop.deliver("turbo run dev", only=["KEY"]).variables["KEY"] == "root"
+
+
+def test_the_shell_wins_over_the_secret_of_an_app(shop: Checkout) -> None:
+    _add_monorepo(shop, "", PYTHON, web="KEY=w # comment\nB=b # comment")
+    assert shop.deliver("KEY=mine make").environment == {"KEY": "mine", "B": "b"}
+
+
+def test_only_sets_the_secrets_of_an_app_directly(shop: Checkout) -> None:
+    _add_monorepo(shop, "", PYTHON, web="A=a # comment\nKEY=w # reference\nB=b # comment")
+    assert shop.deliver(only=["KEY", "B"]).variables == {"KEY": "w", "web/.env:KEY": "w", "B": "b"}
+
+
+def test_an_app_does_not_fill_in_for_the_root(shop: Checkout) -> None:
+    _add_monorepo(shop, "KEY=root # disabled", PYTHON, web="KEY=w # comment")
+    delivered = shop.deliver()
+    assert delivered.variables == {}
+    delivered.assert_messages(_DIFFERENT.format("web"))
+
+
+def test_an_app_whose_loader_expands_nothing_gets_the_plain_variable(shop: Checkout) -> None:
+    shop.add({}, members=["web"])
+    shop.add(REFERENCE | TEST_FILE, f"{PYTHON} {DJANGO}", folder="web")
+    assert shop.deliver("make").variables["KEY"] == "dev"
+    assert "KEY" not in shop.deliver("pytest").variables
+
+
+@pytest.mark.parametrize(("level", "expected"), [("run", {"KEY": "w", "B": "b"}), ("shell", {"B": "b"})])
+def test_an_app_decides_where_its_secrets_may_go(shop: Checkout, level: str, expected: Files) -> None:
+    shop.add({}, members=["web"])
+    shop.add({".env": "KEY=w # comment\nB=b # comment"}, folder="web", declare={"B": "deliver = 'shell'"})
+    delivered = shop.deliver(level=level)
+    assert delivered.variables == expected
+    assert delivered.delivery.declared_elsewhere == {"KEY", "B"}
+
+
+def test_the_apps_can_be_left_out(shop: Checkout) -> None:
+    _add_monorepo(shop, "ROOT=r # comment", PYTHON, web="KEY=w # reference")
+    assert shop.deliver(includes_members=False).variables == {"ROOT": "r"}
+
+
+def test_the_hook_loads_only_the_apps_that_are_allowed(shop: Checkout) -> None:
+    _add_monorepo(shop, "", "", api="A=a # comment\nKEY=a # comment", web="B=b # comment\nKEY=w # comment")
+    Trust().allow(shop.open().open_directory(str(shop.root / "web"), None).project)
+    assert shop.deliver(is_hook=True).variables == {"B": "b"}  # web's KEY would reach api too
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [("KEY=typed", None), ("KEY=${UNSET}", None), ("KEY= # comment", "warning: no value for KEY*setup KEY")],
+)
+def test_an_app_without_a_stored_value_does_not_stop_the_command(
+    shop: Checkout, line: str, message: str | None
+) -> None:
+    shop.add({}, members=["web"])
+    shop.add({".env": line}, PYTHON, folder="web", declare={"KEY": ""})
+    delivered = shop.deliver()
+    assert delivered.variables == {}
+    delivered.assert_messages(message)
+
+
+def test_a_profile_replaces_the_line_of_an_app_but_not_its_settings(shop: Checkout) -> None:
+    shop.add({}, members=["web"], toml=PRODUCTION)
+    files = {".env": "KEY=typed\nPORT=3000", ".env.production": "PORT=80"}
+    shop.add(files, PYTHON, folder="web", declare={"KEY": ""})
+    shop.store("shop.web/production/key", "live")
+    delivered = shop.deliver(profiles="production")
+    assert delivered.variables == {"KEY": "live"}
+    delivered.assert_messages("warning: *the profile's PORT: run the command in web")
+
+
+@pytest.mark.parametrize(("form", "expected"), [("reference", {"web/.env:KEY": "w"}), ("comment", {"KEY": "w"})])
+def test_an_app_gets_a_secret_from_another_branch(shop: Checkout, form: str, expected: Files) -> None:
+    shop.add({}, members=["web"])
+    shop.add({".env": f"KEY=w # {form}\nB=b # comment"}, PYTHON, folder="web", declare={"KEY": None, "B": None})
+    assert shop.deliver().variables == {**expected, "B": "b"}
+
+
+@pytest.mark.parametrize(
+    ("line", "toml", "expected"),
+    [
+        ("", "", "dev"),
+        ("KEY=typed", "", "typed"),
+        ("KEY=typed", "hides = ['web/.env']", "dev"),
+        ("KEY=", "", "dev"),
+        ("KEY=changeme", "", "dev"),
+        ("KEY=${KEY}", "", "dev"),
+    ],
+)
+def test_in_an_app_only_a_typed_value_replaces_the_shared_one(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, line: str, toml: str, expected: str
+) -> None:
+    shop.add(COMMENT, members=["web"], toml=toml)
+    shop.add({".env": line}, folder="web")
+    monkeypatch.chdir("web")
+    assert shop.deliver(only=["KEY"]).variables == {"KEY": expected}
+
+
+def test_in_an_app_the_reference_of_the_root_keeps_its_value(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    shop.add(REFERENCE, PYTHON, members=["web"])
+    shop.add({".env": "KEY=typed"}, folder="web")
+    monkeypatch.chdir("web")
+    assert shop.deliver(only=["KEY"]).variables == {"KEY": "typed", ".env:KEY": "dev"}

@@ -1,0 +1,390 @@
+"""A variable is set directly only if that hides no value that the program would have got from a file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from ..checkout import COMMENT, DJANGO, NEXT, NODE, PRODUCTION, PYTHON, REFERENCE, TEST_DEFAULT, TEST_FILE, Checkout
+
+_LOCAL_REFERENCE = {".env.local": "KEY=dev # reference"}
+_PRODUCTION_FILE = {".env.production": "KEY=live"}
+_LARAVEL = {"artisan": "", ".env.testing": "DEBUG=1"}
+_APP_DEFAULT = {"setup.py": "os.environ.setdefault('KEY', 'other')"}
+
+Files = dict[str, str]
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "command", "is_set"),
+    [
+        (REFERENCE, PYTHON, "pytest", True),
+        (REFERENCE | TEST_FILE, PYTHON, "python", False),
+        (REFERENCE | TEST_DEFAULT, PYTHON, "python", False),
+        (REFERENCE | TEST_DEFAULT, "env-cmd", "node", True),  # the file won over the default too
+        (REFERENCE | {"tests/test_db.py": TEST_DEFAULT["conftest.py"]}, PYTHON, "pytest", False),
+        (REFERENCE | _PRODUCTION_FILE, NEXT, "next dev", False),
+        (REFERENCE | _PRODUCTION_FILE, PYTHON, "NODE_ENV=production python", True),
+        (REFERENCE | _PRODUCTION_FILE, PYTHON, "uvicorn --env-file=.env.production", False),
+        (REFERENCE | _PRODUCTION_FILE, PYTHON, "ENV_FILE=/app/.env.production python", False),
+        (_LOCAL_REFERENCE, NEXT, "next dev", True),
+        (_LOCAL_REFERENCE, NEXT, "jest", False),
+        (_LOCAL_REFERENCE, PYTHON, "pytest", True),
+        (REFERENCE, NEXT, "jest", True),
+        ({".env": "KEY=dev # shadowed reference"}, PYTHON, "python", False),
+        ({".env": "KEY=team # shadowed comment"}, PYTHON, "python", True),
+        (COMMENT | _LARAVEL, "phpdotenv", "php artisan test", False),
+        (COMMENT | _LARAVEL, "phpdotenv", "php artisan migrate", True),
+        (COMMENT | _LARAVEL, "symfony", "php artisan test", True),
+    ],
+)
+def test_a_secret_is_set_unless_the_loader_has_a_choice(
+    shop: Checkout, files: Files, loader: str, command: str, is_set: bool
+) -> None:
+    shop.add(files, loader)
+    shop.store("shop/key", "dev")
+    delivered = shop.deliver(command)
+    assert delivered.variables.get("KEY") == ("dev" if is_set else None)
+    delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "command", "winner"),
+    [
+        (COMMENT | TEST_FILE, DJANGO, "pytest", ".env.test"),
+        (COMMENT | TEST_FILE, "", "APP_ENV=test ./app", ".env.test"),
+        (COMMENT | TEST_DEFAULT, DJANGO, "pytest", "conftest.py"),
+        (COMMENT | {".env.local": "KEY=mine"}, DJANGO, "python", ".env.local"),
+        (REFERENCE | TEST_FILE, DJANGO, "pytest", ".env.test"),
+        ({".env": "KEY=dev # deleted"} | TEST_FILE, DJANGO, "pytest", ".env.test"),
+    ],
+)
+def test_a_command_that_uses_another_value_does_not_get_the_secret(
+    shop: Checkout, files: Files, loader: str, command: str, winner: str
+) -> None:
+    shop.add(files, loader)
+    delivered = shop.deliver(command)
+    assert "KEY" not in delivered.variables
+    delivered.assert_messages(f"warning: KEY is set in {winner}, so the stored value is not passed")
+    assert shop.deliver(command, only=["KEY"]).variables["KEY"] == "dev"
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "command", "message"),
+    [
+        (COMMENT | TEST_FILE, DJANGO, "python", "note: KEY is also set in .env.test"),
+        (COMMENT | TEST_FILE, PYTHON, "python", "advice: KEY is also set in .env.test*`fw import`"),
+        (COMMENT | TEST_FILE, "", "./app", None),
+        (COMMENT | TEST_DEFAULT, "", "./app", "note: KEY is also set in conftest.py"),
+        (COMMENT | _APP_DEFAULT, PYTHON, "pytest", "advice: KEY is also set in setup.py"),
+        ({".env": "KEY=dev # deleted"} | TEST_FILE, PYTHON, "python", "advice: KEY is also set in*`fw setup`"),
+        ({".env": "KEY=team", ".env.local": "KEY=dev # comment"}, DJANGO, "python", None),
+        ({".env": "KEY=dev # deleted", ".env.test": "KEY=test\nA= # disabled"}, "", "./app", None),
+        ({".env": "KEY=dev # uncommented"}, PYTHON, "python", "advice: KEY is set to the text fw://*put the # back"),
+    ],
+)
+def test_other_commands_get_the_secret_and_hear_of_the_other_value(
+    shop: Checkout, files: Files, loader: str, command: str, message: str | None
+) -> None:
+    shop.add(files, loader)
+    delivered = shop.deliver(command)
+    assert delivered.variables == {"KEY": "dev"}
+    delivered.assert_messages(message)
+
+
+@pytest.mark.parametrize(
+    ("files", "hidden"), [(COMMENT, ".env.test"), (REFERENCE, ".env.test"), (COMMENT, ".env.local")]
+)
+def test_a_file_under_hides_counts_only_in_its_own_mode(shop: Checkout, files: Files, hidden: str) -> None:
+    shop.add(files | {hidden: "KEY=other"}, PYTHON, toml=f"hides = ['{hidden}']")
+    delivered = shop.deliver("python")
+    assert delivered.variables["KEY"] == "dev"
+    delivered.assert_messages()
+    assert ("KEY" in shop.deliver("pytest").variables) == (hidden == ".env.local")
+
+
+@pytest.mark.parametrize(
+    ("other", "text", "is_set_up", "is_set"),
+    [
+        (".env", "KEY=team", True, False),
+        (".env", "KEY=team", False, True),
+        (".env", "KEY=", True, True),
+        ("docs/.env", "KEY=team", True, True),
+    ],
+)
+def test_the_committed_value_is_back_when_the_local_line_is_gone(
+    shop: Checkout, other: str, text: str, is_set_up: bool, is_set: bool
+) -> None:
+    shop.add({".env.local": "KEY=dev # deleted"}, is_set_up=is_set_up)
+    shop.write({other: text})
+    assert shop.deliver().variables == ({"KEY": "dev"} if is_set else {})
+
+
+def test_the_tests_of_a_ci_job_get_the_stored_value(shop: Checkout) -> None:
+    shop.add({".env": "KEY=", **TEST_DEFAULT}, PYTHON, declare={"KEY": ""}, is_set_up=False)
+    shop.store("shop/key", "of-ci")
+    delivered = shop.deliver("pytest")
+    assert delivered.variables == {"KEY": "of-ci"}
+    delivered.assert_messages("note: KEY is also set in conftest.py")
+
+
+@pytest.mark.parametrize(("loader", "value"), [(NEXT, "pass"), (PYTHON, "pa$s"), (NEXT, "pa$s")])
+def test_a_stored_value_replaces_a_sample_unless_it_would_be_altered(shop: Checkout, loader: str, value: str) -> None:
+    shop.add({".env": "KEY=changeme"}, loader, declare={"KEY": ""}, is_set_up=False)
+    shop.store("shop/key", value)
+    if loader == NEXT and "$" in value:
+        with pytest.raises(ConflictError, match="placeholder value for KEY"):
+            shop.deliver()
+    else:
+        delivered = shop.deliver()
+        assert delivered.variables == {"KEY": value}
+        delivered.assert_messages()
+
+
+def test_a_comment_delivers_a_dollar_sign_to_any_loader(shop: Checkout) -> None:
+    shop.add({".env": "KEY=pa$s # comment"}, NEXT)
+    assert shop.deliver().variables == {"KEY": "pa$s"}
+
+
+# --- declared variables whose line has a value ---------------------------------------------------
+
+_BUILT = "HOST=db\nKEY=${HOST}/shop"
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "command", "is_set"),
+    [
+        ({".env": _BUILT}, "", "./app", True),
+        ({".env": _BUILT}, PYTHON, "python", True),
+        ({".env": _BUILT}, PYTHON, "KEY=fw://shop/other python", True),
+        ({".env": _BUILT}, PYTHON, "HOST=mine python", False),
+        ({".env": _BUILT}, DJANGO, "python", False),
+        ({".env": _BUILT}, "unknown", "./app", True),
+        ({".env": "KEY=changeme"}, "unknown", "./app", False),
+        ({".env": "KEY=changeme"}, PYTHON, "python", False),
+        ({".env": "KEY='${HOST}/shop'"}, PYTHON, "python", False),
+        ({".env": _BUILT, ".env.test": "HOST=test"}, PYTHON, "python", False),
+        ({".env": _BUILT, ".env.test": "HOST=test"}, "", "./app", True),
+        ({".env": _BUILT, ".env.test": "HOST=test"}, "", "pytest", False),
+        ({".env": _BUILT, **TEST_DEFAULT}, PYTHON, "python", False),
+        ({".env": _BUILT, **TEST_DEFAULT}, "", "pytest", False),
+        ({".env": "KEY=${HOST}/shop", ".env.local": "HOST=db # reference"}, NEXT, "next dev", True),
+        ({".env": "KEY=${HOST}/shop", ".env.local": "HOST=db # reference"}, NEXT, "jest", False),
+        ({".env": "KEY=${HOST:-db}/shop"}, NEXT, "jest", True),
+    ],
+)
+def test_the_value_of_a_line_is_set_only_if_all_loaders_agree(
+    shop: Checkout, files: Files, loader: str, command: str, is_set: bool
+) -> None:
+    shop.add(files, loader, declare={"KEY": "chain = ['store']"})
+    assert shop.deliver(command).variables.get("KEY") == ("db/shop" if is_set else None)
+
+
+@pytest.mark.parametrize("declare", [{"KEY": ""}, {}], ids=["declared", "setting"])
+@pytest.mark.parametrize(("default", "expected"), [({}, "live/shop"), (TEST_DEFAULT, None)])
+def test_a_line_is_built_from_the_values_of_the_profile(
+    shop: Checkout, declare: Files, default: Files, expected: str | None
+) -> None:
+    files = {".env": _BUILT, ".env.production": "HOST=live", **default}
+    shop.add(files, f"{NEXT} {NODE}", declare=declare, toml=PRODUCTION)
+    assert shop.deliver(profiles="production").variables.get("KEY") == expected
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "keys", "is_noted"),
+    [
+        ({".env": "KEY=k3Jd8sLq0Z"}, PYTHON, "", True),
+        ({".env": "KEY=k3Jd8sLq0Z"}, PYTHON, "required = false", True),
+        ({".env": "KEY=k3Jd8sLq0Z", ".env.production": "KEY=live # comment"}, PYTHON, "", True),
+        ({".env": "KEY=k3Jd8sLq0Z", ".env.production": "KEY=live # comment"}, PYTHON, "required = false", False),
+        ({".env": "KEY=k3Jd8sLq0Z", ".env.production": "KEY=a\nB=b # comment"}, PYTHON, "required = false", True),
+        ({".env": "KEY=k3Jd8sLq0Z", ".env.production": "B=b # comment"}, PYTHON, "required = false", True),
+        ({".env": "KEY=changeme"}, PYTHON, "", False),
+        ({".env": _BUILT}, PYTHON, "", False),
+        ({".env": "KEY=k3Jd8sLq0Z"}, "docker-env-file", "", False),  # an import would not move it
+    ],
+)
+def test_a_secret_that_is_back_in_plaintext_is_noted(
+    shop: Checkout, files: Files, loader: str, keys: str, is_noted: bool
+) -> None:
+    shop.add(files, loader, declare={"KEY": keys})
+    delivered = shop.deliver()
+    delivered.assert_messages("note: *plaintext value of KEY in .env*`fw import .env`" if is_noted else None)
+    assert "k3Jd8sLq0Z" not in str(delivered.messages)
+
+
+@pytest.mark.parametrize(("other", "expected"), [({}, {"KEY": "local"}), (TEST_FILE, {})])
+def test_the_line_of_an_optional_variable_is_a_setting(shop: Checkout, other: Files, expected: Files) -> None:
+    shop.add({".env": "KEY=local", **other}, PYTHON, declare={"KEY": "required = false"})
+    assert shop.deliver().variables == expected
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [("KEY=live # comment", None), ("KEY=live", "note: *plaintext value of KEY in .env.production")],
+)
+def test_the_selected_profile_wins_even_in_tests(shop: Checkout, line: str, message: str | None) -> None:
+    files = {**REFERENCE, **TEST_FILE, ".env.production": line}
+    shop.add(files, PYTHON, toml="" if "#" in line else PRODUCTION)
+    delivered = shop.deliver("pytest", profiles="production")
+    assert delivered.variables == {"KEY": "live", ".env:KEY": "live"}
+    delivered.assert_messages(message)
+
+
+# --- settings ------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "command", "expected"),
+    [
+        ({".env": "KEY=1"}, PYTHON, "python", {"KEY": "1"}),
+        ({".env": "KEY=1"}, PYTHON, "pytest", {}),
+        ({".env": "KEY = 1"}, PYTHON, "python", {}),
+        ({".env": "KEY=a#b"}, PYTHON, "python", {}),
+        ({".env": "KEY=${PORT:-1}"}, PYTHON, "python", {}),
+        ({".env": "NODE_ENV=development"}, NEXT, "next build", {}),
+        ({".env": "KEY=1", **TEST_FILE}, PYTHON, "python", {}),
+        ({".env": "KEY=1", **TEST_DEFAULT}, PYTHON, "python", {}),
+        ({".env": "KEY=1", "artisan": "", ".env.ci": ""}, "phpdotenv", "APP_ENV=ci php artisan", {}),
+        ({".env": "KEY = 1"}, "", "pytest", {"KEY": "1"}),
+        ({".env": "KEY=1", **TEST_FILE}, "", "./app", {"KEY": "1"}),
+        ({".env": "KEY=1", **TEST_FILE}, "", "pytest", {}),
+        ({".env": "KEY=1", **TEST_DEFAULT}, "", "pytest", {}),
+        ({".env": "KEY=1", ".env.local": "KEY=2"}, "", "./app", {}),
+        ({".env": "KEY=1", "web/.env.production": "KEY=2"}, "", "./app", {}),
+        ({".env": _BUILT, ".env.local": "HOST=mine"}, "", "./app", {}),
+    ],
+)
+def test_a_setting_is_set_only_if_nothing_could_disagree(
+    shop: Checkout, files: Files, loader: str, command: str, expected: Files
+) -> None:
+    shop.add(files, loader)
+    assert shop.deliver(command).variables == expected
+
+
+def test_a_setting_of_the_profile_wins_over_a_default_for_tests(shop: Checkout) -> None:
+    shop.add({".env.production": "KEY=live", **TEST_DEFAULT}, PYTHON, toml=PRODUCTION)
+    assert shop.deliver("pytest", profiles="production").variables == {"KEY": "live"}
+
+
+def test_the_settings_of_wrangler_stay_in_its_file(shop: Checkout) -> None:
+    shop.add({".dev.vars": "PORT=80"}, "wrangler")
+    manifest = shop.root / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("'.env'", "'.dev.vars'"))
+    assert shop.deliver().variables == {}
+
+
+# --- warnings ------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("files", "command", "named"),
+    [
+        ({".env": "KEY=op://dev/shop/key"}, "python", ".env"),
+        ({".env": "KEY=op://dev/shop/key"}, "op run -- python", None),
+        ({".env": "KEY=op://dev/shop/key"}, "KEY=mine python", None),
+        ({".env": "KEY=op://dev/shop/key\nKEY=dev # deleted"}, "python", None),
+        ({".env": "KEY=op://dev/shop/key", ".env.local": "KEY=mine\nB=b # comment"}, "python", None),
+        ({".env.test": "KEY=op://dev/shop/key\nB=b # comment"}, "python", None),
+        ({".env.test": "KEY=op://dev/shop/key\nB=b # comment"}, "pytest", ".env.test"),
+    ],
+)
+def test_a_1password_reference_that_the_app_would_get_is_named(
+    shop: Checkout, files: Files, command: str, named: str | None
+) -> None:
+    shop.add(files, PYTHON)
+    shop.deliver(command, mention=None).assert_messages(named and f"warning: *KEY*`fw import {named}`")
+
+
+def test_a_1password_reference_of_the_selected_profile_is_named(shop: Checkout) -> None:
+    shop.add({".env.production": "KEY=op://live/shop/key\nB=b # comment"})
+    assert "`fw import .env.production`" in shop.deliver(profiles="production").messages[0]
+
+
+@pytest.mark.parametrize(
+    ("loader", "command", "profiles", "is_warned"),
+    [(NEXT, "next dev", "", True), ("", "pytest", "", False), (NEXT, "next dev", "production", False)],
+)
+def test_a_file_that_cannot_change_a_stored_template_is_named(
+    shop: Checkout, loader: str, command: str, profiles: str, is_warned: bool
+) -> None:
+    files = {".env": "HOST=db\nKEY=pw@${HOST} # comment", ".env.production": "HOST=live", ".env.test": "HOST=test"}
+    shop.add(files, loader, declare={"KEY": "expand = true"}, toml=PRODUCTION)
+    delivered = shop.deliver(command, profiles=profiles)
+    assert delivered.variables["KEY"] == ("pw@live" if profiles else "pw@db")
+    delivered.assert_messages("warning: .env.production sets HOST*to build KEY" if is_warned else None)
+
+
+def _make_worktree(shop: Checkout, main: Path, *names: str) -> None:
+    """Turn the checkout into one that `git worktree add` has made. The main one has these files."""
+    own_directory = main / ".git/worktrees/shop"
+    own_directory.mkdir(parents=True)
+    (own_directory / "commondir").write_text("../..\n")
+    (main / ".git/objects").mkdir()
+    (main / ".git/refs").mkdir()
+    (shop.root / ".git/HEAD").rename(main / ".git/HEAD")
+    (shop.root / ".git").rmdir()
+    shop.write({".git": f"gitdir: {own_directory}"})
+    for name in names:
+        (main / name).write_text("# KEY=fw://shop/key")
+    (main / ".git/index").touch()
+
+
+@pytest.mark.parametrize(
+    ("example", "in_main", "command", "message"),
+    [
+        (".env.example", [], "./app", "warning: .env not found*`fw setup`*.env.example"),
+        (".env.example", [".env"], "./app", "warning: .env not found*`fw setup`*main worktree"),
+        (".env.example", [], "KEY=mine ./app", None),
+        (".env.example", [], "PORT=1 ./app", "advice: .env not found"),
+        ("README", [], "./app", None),
+    ],
+)
+def test_a_checkout_without_the_file_is_told_how_to_get_it(
+    shop: Checkout,
+    tmp_path_factory: pytest.TempPathFactory,
+    example: str,
+    in_main: list[str],
+    command: str,
+    message: str | None,
+) -> None:
+    shop.add({**COMMENT, example: "PORT=80"})
+    shop.deliver(command).assert_messages()
+    (shop.root / ".env").unlink()
+    _make_worktree(shop, tmp_path_factory.mktemp("main"), *in_main)
+    shop.deliver(command).assert_messages(message)
+
+
+@pytest.mark.parametrize(
+    ("checkout", "message"),
+    [
+        ("own", "warning: .env.production not found*settings of .env,*create it"),
+        ("worktree", "warning: .env.production not found*to copy it"),
+        ("ci", "warning: .env.production not found"),
+    ],
+)
+def test_every_checkout_is_told_that_the_file_of_a_profile_is_missing(
+    shop: Checkout, tmp_path_factory: pytest.TempPathFactory, checkout: str, message: str | None
+) -> None:
+    shop.add({".env": "PORT=80", ".env.production": "KEY=live # comment"}, is_set_up=checkout == "own")
+    (shop.root / ".env.production").unlink()
+    if checkout == "worktree":
+        _make_worktree(shop, tmp_path_factory.mktemp("main"), ".env.production")
+    delivered = shop.deliver(profiles="production")
+    assert delivered.variables == {"KEY": "live", "PORT": "80"}
+    delivered.assert_messages(message)
+
+
+@pytest.mark.parametrize("line", ["KEY=changeme", "KEY=''"])
+def test_a_new_worktree_silently_gets_the_stored_value_for_its_sample(
+    shop: Checkout, tmp_path_factory: pytest.TempPathFactory, line: str
+) -> None:
+    shop.add({".env": line}, declare={"KEY": ""}, is_set_up=False)
+    shop.store("shop/key", "dev")
+    _make_worktree(shop, tmp_path_factory.mktemp("main"))
+    delivered = shop.deliver()
+    assert delivered.variables == {"KEY": "dev"}
+    delivered.assert_messages()

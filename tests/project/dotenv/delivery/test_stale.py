@@ -1,0 +1,67 @@
+"""A variable that was read without its secret gets it, unless another value may be meant."""
+
+from __future__ import annotations
+
+import pytest
+
+from ..checkout import NEXT, PYTHON, REFERENCE, TEST_DEFAULT, TEST_FILE, Checkout
+
+_STAGING = {".env.staging": "KEY=staging # reference", ".envrc": "dotenv\ndotenv .env.staging"}
+
+
+@pytest.mark.parametrize(
+    ("files", "command", "value"),
+    [
+        (TEST_FILE, "KEY= app", "dev"),
+        (TEST_FILE, "KEY=mine app", "mine"),
+        (TEST_FILE, "KEY= pytest", None),
+        (TEST_DEFAULT, "KEY= pytest", None),
+        ({".env.local": "KEY="}, "KEY= app", None),
+        (_STAGING, "KEY= app", None),
+        (_STAGING, "KEY= APP_ENV=staging app", None),
+    ],
+)
+def test_the_value_is_the_reader_s_or_a_warning_names_it(
+    shop: Checkout, files: dict[str, str], command: str, value: str | None
+) -> None:
+    shop.add(REFERENCE | files, "shell")
+    delivered = shop.deliver(command)
+    assert delivered.environment.get("KEY") == value
+    delivered.assert_messages(None if value else "warning: KEY is not passed*--only")
+    assert shop.deliver(command, only=["KEY"]).environment["KEY"]
+
+
+def test_an_empty_variable_alone_shows_no_reader(shop: Checkout) -> None:
+    shop.add(REFERENCE | TEST_FILE, PYTHON)
+    assert "KEY" not in shop.deliver("KEY= app").environment
+
+
+def test_a_value_that_the_loader_would_expand_is_left_to_it(shop: Checkout) -> None:
+    shop.add({".env": "KEY=a$b # comment\nURL=db:${KEY}"}, f"shell {NEXT}")
+    delivered = shop.deliver("URL=db: app")
+    assert "URL" not in delivered.variables
+
+
+@pytest.mark.parametrize("excluded", ["KEY", "URL"])
+def test_a_built_line_does_not_bring_back_what_is_excluded(shop: Checkout, excluded: str) -> None:
+    shop.add({".env": "KEY=dev # reference\nURL=db:${KEY}"}, "shell")
+    assert shop.deliver("KEY= URL=db: app").environment["URL"] == "db:dev"
+    assert shop.deliver("KEY= URL=db: app", excluded=[excluded]).environment["URL"] == "db:"
+
+
+@pytest.mark.parametrize(("part", "value"), [("${KEY}", "live"), ("${EMPTY}", "db:")])
+def test_a_profile_replaces_only_a_setting_that_lacks_its_secret(shop: Checkout, part: str, value: str) -> None:
+    files = {".env": f"KEY=dev # comment\nEMPTY=\nURL=db:{part}", ".env.production": "KEY=prod # comment\nURL=live"}
+    shop.add(files, "shell")
+    assert shop.deliver("URL=db: app", profiles="production").environment["URL"] == value
+
+
+@pytest.mark.parametrize("command", ["node app.js", "docker compose --env-file .env up"])
+def test_only_node_s_env_file_option_brings_the_preload(shop: Checkout, command: str) -> None:
+    shop.add(REFERENCE | TEST_FILE, NEXT)
+    assert "NODE_OPTIONS" not in shop.deliver(command).variables
+
+
+def test_a_value_that_the_preload_cannot_give_is_named(shop: Checkout) -> None:
+    shop.add({".env": "KEY=a$b # reference"}, NEXT)
+    shop.deliver("tsx --env-file .env seed.ts").assert_messages("warning: node --env-file cannot expand*KEY")

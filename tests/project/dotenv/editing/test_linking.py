@@ -1,0 +1,58 @@
+"""Which lines `plan_links` may replace by the link to a stored secret."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+import pytest
+
+from factorywager.project.dotenv.editing.linking import plan_links
+
+from ..checkout import PYTHON, Checkout
+
+
+def _list_edited_files(shop: Checkout, files: dict[str, str], **options: Any) -> list[str]:
+    shop.add(files, PYTHON, declare={"KEY": ""})
+    resolver = shop.open()
+    [layout] = resolver.dotenv.layouts
+    options = {"replaced": (), "replaces_samples": False, **options}
+    changes = plan_links(layout, resolver.manifest, layout.imported, {"KEY": "stored"}, **options)
+    return [os.path.basename(change.path) for change, _ in changes]
+
+
+@pytest.mark.parametrize(
+    ("line", "options", "edited"),
+    [
+        ("PORT=1", {}, [".env"]),
+        ("KEY=", {}, []),
+        ("KEY=", {"replaces_samples": True}, [".env"]),
+        ("KEY=q8Zr2mWx71", {"replaces_samples": True}, []),
+        ("KEY=q8Zr2mWx71", {"replaced": ["KEY"]}, [".env"]),
+        ("KEY=dev # disabled", {"replaces_samples": True}, []),
+    ],
+)
+def test_a_line_is_replaced_only_on_request(
+    shop: Checkout, line: str, options: dict[str, Any], edited: list[str]
+) -> None:
+    assert _list_edited_files(shop, {".env": line}, **options) == edited
+
+
+@pytest.mark.parametrize(
+    ("base_line", "agreed", "edited"),
+    [
+        ("KEY=q8Zr2mWx71", ["KEY"], [".env.local", ".env"]),
+        ("KEY=q8Zr2mWx71", [], [".env.local"]),
+        ("KEY=from-the-example", ["KEY"], [".env.local", ".env"]),
+        ("KEY=h5Tn9cVb30", ["KEY"], [".env.local"]),
+    ],
+)
+def test_an_overridden_line_is_replaced_only_if_no_value_is_lost(
+    shop: Checkout, base_line: str, agreed: list[str], edited: list[str]
+) -> None:
+    files = {
+        ".env": base_line,
+        ".env.local": "KEY=q8Zr2mWx71\nOTHER=x # comment",
+        ".env.example": "KEY=from-the-example",
+    }
+    assert _list_edited_files(shop, files, replaced=["KEY"], agreed=agreed) == edited

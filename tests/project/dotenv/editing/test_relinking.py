@@ -1,0 +1,79 @@
+"""`fw run` turns a comment into a reference if a file that sets the variable arrives after the import."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.flow import Flow
+from factorywager.project.dotenv.editing import relinking
+
+from ..checkout import COMMENT, DJANGO, NEXT, PRODUCTION, PYTHON, TEST_FILE, Checkout
+
+Files = dict[str, str]
+
+
+def _set_committed(monkeypatch: pytest.MonkeyPatch, contents: bytes | None) -> None:
+    """Answer in place of git when it is asked for the committed version of a file."""
+
+    def read_committed_file(*_: object) -> Flow[bytes | None]:
+        yield from ()
+        return contents
+
+    monkeypatch.setattr(relinking, "read_committed_file", read_committed_file)
+
+
+@pytest.mark.parametrize("folder", ["", "web"])
+def test_a_comment_becomes_a_reference_when_another_file_sets_it(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, folder: str
+) -> None:
+    _set_committed(monkeypatch, None)
+    shop.add({}, members=["web"] if folder else [])
+    files = {".env": "KEY=dev # comment\nA=a # comment", ".env.local": "B=b # comment", **TEST_FILE}
+    shop.add(files, PYTHON, folder=folder)
+    delivered = shop.deliver(may_edit=True)
+    [variable] = delivered.variables.keys() - {"A", "B"}
+    assert delivered.variables[variable] == "dev"
+    assert f"\nKEY=${{{variable}}}\n# A=fw://" in (shop.root / folder / ".env").read_text()
+    delivered.assert_messages("warning: another dotenv file now sets KEY, so *.env was updated*`fw run --only KEY`")
+
+
+@pytest.mark.parametrize(
+    ("files", "loader", "toml", "options"),
+    [
+        (COMMENT | TEST_FILE, PYTHON, "", {"excluded": ["KEY"]}),
+        (COMMENT | TEST_FILE, PYTHON, "hides = ['.env.test']", {}),
+        (COMMENT | TEST_FILE, DJANGO, "", {}),
+        (COMMENT | TEST_FILE, "", "", {}),
+        (COMMENT | {".env.production": "KEY=live"}, PYTHON, "", {}),
+        (COMMENT | {".env.production": "KEY=live"}, NEXT, PRODUCTION, {"profiles": "production"}),
+        ({".env": "KEY=team", ".env.local": "KEY=dev # comment"}, PYTHON, "", {}),
+        ({".env": "KEY=team # shadowed comment\nKEY=dev # deleted", **TEST_FILE}, PYTHON, "", {}),
+        ({".env": "KEY=dev # deleted", **TEST_FILE}, PYTHON, "", {}),
+    ],
+)
+def test_a_comment_stays_if_a_reference_would_not_help(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, files: Files, loader: str, toml: str, options: dict[str, object]
+) -> None:
+    _set_committed(monkeypatch, None)
+    shop.add(files, loader, toml=toml)
+    before = [(shop.root / name).read_text() for name in files]
+    shop.deliver(may_edit=True, **options)
+    assert [(shop.root / name).read_text() for name in files] == before
+
+
+def test_a_shadowed_comment_is_not_rewritten(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    _set_committed(monkeypatch, None)
+    shop.add({".env": "KEY=team # shadowed comment", ".env.local": "KEY=dev # comment", **TEST_FILE}, PYTHON)
+    shop.deliver(may_edit=True).assert_messages("warning: *so .env.local was updated")
+    assert "# KEY=fw://shop/key.base" in (shop.root / ".env").read_text()
+
+
+@pytest.mark.parametrize(("committed", "options"), [(b"", {"may_edit": True}), (None, {})])
+def test_a_file_is_rewritten_only_on_request_and_if_git_lacks_it(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, committed: bytes | None, options: dict[str, bool]
+) -> None:
+    _set_committed(monkeypatch, committed)
+    shop.add(COMMENT | TEST_FILE, PYTHON)
+    delivered = shop.deliver(**options)
+    assert delivered.variables == {"KEY": "dev"}
+    delivered.assert_messages("advice: KEY is also set in .env.test")
