@@ -241,7 +241,7 @@ RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
     "cli.project", "cli.project.current", "project", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.child_environment",
     "running.execution", "running.options", "running.plan", "running.references", "running.resources",
-    "running.recording", "project.delivery_record", "model.digests", "model.wsl",
+    "running.recording", "project.nested_runs.delivery_record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",
@@ -380,7 +380,7 @@ def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) ->
     _imported(f"{there}os.dup2(os.open({str(state)!r}, os.O_CREAT | os.O_WRONLY), 1)\n{hook}", **env)
     name, _, value = state.read_text().splitlines()[0].removeprefix("export ").partition("=")
     imported = _imported(there + hook, **env, **{name: value.strip("'")})
-    assert "factorywager.project.hook_state" in imported
+    assert "factorywager.project.nested_runs.hook_state" in imported
     unwanted = DEAR | BUS | ENGINE | VAULT | CRYPTO | CACHE | FACADES | LIBRARY | {"datetime", "tomllib"}
     unwanted |= {"factorywager.operations", "factorywager.middleware", "factorywager.stores.registry"}
     unwanted |= {"factorywager.running.exports.export"}

@@ -37,7 +37,7 @@ FOR_COMMAND_LINES = (
 FOR_COMMAND_LINES += ("system/terminal/prompts.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py", "stores/team/other_branches.py")
 FOR_COMMAND_LINES += ("addons/scan/document.py", "addons/scan/sealing.py")
-FOR_COMMAND_LINES += ("project/pushed_lines.py",)
+FOR_COMMAND_LINES += ("project/deployment/pushed_lines.py",)
 # what only `run` and `env-file` reach
 FOR_COMMAND_LINES += ("running/changes.py",)
 FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.py", "running/resources.py")

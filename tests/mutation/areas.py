@@ -24,7 +24,7 @@ class Area(NamedTuple):
 
 AREAS = {
     "resolver": Area(
-        files="project/resolver project/delivery project/inheritance",
+        files="project/resolver project/delivery project/nested_runs/inheritance",
         folders="project running migration rules",
     ),
     "delivery": Area(

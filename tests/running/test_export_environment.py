@@ -8,7 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project.delivery_record import KIND_DECLARED, KIND_EXPLICIT, KIND_SETTING, encode_delivery_record
+from factorywager.project.nested_runs.delivery_record import (
+    KIND_DECLARED,
+    KIND_EXPLICIT,
+    KIND_SETTING,
+    encode_delivery_record,
+)
 from factorywager.running.export_environment import list_callers_settings, list_earlier_variables
 from factorywager.running.selection import VariableSelection
 from harness.command_line import CommandLine

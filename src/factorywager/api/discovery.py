@@ -16,7 +16,7 @@ from ..model.paths import identify_path
 from ..project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
-    from ..project.outer_choice import ProgramProject
+    from ..project.nested_runs.outer_choice import ProgramProject
 
 _PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep

@@ -58,7 +58,7 @@ class _DotEnv(main.DotEnv):
 
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
-        from ..project.inheritance import build_record_variables
+        from ..project.nested_runs.inheritance import build_record_variables
 
         before = dict(os.environ)
         project, _ = self._project
@@ -149,7 +149,7 @@ class _DotEnv(main.DotEnv):
 
     def _list_replaceable(self, resolver: Resolver | None) -> set[str]:
         """Return the variables that `fw` has set, and that this file replaces."""
-        from ..project.inheritance import InheritedEnvironment
+        from ..project.nested_runs.inheritance import InheritedEnvironment
 
         if resolver is None:
             inherited = InheritedEnvironment(os.environ)

@@ -63,7 +63,7 @@ class _SecretsMagic:
         if arguments.env:
             import os
 
-            from ..project.inheritance import build_record_variables
+            from ..project.nested_runs.inheritance import build_record_variables
 
             os.environ.update({**values, **build_record_variables(values, None)})
         else:

@@ -96,7 +96,7 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
-# The variables that were set from a project; see `project.delivery_record`.
+# The variables that were set from a project; see `project.nested_runs.delivery_record`.
 DELIVERED_VARIABLE: Final = "FACTORYWAGER_DELIVERED"
 WATCH_MARK_VARIABLE: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ..errors import AccessDeniedError
-from .inheritance import read_inherited
+from .nested_runs.inheritance import read_inherited
 from .outcome import ValueOutcome, ValueStatus
 from .resolver import Resolver
 

@@ -11,8 +11,8 @@ from ..flow import Flow
 from ..model import Secret
 from ..model.reference import is_reference
 from .delivery import list_deliverable, select_deliverable
-from .inheritance import build_record_variables
 from .manifest.conversion import get_required_newline
+from .nested_runs.inheritance import build_record_variables
 from .outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from .resolver import Resolver
 

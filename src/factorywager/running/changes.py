@@ -15,14 +15,14 @@ from ..cli.project import current
 from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
 from ..model.home import start_hooks_directory
 from ..model.settings import BROKER, BROKER_ENV, DELIVERED_VARIABLE, PREFIX, is_behind_broker
-from ..project.delivery_record import (
+from ..project.dotenv.preload import PRELOAD, build_node_options
+from ..project.nested_runs.delivery_record import (
     KIND_EXPECTED,
     KIND_SETTING,
     describe_choice,
     encode_delivery_record,
     read_delivery_record,
 )
-from ..project.dotenv.preload import PRELOAD, build_node_options
 from ..project.start_hooks.checkouts import is_own_project
 from ..project.start_hooks.switches import (
     CARRIED,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..project.delivery_record import KIND_EXPLICIT, KIND_SETTING
+from ..project.nested_runs.delivery_record import KIND_EXPLICIT, KIND_SETTING
 
 if TYPE_CHECKING:
     from ..project.resolver import Resolver

@@ -15,7 +15,7 @@ from ..cli.project import current
 from ..errors import ArgumentValueError, NotFoundError
 from ..model.named_tuple import NamedTuple
 from ..model.settings import BROKER, PROFILE
-from ..project.delivery_record import find_overridden_settings
+from ..project.nested_runs.delivery_record import find_overridden_settings
 from .child_environment import ChildEnvironment, EnvironmentRequest, prepare_environment
 from .environment import encode_name, read_own_environment
 from .recording import OriginTracker
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ..model import Ref
-    from ..project.delivery_record import VariableOrigin
     from ..project.manifest.compiled import DeliveryFile
+    from ..project.nested_runs.delivery_record import VariableOrigin
     from ..project.project import Project
     from .declared import DeclaredValues
     from .resources import RunResources

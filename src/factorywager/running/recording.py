@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 
 from ..model.reference import SCHEME
 from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
-from ..project.delivery_record import EXTENDED_VARIABLES, KIND_DECLARED, KIND_EXPLICIT, KIND_SETTING, VariableOrigin
+from ..project.nested_runs.delivery_record import (
+    EXTENDED_VARIABLES,
+    KIND_DECLARED,
+    KIND_EXPLICIT,
+    KIND_SETTING,
+    VariableOrigin,
+)
 from .environment import encode_name, read_own_environment
 
 if TYPE_CHECKING:
@@ -27,7 +33,7 @@ class OriginTracker:
         self._declared = declared
         self._inherited = None
         if DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ:
-            from ..project.inheritance import InheritedEnvironment
+            from ..project.nested_runs.inheritance import InheritedEnvironment
 
             self._inherited = InheritedEnvironment(os.environ, project, settings)
 

@@ -12,7 +12,7 @@ from ..model.named_tuple import NamedTuple
 from ..model.paths import identify_path
 from ..model.settings import is_wsl
 from ..model.wsl import build_wslenv
-from ..project.delivery_record import encode_delivery_record
+from ..project.nested_runs.delivery_record import encode_delivery_record
 from ..system.launch import Program
 from .environment import encode_name, read_own_environment, respell_names
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.project import pushed_lines
+from factorywager.project.deployment import pushed_lines
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
 from .test_branches import git

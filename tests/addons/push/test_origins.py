@@ -12,8 +12,8 @@ from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
 from factorywager.model import __version__
 from factorywager.operations import Operations
+from factorywager.project.deployment.local_values import locate_values, read_local_values
 from factorywager.project.dotenv.layout import DotenvLayout
-from factorywager.project.local_values import locate_values, read_local_values
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
 from factorywager.records.fingerprints import Fingerprints

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from factorywager.addons.push.plan import PushRequest, plan_step
-from factorywager.project.local_values import LocalValue
+from factorywager.project.deployment.local_values import LocalValue
 from factorywager.project.outcome import ValueOutcome, ValueStatus
 from factorywager.records.pushes import UNKNOWN, PushedSecret
 from project.resolution.projects import manifest

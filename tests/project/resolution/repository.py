@@ -14,7 +14,7 @@ from factorywager.model import Ref, Secret, __version__
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
 from factorywager.project.dotenv.syntax.header import HEADER
-from factorywager.project.inheritance import build_record_variables
+from factorywager.project.nested_runs.inheritance import build_record_variables
 from factorywager.project.outcome import ValueOutcome
 from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver

@@ -9,16 +9,16 @@ import pytest
 
 from factorywager.flow.blocking import run
 from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE
-from factorywager.project import inheritance
-from factorywager.project.delivery_record import (
+from factorywager.project.nested_runs import inheritance
+from factorywager.project.nested_runs.delivery_record import (
     KIND_EXPECTED,
     KIND_EXPLICIT,
     KIND_SETTING,
     describe_step,
     encode_delivery_record,
 )
-from factorywager.project.hook_state import HookState, encrypt_former_values, hash_value, load_hook_key
-from factorywager.project.inheritance import InheritedEnvironment, build_record_variables
+from factorywager.project.nested_runs.hook_state import HookState, encrypt_former_values, hash_value, load_hook_key
+from factorywager.project.nested_runs.inheritance import InheritedEnvironment, build_record_variables
 from factorywager.project.resolver import Resolver
 from harness.homes import move_home
 

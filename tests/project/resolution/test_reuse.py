@@ -10,7 +10,7 @@ import pytest
 from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.project.inheritance import OUTER_RUN
+from factorywager.project.nested_runs.inheritance import OUTER_RUN
 from factorywager.system.libc import create_memory_file
 from harness.protection import protect
 

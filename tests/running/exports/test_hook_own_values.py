@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from factorywager.model.settings import HOOK_STATE
-from factorywager.project.hook_state import HookState, hash_value, load_hook_key
+from factorywager.project.nested_runs.hook_state import HookState, hash_value, load_hook_key
 from harness.command_line import CommandLine
 
 pytestmark = pytest.mark.external

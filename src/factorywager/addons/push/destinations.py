@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError
-from ...project.pushed_copies import format_profile
+from ...project.deployment.pushed_copies import format_profile
 
 if TYPE_CHECKING:
     from ...records.pushes import Destination, PushRecord, PushTarget

@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
+from ...project.deployment.pushed_copies import advise_on_lost_value, format_forget_command
+from ...project.deployment.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
 from ...project.hints import HintBuilder, format_project_command
-from ...project.pushed_copies import advise_on_lost_value, format_forget_command
-from ...project.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
 from .plan import PushStep
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ...project.deployment.local_values import LocalValue
     from ...project.dotenv.layout import DotenvFile
-    from ...project.local_values import LocalValue
     from ...project.resolver import Resolver
     from ...records.pushes import PushRecord
 

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from ...model import Ref
-    from ...project.local_values import LocalValue
+    from ...project.deployment.local_values import LocalValue
     from ...records.pushes import PushRecord, PushRecords
     from .hosts.host import Listing
     from .plan import PushStep

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from ...project.deployment.pushed_copies import is_removed
 from ...project.outcome import ValueStatus
-from ...project.pushed_copies import is_removed
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ...project.local_values import LocalValue
+    from ...project.deployment.local_values import LocalValue
     from ...records.pushes import PushedSecret
     from .hosts.host import Listing
 

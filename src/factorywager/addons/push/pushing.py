@@ -6,9 +6,9 @@ from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError, NotFoundError, PlatformError
-from ...project.local_values import are_comparable, list_input_entries
+from ...project.deployment.local_values import are_comparable, list_input_entries
+from ...project.deployment.pushed_copies import format_forget_command, open_target_resolver
 from ...project.ownership.claims import identify_repository
-from ...project.pushed_copies import format_forget_command, open_target_resolver
 from ...records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords
 from . import destinations
 from .client import HostClient

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...cli.terminal.interrupts import guarantee_cleanup
 from ...errors import ArgumentValueError, CanceledError, FactoryWagerError
 from ...model.plurals import format_count, join_first
-from ...project.pushed_copies import locate_records
+from ...project.deployment.pushed_copies import locate_records
 from ...records import keys
 from .plan import PushRequest
 from .pushing import Push

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, NoReturn
 from ...cli.project.origin_warnings import report_origins
 from ...errors import ArgumentValueError, ConflictError
 from ...project.delivery import list_deliverable
+from ...project.deployment.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
+from ...project.deployment.pushed_copies import format_profile, list_from_shell, open_target_resolver
+from ...project.deployment.pushed_lines import CheckoutLines, LineDoubt
+from ...project.deployment.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
 from ...project.dotenv.checks.deployed_files import describe_expanding_lines
 from ...project.hints import HintBuilder, format_project_command
-from ...project.local_values import LocalValue, find_shell_variables, read_local_values, unlock_values
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ...project.pushed_copies import format_profile, list_from_shell, open_target_resolver
-from ...project.pushed_lines import CheckoutLines, LineDoubt
 from ...project.team.older_checkout import find_exposed_variables, find_older_variables
-from ...project.variable_inputs import collect_inputs, limit_to_scope, list_secret_variables
 from .explanations import describe_empty_settings, explain_obstacle, explain_removal, explain_undeclared
 from .plan import PushRequest, PushStep
 

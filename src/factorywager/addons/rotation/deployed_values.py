@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...errors import NotFoundError
 from ...model import Ref
 from ...model.ref import variable_to_entry_name
-from ...project.local_values import list_input_entries, read_local_values
+from ...project.deployment.local_values import list_input_entries, read_local_values
+from ...project.deployment.pushed_copies import format_forget_command, format_push_command, list_from_shell
 from ...project.outcome import wipe_outcomes
-from ...project.pushed_copies import format_forget_command, format_push_command, list_from_shell
 from ...records import keys
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ...flow import Flow
     from ...model import Secret
-    from ...project.local_values import LocalValue
+    from ...project.deployment.local_values import LocalValue
     from ...project.resolver import Resolver
     from ...records.pushes import PushedSecret, PushRecord
 

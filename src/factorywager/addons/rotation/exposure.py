@@ -6,7 +6,7 @@ import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...project.pushed_copies import locate_records
+from ...project.deployment.pushed_copies import locate_records
 from ...records.reader import JournalReader
 from ...stores.team.file import STORE
 from ...stores.team.profiles import find_profile

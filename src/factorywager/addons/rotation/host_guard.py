@@ -110,7 +110,7 @@ class HostGuard:
     def _search_store(
         self, operations: Operations, store: str, settings: Settings, revocation: Revocation
     ) -> Flow[list[AffectedHost]]:
-        from ...project.pushed_copies import locate_records
+        from ...project.deployment.pushed_copies import locate_records
 
         service = revocation.refs[0].service
         owners = set(accumulate(service.split("/"), "{}/{}".format))  # a profile's and an app's are below the root's
@@ -164,8 +164,8 @@ def _open_resolver(operations: Operations, settings: Settings, directory: str | 
 def _check_target(
     resolver: Resolver, record: PushRecord, revocation: Revocation, copies: Copies
 ) -> Flow[list[AffectedHost]]:
+    from ...project.deployment.pushed_copies import open_target_resolver
     from ...project.hints import HintBuilder
-    from ...project.pushed_copies import open_target_resolver
     from .deployed_values import find_deployed_values
 
     with closing(open_target_resolver(resolver, record)) as target:
@@ -183,8 +183,8 @@ def _check_target(
 
 def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
     """Yield a clause for each way in which these variables get their new values."""
+    from ...project.deployment.pushed_copies import format_forget_command, needs_naming
     from ...project.hints import format_project_command
-    from ...project.pushed_copies import format_forget_command, needs_naming
     from .deployed_values import advise_skipped
 
     skipped = []

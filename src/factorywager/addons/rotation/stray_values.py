@@ -17,8 +17,8 @@ from ...model.paths import format_path
 from ...model.ref import describe_own_store
 from ...operations.leaks import LeakRecords, read_leak_records
 from ...operations.previous_versions import find_previous_versions
-from ...project.local_values import list_input_entries
-from ...project.pushed_copies import describe_record, locate_records, open_target_resolver
+from ...project.deployment.local_values import list_input_entries
+from ...project.deployment.pushed_copies import describe_record, locate_records, open_target_resolver
 from ...project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
 from ...project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
 from ...records import keys

@@ -11,9 +11,9 @@ from ...project.manifest.compiled import DEFAULT_PROFILE
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from ...project.deployment.value_origins import OutsideSource
     from ...project.outcome import ValueOutcome
     from ...project.resolver import Resolver
-    from ...project.value_origins import OutsideSource
     from ..session import Session
 
 
@@ -33,7 +33,7 @@ def report_origins(
     """
     if not names or is_default_profile(resolver):
         return
-    from ...project.value_origins import ValueOrigins
+    from ...project.deployment.value_origins import ValueOrigins
 
     origins = ValueOrigins(resolver, outcomes, names)
     session.run(origins.locate_inputs())

@@ -52,7 +52,7 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool], *, 
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
     ):
-        from ...project.pushed_copies import describe_old_copies
+        from ...project.deployment.pushed_copies import describe_old_copies
 
         for text in session.run(describe_old_copies(current.resolver(session), may_push=may_push)):
             session.output.warning(text)

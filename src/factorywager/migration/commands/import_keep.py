@@ -17,8 +17,8 @@ from ...cli.secrets.labels import label_service
 from ...errors import ArgumentValueError, ConflictError, NotFoundError
 from ...model.paths import format_path, get_current_directory
 from ...model.suggestions import suggest_name
+from ...project.deployment.pushed_copies import locate_records
 from ...project.inventory import take_inventory
-from ...project.pushed_copies import locate_records
 from ...project.team.file import list_team_entries
 from ...system.repositories import find_worktree_root
 from ..checkout import find_checkout, list_worktrees, open_resolver

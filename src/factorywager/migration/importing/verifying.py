@@ -16,7 +16,7 @@ from ...project.dotenv.grouping import group_warnings
 from ...project.dotenv.request import DeliveryRequest
 from ...project.dotenv.syntax.lines import index_lines
 from ...project.dotenv.syntax.loaders import LOADERS
-from ...project.inheritance import InheritedEnvironment
+from ...project.nested_runs.inheritance import InheritedEnvironment
 from ...project.outcome import ValueStatus, reveal_and_wipe
 from ...system.files.reading import decode_file_text
 from ..checkout import open_resolver

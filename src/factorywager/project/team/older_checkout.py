@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
     from ...stores.team.checkout import Purpose
-    from ..local_values import LocalValue
+    from ..deployment.local_values import LocalValue
     from ..resolver import Resolver
 
 

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from ...model import Ref, Secret
     from ...operations import Operations
     from ...stores.team.checkout import Purpose
+    from ..deployment.local_values import LocalValue
     from ..inventory import ValueLocation
-    from ..local_values import LocalValue
     from ..resolver import Resolver
 
 

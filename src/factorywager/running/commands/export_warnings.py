@@ -45,7 +45,7 @@ def warn_of_older_values(session: Session, resolver: Resolver, chosen: Mapping[s
     secrets = {name: outcome for name, outcome in chosen.items() if outcome.declaration.secret and name in declared}
     if not secrets:
         return
-    from ...project.local_values import locate_values
+    from ...project.deployment.local_values import locate_values
     from ...project.team.older_checkout import describe_older_values
 
     values = session.run(locate_values(resolver, secrets))

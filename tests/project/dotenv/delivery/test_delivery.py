@@ -13,7 +13,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
 from factorywager.project.dotenv.request import make_name_filter
-from factorywager.project.inheritance import build_record_variables
+from factorywager.project.nested_runs.inheritance import build_record_variables
 from factorywager.stores.vault.store import VaultStore
 from harness.protection import make_unlocker, protect
 

@@ -23,7 +23,7 @@ from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
 from ....errors import ArgumentValueError, FactoryWagerError
-from ....project.pushed_copies import locate_records
+from ....project.deployment.pushed_copies import locate_records
 from ....records import keys
 from ....records.fingerprints import Fingerprints
 from ..destinations import has_rival_writes

@@ -9,8 +9,8 @@ from ....cli.project import current
 from ....cli.secrets.hints import get_hint_builder
 from ....cli.secrets.naming import find_project
 from ....errors import CanceledError, FactoryWagerError, UnavailableError
-from ....project.local_values import list_secret_inputs
-from ....project.pushed_copies import locate_records, open_target_resolver
+from ....project.deployment.local_values import list_secret_inputs
+from ....project.deployment.pushed_copies import locate_records, open_target_resolver
 from ....project.team.copies import TeamCopies
 from ....stores.team.file import STORE
 from ...push.plan import PushRequest

@@ -19,7 +19,7 @@ from ....model.plurals import format_count
 from ....model.ref import describe_store
 from ....model.ref import escape_text as escape
 from ....model.reference import format_reference
-from ....project.pushed_copies import describe_record
+from ....project.deployment.pushed_copies import describe_record
 from ....records.pushes import PushRecord, PushRecords
 from ..checklist import Checklist, Step
 from . import revoking

@@ -10,28 +10,28 @@ import os
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from ..model import Secret
-from ..model.home import shorten_path
-from ..model.paths import format_path, identify_path, make_relative_path
-from ..records.pushes import PushedLines
-from ..stores.team.advice import advise_merge
-from ..system.branch_files import read_past_versions, read_unmerged_versions
-from ..system.files.reading import decode_file_text, may_be_planted
-from ..system.repositories import find_worktree_root
-from .dotenv.syntax.file_names import LOCAL_SUFFIX, parse_mode
-from .dotenv.syntax.lines import index_lines
-from .location import is_within
+from ...model import Secret
+from ...model.home import shorten_path
+from ...model.paths import format_path, identify_path, make_relative_path
+from ...records.pushes import PushedLines
+from ...stores.team.advice import advise_merge
+from ...system.branch_files import read_past_versions, read_unmerged_versions
+from ...system.files.reading import decode_file_text, may_be_planted
+from ...system.repositories import find_worktree_root
+from ..dotenv.syntax.file_names import LOCAL_SUFFIX, parse_mode
+from ..dotenv.syntax.lines import index_lines
+from ..location import is_within
 from .variable_inputs import collect_inputs, find_deciding_file
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ..records.fingerprints import Fingerprints
-    from ..records.pushes import PushedSecret
-    from ..system.branches import Branch
-    from .dotenv.layout import DotenvFile, DotenvLayout
+    from ...records.fingerprints import Fingerprints
+    from ...records.pushes import PushedSecret
+    from ...system.branches import Branch
+    from ..dotenv.layout import DotenvFile, DotenvLayout
+    from ..resolver import Resolver
     from .local_values import LocalValue
-    from .resolver import Resolver
 
 
 class LineDoubt(NamedTuple):

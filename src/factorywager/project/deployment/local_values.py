@@ -7,20 +7,20 @@ from contextlib import closing
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..stores.team.file import STORE
-from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from .resolver import Resolver
-from .sources.source import EnvironmentSource
+from ...stores.team.file import STORE
+from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ..resolver import Resolver
+from ..sources.source import EnvironmentSource
 from .value_origins import ValueOrigin, ValueOrigins
 from .variable_inputs import collect_inputs, resolve_variables
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Ref, Secret
-    from ..records.fingerprints import Fingerprints
-    from .inventory import ValueLocation
-    from .manifest.compiled import Declaration
-    from .sources.source import SourceAttempt
+    from ...flow import Flow
+    from ...model import Ref, Secret
+    from ...records.fingerprints import Fingerprints
+    from ..inventory import ValueLocation
+    from ..manifest.compiled import Declaration
+    from ..sources.source import SourceAttempt
 
 _ENCRYPTED: Final = "encrypted:"  # starts the fingerprint of a protected value
 

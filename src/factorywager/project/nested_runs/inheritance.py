@@ -14,12 +14,13 @@ from collections import UserDict
 from collections.abc import Collection, Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ..flow import Deadline
-from ..model import Secret
-from ..model.msys import build_msys_exclusions
-from ..model.settings import HOOK_STATE, PROFILE, STORE, Settings
-from ..model.wsl import build_wslenv
-from ..system.files.reading import FileKind, read_user_file
+from ...flow import Deadline
+from ...model import Secret
+from ...model.msys import build_msys_exclusions
+from ...model.settings import HOOK_STATE, PROFILE, STORE, Settings
+from ...model.wsl import build_wslenv
+from ...system.files.reading import FileKind, read_user_file
+from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
@@ -35,14 +36,13 @@ from .delivery_record import (
     find_key,
     read_delivery_record,
 )
-from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Info
-    from .manifest.compiled import Declaration
-    from .project import Project
-    from .resolver import Resolver
+    from ...flow import Flow
+    from ...model import Info
+    from ..manifest.compiled import Declaration
+    from ..project import Project
+    from ..resolver import Resolver
 
 OUTER_RUN: Final = "an outer `fw run`"
 

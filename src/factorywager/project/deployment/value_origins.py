@@ -7,16 +7,16 @@ from contextlib import closing
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
 
-from .inventory import ValueLocation, take_inventory
-from .manifest.compiled import DEFAULT_PROFILE
-from .outcome import ValueOutcome, ValueStatus
+from ..inventory import ValueLocation, take_inventory
+from ..manifest.compiled import DEFAULT_PROFILE
+from ..outcome import ValueOutcome, ValueStatus
 from .variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line, is_secret
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from .dotenv.layout import DotenvFile
-    from .manifest.compiled import Manifest
-    from .resolver import Resolver
+    from ...flow import Flow
+    from ..dotenv.layout import DotenvFile
+    from ..manifest.compiled import Manifest
+    from ..resolver import Resolver
 
 ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
 

@@ -6,14 +6,14 @@ import os
 from collections.abc import Mapping
 from functools import cache
 
-from ..errors import ArgumentValueError
-from ..model import __version__
-from ..model.named_tuple import NamedTuple
-from ..model.settings import DELIVERED_VARIABLE, PROFILE, STORE, Settings
+from ...errors import ArgumentValueError
+from ...model import __version__
+from ...model.named_tuple import NamedTuple
+from ...model.settings import DELIVERED_VARIABLE, PROFILE, STORE, Settings
+from ..manifest.compiled import DEFAULT_PROFILE
+from ..project import Project, load_project
 from .delivery_record import STEP_PREFIX, Choice, VariableOrigin, read_delivery_record
 from .inheritance import is_related
-from .manifest.compiled import DEFAULT_PROFILE
-from .project import Project, load_project
 
 
 class ProgramProject(NamedTuple):

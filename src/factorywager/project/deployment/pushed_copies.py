@@ -8,21 +8,21 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
-from ..model.home import shorten_path
-from ..model.paths import format_path, identify_path
-from ..model.shell import chain_commands, join_arguments, quote_argument
-from ..records import keys
-from ..records.pushes import UNKNOWN, PushRecord, PushRecords, PushTarget
-from .manifest.compiled import DEFAULT_PROFILE
-from .outcome import ValueStatus, wipe_outcomes
+from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
+from ...model.home import shorten_path
+from ...model.paths import format_path, identify_path
+from ...model.shell import chain_commands, join_arguments, quote_argument
+from ...records import keys
+from ...records.pushes import UNKNOWN, PushRecord, PushRecords, PushTarget
+from ..manifest.compiled import DEFAULT_PROFILE
+from ..outcome import ValueStatus, wipe_outcomes
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Ref
-    from ..operations import Operations
+    from ...flow import Flow
+    from ...model import Ref
+    from ...operations import Operations
+    from ..resolver import Resolver
     from .local_values import LocalValue
-    from .resolver import Resolver
 
 
 def locate_records(resolver: Resolver) -> Flow[PushRecords]:
@@ -35,7 +35,7 @@ def locate_records(resolver: Resolver) -> Flow[PushRecords]:
     answers: dict[str, bool] = {}  # an answer may need git
 
     def is_own(record: PushRecord) -> bool:
-        from .ownership.claims import is_same_repository
+        from ..ownership.claims import is_same_repository
 
         origin = repr((record.root, record.repository))
         if origin not in answers:
@@ -79,7 +79,7 @@ def format_forget_command(resolver: Resolver, record: PushRecord, *arguments: st
 
 def format_push_command(resolver: Resolver, target: PushTarget, *arguments: str) -> str:
     """Format `fw push` for one target, from any folder and profile of the project."""
-    from .hints import HintBuilder
+    from ..hints import HintBuilder
 
     environment = ("--environment", target.environment) if target.environment else ()
     options = (*arguments, "--profile", format_profile(target), *environment)
@@ -109,8 +109,8 @@ def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -
 
 def advise_on_lost_value(resolver: Resolver, local: LocalValue | None) -> str | None:
     """Return a clause for a removed secret to which its profile's file still refers: `fw delete` removes that line."""
-    from .dotenv.lost_entries import find_referring_file
-    from .hints import format_project_command
+    from ..dotenv.lost_entries import find_referring_file
+    from ..hints import format_project_command
 
     if local is None:
         return None
@@ -145,8 +145,8 @@ def describe_old_copies(resolver: Resolver, exposed: Collection[Ref] = (), *, ma
 
 def _describe_shared_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
     """Name another repository's target if both use one entry of the user's store, and that has changed."""
+    from ..ownership.guard import find_ownership
     from .local_values import are_comparable, read_local_values
-    from .ownership.guard import find_ownership
 
     service = resolver.manifest.document["services"][0]
     if any(find_ownership(folder, service).relation == "foreign" for folder in (resolver.project.root, record.root)):
@@ -191,9 +191,9 @@ def describe_record(
 def _compare_record(
     resolver: Resolver, record: PushRecord, exposed: Collection[Ref], *, may_push: bool
 ) -> Flow[list[str]]:
+    from ..team.older_checkout import find_older_variables, is_profile_closed
     from .local_values import read_local_values
     from .pushed_lines import CheckoutLines
-    from .team.older_checkout import find_older_variables, is_profile_closed
     from .variable_inputs import limit_to_scope
 
     # The members of a restricted profile keep its host up to date.
@@ -273,7 +273,7 @@ def _describe_secret(
 
 def _may_be_restored(resolver: Resolver, local: LocalValue) -> Flow[bool]:
     """Whether a value is from before the last backup, and there has been a push since."""
-    from ..records.last_backup import find_last_backup
+    from ...records.last_backup import find_last_backup
 
     backup = find_last_backup(resolver.operations.name)
     if backup is None or not _is_from_store(local, resolver.operations):

@@ -1,0 +1,4 @@
+"""The values that a host gets, and those that it has. No host is contacted; that is the job of ``addons/push/``.
+
+Start at `local_values`. `value_origins` says whose each value is, and `pushed_copies` finds hosts with an old one.
+"""
