@@ -52,11 +52,11 @@ EXCEPTIONS = {
     ),
     "the command must reach an entry that `run` does not use, or works on the vault in any folder": (
         "cli/vault/project_move.py",
-        "migration/commands/undo_report.py",
+        "migration/commands/undo_steps/undo_report.py",
         "stores/vault/examine.py",
     ),
     "the import has not created the project yet": (
-        "migration/commands/import_report.py",
+        "migration/commands/import_steps/import_report.py",
         "migration/importing/cautions.py",
         "migration/importing/planning.py",
         "migration/importing/reading.py",

@@ -15,7 +15,7 @@ import pytest
 from factorywager.cli.intent import Intent
 from factorywager.errors import SecretReleasedError
 from factorywager.flow.blocking import run
-from factorywager.migration.commands.undo_hooks import remove_unneeded_hooks
+from factorywager.migration.commands.undo_steps.undo_hooks import remove_unneeded_hooks
 from factorywager.migration.hook_fit import (
     _resolve_deliverable,
     describe_overwritten_options,

@@ -72,7 +72,7 @@ AREAS = {
         folders="cli/secrets rules",
     ),
     "leaving": Area(
-        files="migration/commands/undo_all migration/leaving/planning migration/leaving/cleanup",
+        files="migration/commands/undo_steps/undo_all migration/leaving/planning migration/leaving/cleanup",
         folders="migration rules",
     ),
     "hooks": Area(

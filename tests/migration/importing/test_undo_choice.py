@@ -7,8 +7,8 @@ from pyrage import x25519
 
 from factorywager.cli.session import Session
 from factorywager.errors import AccessDeniedError, ConflictError, NotFoundError, SecretReleasedError
-from factorywager.migration.commands import undo_import
-from factorywager.migration.commands.undo_exposure import _gets_plaintext
+from factorywager.migration.commands.undo_steps import undo_import
+from factorywager.migration.commands.undo_steps.undo_exposure import _gets_plaintext
 from factorywager.migration.placeholder_values import PlaceholderValues
 from factorywager.migration.undo_entries import DryRunState
 from factorywager.model.settings import BROKER_ENV

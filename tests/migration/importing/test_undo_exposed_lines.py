@@ -2,7 +2,7 @@
 
 import pytest
 
-from factorywager.migration.commands.undo_exposure import _gets_plaintext
+from factorywager.migration.commands.undo_steps.undo_exposure import _gets_plaintext
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,7 @@ def test_only_yes_overwrites_a_stored_value(ada, command):
 
 
 def test_only_yes_moves_or_overwrites_the_token_of_an_mcp_server(ada, monkeypatch):
-    monkeypatch.setattr("factorywager.migration.commands.import_mcp.require_program", lambda: None)
+    monkeypatch.setattr("factorywager.migration.commands.import_steps.import_mcp.require_program", lambda: None)
     file = ada.directory / ".mcp.json"
 
     for token, options, question in ((OLD, "", "Move to"), (NEW, "--all", "Overwrite")):

@@ -106,7 +106,7 @@ def test_a_manifest_cannot_ask_for_another_file(ada, main):
 
 
 def test_nothing_is_copied_in_a_sandbox(ada, main, monkeypatch):
-    monkeypatch.setattr("factorywager.migration.commands.setup_worktree.is_sandboxed", lambda: True)
+    monkeypatch.setattr("factorywager.migration.commands.setup_steps.setup_worktree.is_sandboxed", lambda: True)
     assert "main worktree" not in ada.fw("setup").err
 
 

@@ -6,14 +6,14 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...cli.project import current
-from ...errors import FactoryWagerError
-from ...model.ref import variable_to_entry_name
-from ...model.reference import is_reference
-from ...project.legacy_names import select_stored_verbatim
-from ...project.value_files import ValueFile
-from ..migrations import MigrationJob
-from ..selection import (
+from ....cli.project import current
+from ....errors import FactoryWagerError
+from ....model.ref import variable_to_entry_name
+from ....model.reference import is_reference
+from ....project.legacy_names import select_stored_verbatim
+from ....project.value_files import ValueFile
+from ...migrations import MigrationJob
+from ...selection import (
     ChosenValue,
     MigrationSelection,
     SkippedValue,
@@ -21,14 +21,14 @@ from ..selection import (
     reuse_earlier_entries,
     select_values,
 )
-from .labels import describe_kind
-from .selection_prompt import ask_which
-from .temporary_vault import warn_of_temporary_vault
+from ..labels import describe_kind
+from ..selection_prompt import ask_which
+from ..temporary_vault import warn_of_temporary_vault
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
+    from ....cli.session import Session
+    from ..migrate import Options
     from .destination import MigrationDestination
-    from .migrate import Options
 
 
 class MigrateChoice(NamedTuple):

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ..undo_files import find_remote_only_entries
+from ....errors import FactoryWagerError
+from ....model import Ref
+from ...undo_files import find_remote_only_entries
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Set
 
-    from ...cli.session import Session
-    from ..checkout import Checkout
+    from ....cli.session import Session
+    from ...checkout import Checkout
     from .undo_report import UndoReport
 
 

@@ -7,38 +7,38 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ...cli.project import current
-from ...cli.results import Result, Table
-from ...cli.statuses import EXIT_FOUND
-from ...flow import Deadline
-from ...formats.document import DUPLICATES_STAY_REMARK
-from ...model.paths import get_current_directory
-from ...model.shell import quote_argument
-from ...project.folder_services import list_current_services
-from ...project.location import may_have_project
-from ...project.migrated.file_records import FileTreatment
-from ...records.fingerprints import SHOWN_DIGITS
-from ...system.git import read_committed_file, read_staged_file
-from ..importing.cautions import join_names
-from ..importing.git_copies import describe_staged, has_value, warn_of_unchecked_copies
-from ..importing.public_names import describe_published_tokens
-from ..runs import belongs_to_folder
-from ..selection import find_secret_reason, list_sources
-from ..transaction import MigrationProgress
-from .labels import describe_kind, describe_skip
-from .migrated_document import build_migration_document, describe_step, find_outcome
+from ....cli.project import current
+from ....cli.results import Result, Table
+from ....cli.statuses import EXIT_FOUND
+from ....flow import Deadline
+from ....formats.document import DUPLICATES_STAY_REMARK
+from ....model.paths import get_current_directory
+from ....model.shell import quote_argument
+from ....project.folder_services import list_current_services
+from ....project.location import may_have_project
+from ....project.migrated.file_records import FileTreatment
+from ....records.fingerprints import SHOWN_DIGITS
+from ....system.git import read_committed_file, read_staged_file
+from ...importing.cautions import join_names
+from ...importing.git_copies import describe_staged, has_value, warn_of_unchecked_copies
+from ...importing.public_names import describe_published_tokens
+from ...runs import belongs_to_folder
+from ...selection import find_secret_reason, list_sources
+from ...transaction import MigrationProgress
+from ..labels import describe_kind, describe_skip
+from ..migrated_document import build_migration_document, describe_step, find_outcome
 from .readers import warn_of_readers
 from .starts import StartAdvice
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.migrated.file_records import FileRecord
-    from ...project.value_files import ValueFile
-    from ...records.journal import Journal
-    from ..plan import MigrationPlan, MigrationStep
-    from ..selection import SkippedValue
+    from ....cli.session import Session
+    from ....project.migrated.file_records import FileRecord
+    from ....project.value_files import ValueFile
+    from ....records.journal import Journal
+    from ...plan import MigrationPlan, MigrationStep
+    from ...selection import SkippedValue
+    from ..documents import Migrated
     from .choice import MigrateChoice
-    from .documents import Migrated
 
 _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}
 

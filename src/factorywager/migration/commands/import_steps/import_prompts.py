@@ -4,28 +4,28 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.output import write_stderr
-from ...cli.secrets.reference_warnings import warn_of_shared_entries
-from ...errors import ArgumentValueError
-from ...model import Ref
-from ...model.ref import escape_text
-from ..importing.cautions import join_names
-from ..transaction import describe_conflicts
+from ....cli.output import write_stderr
+from ....cli.secrets.reference_warnings import warn_of_shared_entries
+from ....errors import ArgumentValueError
+from ....model import Ref
+from ....model.ref import escape_text
+from ...importing.cautions import join_names
+from ...transaction import describe_conflicts
+from ..labels import describe_kind
+from ..old_values import label_step, warn_of_old_values
+from ..selection_prompt import ask_which
+from ..temporary_vault import warn_of_temporary_vault
 from .import_report import describe_current_store, list_overwriting_steps
-from .labels import describe_kind
-from .old_values import label_step, warn_of_old_values
-from .selection_prompt import ask_which
-from .temporary_vault import warn_of_temporary_vault
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ...cli.session import Session
-    from ..importing.batch import ImportBatch
-    from ..importing.choosing import ImportCandidate
-    from ..importing.onepassword import OpValue
-    from ..migrations import MigrationJob, Migrator
-    from ..plan import MigrationStep
+    from ....cli.session import Session
+    from ...importing.batch import ImportBatch
+    from ...importing.choosing import ImportCandidate
+    from ...importing.onepassword import OpValue
+    from ...migrations import MigrationJob, Migrator
+    from ...plan import MigrationStep
     from .import_report import ImportOptions
 
 

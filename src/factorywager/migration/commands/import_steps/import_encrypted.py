@@ -6,33 +6,33 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...cli.results import Result
-from ...cli.statuses import EXIT_FOUND
-from ...errors import ArgumentValueError, FactoryWagerError
-from ...model.dangerous_variables import is_dangerous
-from ...model.paths import format_path, identify_path
-from ...model.plurals import format_count
-from ...project.sops_decryption import decrypt_file
-from ..importing.batch import undo_batch
-from ..importing.cautions import join_names
-from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
-from ..importing.finding import find_app_folder, is_app, locate_file
-from ..importing.public_names import describe_published_tokens
-from ..importing.targets import find_project, find_target
-from ..transaction import MigrationProgress
+from ....cli.results import Result
+from ....cli.statuses import EXIT_FOUND
+from ....errors import ArgumentValueError, FactoryWagerError
+from ....model.dangerous_variables import is_dangerous
+from ....model.paths import format_path, identify_path
+from ....model.plurals import format_count
+from ....project.sops_decryption import decrypt_file
+from ...importing.batch import undo_batch
+from ...importing.cautions import join_names
+from ...importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
+from ...importing.finding import find_app_folder, is_app, locate_file
+from ...importing.public_names import describe_published_tokens
+from ...importing.targets import find_project, find_target
+from ...transaction import MigrationProgress
+from ..migrated_document import build_migration_document, describe_step
+from ..ownership import check_service, claim_services
 from .import_jobs import run_jobs
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_current_store, describe_manifests, describe_replaced, format_run, format_summary
-from .migrated_document import build_migration_document, describe_step
-from .ownership import check_service, claim_services
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.value_files import ValueFile
-    from ..importing.choosing import ImportSelection
-    from ..importing.targets import ServiceDefaults
-    from ..migrations import Migrator
-    from .documents import Migrated
+    from ....cli.session import Session
+    from ....project.value_files import ValueFile
+    from ...importing.choosing import ImportSelection
+    from ...importing.targets import ServiceDefaults
+    from ...migrations import Migrator
+    from ..documents import Migrated
 
 
 def decrypt_all(session: Session, sources: Sequence[ValueFile]) -> list[ValueFile]:

@@ -8,34 +8,34 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...cli.secrets.team_changes import find_outdated_copies
-from ...cli.terminal import progress as line
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ...model.paths import format_path, identify_path
-from ...project.location import MANIFEST_NAME
-from ...project.manifest.compiled import DEFAULT_PROFILE
-from ...project.start_hooks.python_hooks import list_python_hooks
-from ...records.deletions import record_released
-from ...system.files.exchange import Permissions
-from ..checkout import Checkout, find_checkout
-from ..leaving.planning import LeavingPlanner
-from ..undo_entries import DryRunState, UndoneItem
-from ..undo_files import read_files
-from .old_values import warn_of_old_lines
+from ....cli.secrets.team_changes import find_outdated_copies
+from ....cli.terminal import progress as line
+from ....errors import FactoryWagerError
+from ....model import Ref
+from ....model.paths import format_path, identify_path
+from ....project.location import MANIFEST_NAME
+from ....project.manifest.compiled import DEFAULT_PROFILE
+from ....project.start_hooks.python_hooks import list_python_hooks
+from ....records.deletions import record_released
+from ....system.files.exchange import Permissions
+from ...checkout import Checkout, find_checkout
+from ...leaving.planning import LeavingPlanner
+from ...undo_entries import DryRunState, UndoneItem
+from ...undo_files import read_files
+from ..old_values import warn_of_old_lines
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
 from .undo_stored import list_stored_entries, report_remote_entries
 
 if TYPE_CHECKING:
-    from ...cli.results import Result
-    from ...cli.session import Session
-    from ...project.migrated.file_records import FileRecord
-    from ...records.journal import Journal
-    from ..leaving.cleanup import Cleanup
-    from ..placeholder_values import PlaceholderValues
-    from ..write_back import WriteBack
-    from .documents import UndoneImport
+    from ....cli.results import Result
+    from ....cli.session import Session
+    from ....project.migrated.file_records import FileRecord
+    from ....records.journal import Journal
+    from ...leaving.cleanup import Cleanup
+    from ...placeholder_values import PlaceholderValues
+    from ...write_back import WriteBack
+    from ..documents import UndoneImport
     from .undo_scope import UndoOptions, UndoScope
 
 

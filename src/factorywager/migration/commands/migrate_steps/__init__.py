@@ -1,0 +1,1 @@
+"""The steps of `fw migrate`: which values move, where to, and what it prints."""
