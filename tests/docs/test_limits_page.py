@@ -24,7 +24,7 @@ CONSTANTS = {
     "value in the vault": "stores.vault.entries:MAX_VALUE_SIZE",
     "output of a store": "stores.programs:_MAX_OUTPUT_SIZE",
     "matching one value": "project.patterns:TIME_LIMIT",
-    "request body": "addons.broker.forwarding:_MAX_SIGNED_BODY",
+    "request body": "addons.broker.http.forwarding:_MAX_SIGNED_BODY",
 }
 
 

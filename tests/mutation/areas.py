@@ -80,7 +80,7 @@ AREAS = {
         folders="addons/integrations/start_hooks running",
     ),
     "broker": Area(
-        files="project/manifest/requests addons/broker/exchange addons/broker/hosts",
+        files="project/manifest/requests addons/broker/http/exchange addons/broker/hosts",
         folders="addons/broker project/manifest",
     ),
     "masker": Area(

@@ -11,8 +11,8 @@ import pytest
 
 from factorywager.addons.broker.blocked_hosts import BlockedHosts, redact_host
 from factorywager.addons.broker.hosts import HostPolicy, format_host_command, list_loopback_ports
-from factorywager.addons.broker.name_server import NameServer
 from factorywager.addons.broker.rejection import format_rule_command
+from factorywager.addons.broker.sandbox_network.name_server import NameServer
 from factorywager.addons.broker.usage_log import RuleUsageLog
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal

@@ -12,20 +12,21 @@ import pytest
 from hyperframe.frame import DataFrame
 
 from factorywager import __version__
-from factorywager.addons.broker import http2, process_main
+from factorywager.addons.broker import process_main
 from factorywager.addons.broker.commands import mcp_tools
 from factorywager.addons.broker.commands.mcp_project import AgentProject, SecretsSnapshot
 from factorywager.addons.broker.commands.mcp_server import build_server
-from factorywager.addons.broker.exchange import ClientRequest, admit_request
-from factorywager.addons.broker.http2_peer import ReceivedFrame
-from factorywager.addons.broker.placeholder import make_placeholder
-from factorywager.addons.broker.plain_http import PlainHttpForwarder
+from factorywager.addons.broker.http import http2
+from factorywager.addons.broker.http.exchange import ClientRequest, admit_request
+from factorywager.addons.broker.http.http2_peer import ReceivedFrame
+from factorywager.addons.broker.http.plain_http import PlainHttpForwarder
+from factorywager.addons.broker.http.response_masker import ResponseMasker
+from factorywager.addons.broker.placeholders.placeholder import make_placeholder
+from factorywager.addons.broker.placeholders.substitution import list_substitutions
 from factorywager.addons.broker.project_credentials import ProjectCredentials
 from factorywager.addons.broker.rejection import Rejection
-from factorywager.addons.broker.response_masker import ResponseMasker
-from factorywager.addons.broker.rule_change import plan_host
+from factorywager.addons.broker.rules.rule_change import plan_host
 from factorywager.addons.broker.session import BrokerSession
-from factorywager.addons.broker.substitution import list_substitutions
 from factorywager.errors import ArgumentValueError, PlatformError
 from factorywager.project.project import load_project
 from factorywager.project.trust import Trust

@@ -1,6 +1,6 @@
 """`rotate` rejects every MariaDB and Redis server that their own clients reject.
 
-PostgreSQL is in tests/addons/broker/test_postgresql_tls.py.
+PostgreSQL is in tests/addons/broker/databases/test_postgresql_tls.py.
 """
 
 from __future__ import annotations

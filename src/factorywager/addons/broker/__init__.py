@@ -4,6 +4,6 @@ A program gets placeholders. The broker replaces them with the real values in re
 and forwards everything else unchanged. It runs as a separate process (`process.py`), or on Windows as a thread of `fw
 run` (`thread.py`).
 
-`fw agent run` enters at `brokered_run.py`. `proxy.py` accepts connections, and `exchange.py` applies the rules to
-one request. The design is in docs/adr/0034-broker.md.
+`fw agent run` enters at `brokered_run.py`. `proxy.py` accepts connections, and `http/exchange.py` applies the rules
+to one request. The design is in docs/adr/0034-broker.md.
 """

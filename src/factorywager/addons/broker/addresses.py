@@ -9,7 +9,7 @@ from collections.abc import Collection
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final
 
-from .netlink import list_device_addresses
+from .sandbox_network.netlink import list_device_addresses
 
 # `ipaddress.is_global` differs between Python versions, and accepts multicast.
 _LOCAL: Final = tuple(

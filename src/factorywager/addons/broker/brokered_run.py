@@ -178,8 +178,8 @@ class BrokeredRun:
             ArgumentValueError: a name of ``--give`` is not one of the variables.
         """
         from ...system.database_tls.client_defaults import select_tls_variables
-        from .database import parse_database_url
-        from .database_url import rewrite_database_url
+        from .databases.database import parse_database_url
+        from .databases.database_url import rewrite_database_url
         from .environment import build_proxy_environment
         from .runtimes import configure_runtimes
 
@@ -405,7 +405,7 @@ def _select_delivered(secrets: Mapping[bytes, bytes], environment: Mapping[bytes
 
 
 def _make_placeholder(declaration: Declaration, value: bytes | None) -> str:
-    from .placeholder import make_placeholder
+    from .placeholders.placeholder import make_placeholder
 
     declared_type = declaration.type
     issuer = declared_type.get("token") if isinstance(declared_type, dict) else None

@@ -11,13 +11,13 @@ from contextlib import AbstractContextManager
 from typing import Final, TypeVar
 
 from .credential import BrokerCredential, CredentialSource
-from .database import DatabaseTarget, authorize_database
-from .exchange import AdmittedRequest, ClientRequest, Headers, admit_request
+from .databases.database import DatabaseTarget, authorize_database
 from .hosts import BlockedHostRejection, HostPolicy, format_server
+from .http.exchange import AdmittedRequest, ClientRequest, Headers, admit_request
+from .http.response_masker import build_replacements
 from .logins import HelperLogins
 from .rejection import Rejection, describe_failed_reload
-from .response_masker import build_replacements
-from .rule_watcher import RuleWatcher
+from .rules.rule_watcher import RuleWatcher
 
 T = TypeVar("T")
 

@@ -13,7 +13,7 @@ from typing import Final
 from ...model.fields import InvalidValueError
 from ...project.manifest.requests import parse_host
 from .credential import BrokerCredential
-from .exchange import Headers
+from .http.exchange import Headers
 from .rejection import Rejection
 
 # https://distribution.github.io/distribution/spec/auth/token/
@@ -44,7 +44,7 @@ class HelperLogins:
             raise Rejection(400, f"invalid credentials from the credential helper{reason}") from None
         before = self._known.get((name, server))
         if before is None:
-            from .placeholder import make_placeholder  # loads all forms of tokens
+            from .placeholders.placeholder import make_placeholder  # loads all forms of tokens
 
             mark = make_placeholder(server, value=value.decode(errors="replace"))
             before = BrokerCredential(name, mark, None, [rule], is_login=True)

@@ -29,20 +29,20 @@ except ImportError:
 
 from .certificates import CertificateAuthority
 from .credential import BrokerCredential, CredentialSource
-from .exchange import ClientRequest
-from .forwarding import Forwarder, HttpPeer
 from .hosts import HTTP, HTTPS, BlockedHostRejection, HostPolicy
+from .http.exchange import ClientRequest
+from .http.forwarding import Forwarder, HttpPeer
+from .http.plain_http import PlainHttpForwarder
 from .injector import CredentialInjector
-from .plain_http import PlainHttpForwarder
 from .rejection import Rejection, describe_failed_reload
 from .routes import Connector
-from .rule_watcher import RuleWatcher
+from .rules.rule_watcher import RuleWatcher
 from .streams import Stream, accept_clients, tunnel
 
 if TYPE_CHECKING:
-    from .network_sockets import NetworkSockets
-    from .postgresql_sessions import PostgreSqlProxy
-    from .redis_sessions import RedisProxy
+    from .databases.postgresql_sessions import PostgreSqlProxy
+    from .databases.redis_sessions import RedisProxy
+    from .sandbox_network.network_sockets import NetworkSockets
 
 _HOST: Final = r"(?P<host>\[[0-9a-f:.]+\]|(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?)"
 _SERVER: Final = re.compile(rf"{_HOST}:(?P<port>[0-9]{{1,5}})", re.ASCII | re.IGNORECASE)
@@ -121,7 +121,7 @@ class Broker:
 
         start(self._rules.watch())
         if network is not None:
-            from .direct import DirectConnections
+            from .sandbox_network.direct import DirectConnections
 
             def accepted(stream: Stream, host: str, port: int) -> None:
                 start(self._serve_direct(stream, host, port, values))
@@ -148,13 +148,13 @@ class Broker:
 
     @cached_property
     def _postgresql(self) -> PostgreSqlProxy:
-        from .postgresql_sessions import PostgreSqlProxy
+        from .databases.postgresql_sessions import PostgreSqlProxy
 
         return PostgreSqlProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
     @cached_property
     def _redis(self) -> RedisProxy:
-        from .redis_sessions import RedisProxy
+        from .databases.redis_sessions import RedisProxy
 
         return RedisProxy(self._routes, self.environment, lambda: self._authority.context("127.0.0.1"))
 
@@ -200,7 +200,7 @@ class Broker:
 
     async def _serve_direct(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
         """Treat a connection that was redirected to the broker like CONNECT."""
-        from .rejection_reply import TLS_HANDSHAKE, peek_greeting
+        from .http.rejection_reply import TLS_HANDSHAKE, peek_greeting
 
         try:
             await self._rules.refresh()
@@ -227,7 +227,7 @@ class Broker:
     async def _explain(
         self, stream: Stream, host: str, port: int, rejection: Rejection, values: CredentialInjector
     ) -> None:
-        from .rejection_reply import send_rejection
+        from .http.rejection_reply import send_rejection
 
         await send_rejection(stream, host, port, rejection, self._authority, self._routes, values)
 
@@ -297,7 +297,7 @@ class Broker:
         except ssl.SSLError as error:
             return values.record_untrusted(host, port, error)
         if stream.protocol == "h2":
-            from .http2 import Http2Forwarder  # few programs need it
+            from .http.http2 import Http2Forwarder  # few programs need it
 
             return await Http2Forwarder(stream, host, port, values).serve(self._routes)
         forwarding = Forwarder(HttpPeer(stream, h11.SERVER), self._routes, values)

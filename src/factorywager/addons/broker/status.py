@@ -18,8 +18,8 @@ from ...running.broker_status import STATUS_TARGET
 from .proxy import Broker
 
 if TYPE_CHECKING:
-    from .exchange import ClientRequest
-    from .forwarding import HttpPeer
+    from .http.exchange import ClientRequest
+    from .http.forwarding import HttpPeer
     from .injector import CredentialInjector
     from .project_reader import ProjectReader
 

@@ -14,8 +14,8 @@ from typing import Final
 from ...model.plurals import format_count
 from ...system.system_cas import list_distribution_bundles
 from ..broker.hosts import format_host_command
-from ..broker.network_sockets import MAX_PORTS, NetworkSockets
-from ..broker.redirection import NAME_SERVER
+from ..broker.sandbox_network.network_sockets import MAX_PORTS, NetworkSockets
+from ..broker.sandbox_network.redirection import NAME_SERVER
 from .java_keystore import add_certificates, list_keystores
 from .mounts import Mounts
 

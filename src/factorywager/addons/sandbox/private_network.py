@@ -19,7 +19,7 @@ from ...system.files.descriptor import redirect_to_null
 from ...system.launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
 from ...system.libc import call
 from ...system.processes import IMPORT_PATH, python_argv
-from ..broker.network_sockets import MAX_DESCRIPTORS, NetworkSockets
+from ..broker.sandbox_network.network_sockets import MAX_DESCRIPTORS, NetworkSockets
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); "

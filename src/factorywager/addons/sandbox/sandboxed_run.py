@@ -20,8 +20,8 @@ from ...running.references import find_references, resolve_references
 from ...running.run_notes import is_started_at_terminal
 from ..broker.brokered_run import BrokeredRun
 from ..broker.environment import build_proxy_environment
-from ..broker.network_sockets import MAX_DESCRIPTORS
 from ..broker.process import BrokerProcess
+from ..broker.sandbox_network.network_sockets import MAX_DESCRIPTORS
 from . import Sandbox
 
 if TYPE_CHECKING:

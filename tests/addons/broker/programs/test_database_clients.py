@@ -13,7 +13,7 @@ from harness.pages.client_table import SDKS, ClientTable
 from harness.parts import require
 from harness.servers.postgres import ADMIN, Postgres
 
-from ..test_databases import redis  # noqa: F401 - a fixture
+from ..databases.test_databases import redis  # noqa: F401 - a fixture
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("sdks")]
 

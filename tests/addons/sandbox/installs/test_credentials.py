@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 import pytest
 
-from factorywager.addons.broker.exchange import ClientRequest
+from factorywager.addons.broker.http.exchange import ClientRequest
 from factorywager.addons.broker.rejection import Rejection
 from factorywager.addons.sandbox.installs.downloads import DownloadPolicy, _DownloadInjector
 from factorywager.addons.sandbox.installs.installation import find_install_target

@@ -28,8 +28,8 @@ from ....model.shell import quote_argument
 from ....project.delivery import check_declared
 from ....project.manifest.requests import AllowedRequest, parse_host, parse_request_rule
 from ....project.trust import Trust
-from ..rule_change import RuleChange, plan_host, plan_rule
-from ..suggestions import list_sdk_settings, suggest_rule
+from ..rules.rule_change import RuleChange, plan_host, plan_rule
+from ..rules.suggestions import list_sdk_settings, suggest_rule
 
 if TYPE_CHECKING:
     from ....project.manifest.compiled import Declaration

@@ -19,7 +19,7 @@ from ....cli.times import format_iso_seconds, format_local
 from ....project.manifest.requests import AllowedRequest, parse_host
 from ....project.trust import Trust
 from ..hosts import format_host_command, is_allowed
-from ..suggestions import explain_rejection
+from ..rules.suggestions import explain_rejection
 from ..usage_log import RuleUsageLog, RuleUse, find_matching_rule
 
 if TYPE_CHECKING:

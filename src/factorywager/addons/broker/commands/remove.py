@@ -19,7 +19,7 @@ from ....errors import ArgumentValueError, NotFoundError
 from ....project.delivery import check_declared
 from ....project.manifest.requests import AllowedRequest, parse_request_rule
 from ....project.trust import Trust
-from ..rule_change import RuleChange, plan_host_removal, plan_rule_removal
+from ..rules.rule_change import RuleChange, plan_host_removal, plan_rule_removal
 from .add import parse_host_argument, parse_rule_argument
 
 if TYPE_CHECKING:

@@ -15,11 +15,11 @@ import h11
 
 from ....project.manifest.requests import AllowedRequest
 from ...broker.credential import BrokerCredential
-from ...broker.exchange import AdmittedRequest, ClientRequest, Headers
-from ...broker.forwarding import HttpPeer
 from ...broker.hosts import HTTP, LOOPBACK_NAMES, HostPolicy, format_server, is_listed
+from ...broker.http.exchange import AdmittedRequest, ClientRequest, Headers
+from ...broker.http.forwarding import HttpPeer
+from ...broker.http.plain_http import PlainHttpForwarder
 from ...broker.injector import CredentialInjector
-from ...broker.plain_http import PlainHttpForwarder
 from ...broker.proxy import Broker, accept_tunnel, parse_proxy_request
 from ...broker.rejection import Rejection
 from ...broker.routes import Connector

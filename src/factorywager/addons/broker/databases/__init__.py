@@ -1,0 +1,1 @@
+"""Proxy PostgreSQL and Redis connections. `database` applies the rules to one."""

@@ -1,0 +1,1 @@
+"""The texts that a program gets instead of its secrets. Start at `placeholder`."""

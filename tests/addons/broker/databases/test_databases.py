@@ -1,0 +1,227 @@
+"""PostgreSQL and Redis through the broker: their own servers and clients, and PgBouncer between them."""
+
+from __future__ import annotations
+
+import signal
+import socket
+import subprocess
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from factorywager.addons.broker.databases.database import parse_database_url
+from factorywager.addons.broker.databases.database_url import rewrite_database_url
+from factorywager.addons.broker.databases.redis_sessions import _find_password
+from factorywager.addons.databases.postgresql import messages
+from factorywager.detection.login import Login
+from harness.parts import require
+from harness.process import Process, eventually
+from harness.servers.ports import free_ports
+from harness.servers.postgres import ADMIN, Postgres
+from harness.servers.web_server import Authority
+
+from ..running import MARK, Running, credential
+
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("postgres")]
+
+APP = Login("app", "made-up/äpp?")
+WITHIN = 60  # seconds, for what takes milliseconds
+
+
+@pytest.fixture(scope="module")
+def postgres() -> Iterator[Postgres]:
+    made = Postgres()
+    made.query(f"create role app login password '{APP.password}'")
+    yield made
+    made.stop()
+
+
+@pytest.fixture
+def begun(started: Callable[..., Running], postgres: Postgres) -> Callable[..., Running]:
+    """A broker for a URL of the server; by default, a rule allows it."""
+
+    def begin(value: str, *rules: str, port: int | None = None) -> Running:
+        port = port or postgres.port
+        places = {("127.0.0.1", port): port}
+        given = credential(*(rules or (f"127.0.0.1:{port}",)), name="DATABASE_URL", value=value)
+        return started(given, places=places)
+
+    return begin
+
+
+def url(running: Running, value: str) -> str:
+    found = rewrite_database_url(value.encode(), MARK, f"http://127.0.0.1:{running.port}", running.broker.environment)
+    assert found is not None
+    return found
+
+
+def psql(place: str, text: str) -> subprocess.CompletedProcess[str]:
+    (program,) = require("psql")
+    argv = [program, place, "-XAtc", text]
+    return subprocess.run(argv, capture_output=True, text=True, timeout=WITHIN, check=False, env={"LC_ALL": "C.UTF-8"})
+
+
+@pytest.mark.parametrize("method", ["scram-sha-256", "md5", "password"])
+@pytest.mark.parametrize("mode", ["?sslmode=disable", "?sslmode=require", "?sslmode=verify-full&sslrootcert={}", ""])
+def test_a_client_logs_in_with_a_placeholder(
+    method: str, mode: str, begun: Callable[..., Running], postgres: Postgres
+) -> None:
+    postgres.allow("scram-sha-256" if method == "md5" else method)
+    value = postgres.url(APP) + mode.format(postgres.authority.file)
+    running = begun(value)
+    done = psql(url(running, value), "select current_user, ssl from pg_stat_ssl where pid = pg_backend_pid()")
+    if method == "password" and "verify-full" not in mode:
+        assert (done.stdout, "add sslmode=verify-full&sslrootcert=FILE" in done.stderr) == ("", True)
+        return
+    assert done.stdout == f"app|{'f' if 'disable' in mode else 't'}\n", done.stderr
+    running.stop()
+    assert running.known.notes == [("used", "DATABASE_URL", f"127.0.0.1:{postgres.port}")]
+
+
+def test_much_passes_in_both_directions(begun: Callable[..., Running], postgres: Postgres) -> None:
+    running = begun(postgres.url(ADMIN))
+    text = "select length(string_agg(md5(n::text), '')) from generate_series(1, 100000) n"
+    assert psql(url(running, postgres.url(ADMIN)), text).stdout == "3200000\n"
+    rows = psql(url(running, postgres.url(ADMIN)), "select md5(n::text) from generate_series(1, 100000) n").stdout
+    assert len(rows) == 3_300_000
+
+
+def test_a_query_can_be_canceled(begun: Callable[..., Running], postgres: Postgres) -> None:
+    running = begun(postgres.url(ADMIN))
+    (program,) = require("psql")
+    process = Process([program, url(running, postgres.url(ADMIN)), "-Xc", "select 'begun', pg_sleep(600)"], env={})
+    eventually(lambda: "select 'begun'" in postgres.log, "the query runs")
+    process.send(signal.SIGINT)
+    assert process.wait(within=WITHIN) == 1
+    assert "canceling statement due to user request" in "\n".join(process.errors)
+
+
+@pytest.mark.smoke
+def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running], postgres: Postgres) -> None:
+    value = postgres.url(ADMIN)
+    running = begun(value, f"127.0.0.1:{postgres.port}/path")
+    refused = psql(url(running, value), "select 1").stderr
+    assert f"no rule allows DATABASE_URL in this request: 127.0.0.1:{postgres.port}" in refused
+    assert f"HINT:  to allow it, run: fw agent rule add DATABASE_URL 127.0.0.1:{postgres.port}" in refused
+    assert "not a placeholder from this broker" in psql(url(running, value).replace(MARK, "other"), "select 1").stderr
+    running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
+    assert psql(url(running, value), "select 1").stdout == "1\n"
+
+
+@pytest.mark.smoke
+def test_a_password_that_was_replaced_is_read_again(begun: Callable[..., Running], postgres: Postgres) -> None:
+    value = postgres.url(ADMIN)
+    running = begun(value.replace(ADMIN.password, "of-yesterday"))
+    running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
+    once = url(running, value) + "?sslmode=require"  # with `prefer`, psql would try again by itself
+    assert 'password authentication failed for user "admin"' in psql(once, "select 1").stderr
+    assert psql(url(running, value), "select 1").stdout == "1\n"
+
+
+def test_a_pooler_may_be_in_between(begun: Callable[..., Running], postgres: Postgres) -> None:
+    with postgres.pooled(ADMIN, asks=False) as value:
+        running = begun(value, port=int(value.rpartition(":")[2].partition("/")[0]))
+        assert psql(url(running, value), "select 1").stdout == "1\n"
+
+
+def test_a_pooler_may_give_its_sessions_no_key(begun: Callable[..., Running]) -> None:
+    """A double, as PgBouncer gives one."""
+    ready = messages.auth_request(messages.AUTH_OK) + messages.message(messages.READY, b"I")
+    start = messages.add_length(b"\0\3\0\0user\0app\0\0")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        running = begun(f"postgresql://app:made-up@127.0.0.1:{port}/x?sslmode=disable", port=port)
+        for _ in range(2):
+            with socket.create_connection(("127.0.0.1", running.port), WITHIN) as client:
+                client.sendall(start)
+                assert client.recv(100) == messages.auth_request(messages.AUTH_PASSWORD)
+                client.sendall(messages.password(MARK.encode() + b"\0"))
+                server, _ = listener.accept()
+                with server:
+                    assert server.recv(100) == start
+                    server.sendall(ready)
+                    assert client.makefile("rb").read(len(ready)) == ready
+                    client.sendall(messages.query("select 1"))
+                    assert server.recv(100) == messages.query("select 1")
+
+
+@pytest.fixture(scope="module")
+def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, str]]:
+    """The URLs of a server, without and with TLS."""
+    (program,) = require("redis-server")
+    folder = tmp_path_factory.mktemp("redis")
+    authority = Authority(folder)
+    certificate, key = authority.issue("127.0.0.1")
+    port, secure = free_ports(2)
+    words = (
+        f"--port {port} --tls-port {secure} --tls-cert-file {certificate} --tls-key-file {key} --tls-auth-clients no"
+    )
+    argv = [program, *words.split(), "--bind", "127.0.0.1", "--save", "", "--requirepass", "made-up-redis"]
+    process = Process([*argv, "--dir", str(folder)], env={})
+    process.wait_for_line("Ready to accept connections", within=WITHIN)
+    place = "://default:made-up-redis@127.0.0.1"
+    yield f"redis{place}:{port}/0", f"rediss{place}:{secure}/0?ssl_ca_certs={authority.file}"
+    process.stop()
+
+
+def redis_cli(place: str, *words: str) -> str:
+    (program,) = require("redis-cli")
+    argv = [program, "--no-auth-warning", "-u", place, *words]
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=WITHIN, check=False, env={})
+    return done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("secure", [False, True])
+def test_a_client_of_redis_logs_in_with_a_placeholder(
+    secure: bool, redis: tuple[str, str], begun: Callable[..., Running]
+) -> None:
+    value = redis[secure]
+    found = parse_database_url(value.encode())
+    running = begun(value, port=found.port)
+    assert redis_cli(url(running, value), "SET", "name", "x" * 100_000) == "OK\n"
+    for resp in ("-2", "-3"):  # AUTH, HELLO
+        assert redis_cli(url(running, value), resp, "STRLEN", "name") == "100000\n"
+    running.stop()
+    assert running.known.notes == [("used", "DATABASE_URL", found.request)] * 3
+
+
+@pytest.mark.parametrize(
+    ("command", "password"),
+    [("AUTH pw", 1), ("auth me pw", 2), ("HELLO 3 AUTH me pw SETNAME x", 4), ("HELLO 3", None), ("GET auth", None)],
+)
+@pytest.mark.smoke
+def test_the_password_in_a_command_of_redis(command: str, password: int | None) -> None:
+    assert _find_password(command.encode().split()) == password
+
+
+@pytest.mark.smoke
+def test_a_client_of_redis_is_told_why_it_is_refused(
+    redis: tuple[str, str], begun: Callable[..., Running], postgres: Postgres
+) -> None:
+    running = begun(redis[0], "127.0.0.1:1")
+    said = redis_cli(url(running, redis[0]), "PING")
+    assert f"no rule allows DATABASE_URL in this request: {parse_database_url(redis[0].encode()).request}" in said
+    assert "NOAUTH" in redis_cli(f"redis://127.0.0.1:{running.port}", "PING")
+    wrong = redis[0].replace("made-up-redis", "of-yesterday")
+    running = begun(wrong, port=parse_database_url(wrong.encode()).port)
+    assert "WRONGPASS" in redis_cli(url(running, wrong), "PING")
+    assert running.known.readings == 1
+    assert "not a Redis URL with a single server" in redis_cli(url(begun(postgres.url(ADMIN)), redis[0]), "PING")
+
+
+@pytest.mark.smoke
+def test_a_program_gets_no_option_for_tls(running: Running) -> None:
+    value = "postgresql+asyncpg://a%40b:p%2Fw@db.example.com/shop?ssl=require&application_name=a+b"
+    assert url(running, value) == (
+        f"postgresql+asyncpg://a%40b:{MARK}@127.0.0.1:{running.port}/shop?application_name=a+b"
+    )
+    found = parse_database_url(value.encode())
+    assert (found.host, found.port, found.login) == ("db.example.com", 5432, Login("a@b", "p/w"))
+
+
+@pytest.mark.parametrize(
+    "value", ["mysql://a:b@db/x", "postgres://db/x", "postgres://a:b@one,two/x", "text", "postgres://a:b@db:port/x"]
+)
+@pytest.mark.smoke
+def test_other_values_are_no_database(value: str) -> None:
+    assert parse_database_url(value.encode()) is None
