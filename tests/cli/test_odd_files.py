@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.addons.sandbox.installs.npm_settings import load_npm_settings
 from factorywager.addons.sandbox.installs.registries import Registries, StoredLogins
-from factorywager.formats import npmrc
+from factorywager.formats.tool_files import npmrc
 from harness.command_line import CommandLine
 from harness.parts import require
 

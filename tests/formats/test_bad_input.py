@@ -80,7 +80,7 @@ def test_what_could_take_for_ever(form: str, bomb: str) -> None:
 
 _DOUBLED = b"".join(b"A%d=${A%d}${A%d}\n" % (n, n - 1, n - 1) for n in range(1, 30))
 _DOTTED = b".".join([b"a"] * 20_000) + b" = {" + b", ".join(b"k%d = 1" % n for n in range(5_000)) + b"}\n"
-_GROWING = {"dotenv": (".env", b"A0=0123456789abcdef\n" + _DOUBLED), "toml": ("x.toml", _DOTTED)}
+_GROWING = {"dotenv": (".env", b"A0=0123456789abcdef\n" + _DOUBLED), "structured.toml": ("x.toml", _DOTTED)}
 _READ = """
 import resource, sys
 from pathlib import Path

@@ -5,7 +5,11 @@ import pytest
 from factorywager.errors import ArgumentValueError
 from factorywager.formats import registry
 from factorywager.formats.found import rewrite_values
-from factorywager.formats.keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
+from factorywager.formats.password_managers.keepass_placeholders import (
+    EntryFields,
+    KeePassPlaceholders,
+    UnresolvedError,
+)
 
 pytestmark = pytest.mark.external
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.formats.toml_writing import format_toml_value
+from factorywager.formats.structured.toml_writing import format_toml_value
 from factorywager.project.kinds.inference import infer_type
 from factorywager.project.kinds.registry import parse_type
 from factorywager.project.manifest.writing import (

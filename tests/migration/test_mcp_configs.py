@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.formats.json_editing import load_json
+from factorywager.formats.structured.json_editing import load_json
 from factorywager.migration.mcp.configs import parse_config
 from factorywager.migration.mcp.launching import choose_launcher
 from factorywager.migration.mcp.planning import plan_mcp_import

@@ -46,7 +46,7 @@ assert main(["migrate", "config.yaml", "--dry-run"]) == 0
 """,
     "keepass": """
 import pykeepass
-from factorywager.formats.keepass import unlock
+from factorywager.formats.password_managers.keepass import unlock
 made = pykeepass.create_database("made.kdbx", password="made-up")
 stretching = made.kdbx.header.value.dynamic_header.kdf_parameters.data.dict
 for label, value in (("I", 1), ("P", 1), ("M", 8 << 10)):  # the least that Argon2 takes

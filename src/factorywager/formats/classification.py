@@ -357,7 +357,7 @@ def _is_too_random_for_setting(key: str, text: str) -> bool:
 def _find_in_json(key: str, text: str) -> str | None:
     if not text.startswith(("[", "{")):
         return None
-    from .json_fields import list_fields
+    from .structured.json_fields import list_fields
 
     for name, value in islice(list_fields(key, text), _MAX_FIELDS):
         suspicion = find_suspicion(name, value)

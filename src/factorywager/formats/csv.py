@@ -22,7 +22,8 @@ from .columns import (
 )
 from .document import Document, KeyPath, check_value_limits, drop_unsafe_slots, join_key_path
 from .found import FoundValue
-from .items import (
+from .nested import make_unique_paths
+from .password_managers.items import (
     CARD_LABELS,
     SEED_LABELS,
     add_accounts_to_titles,
@@ -31,7 +32,6 @@ from .items import (
     list_secret_labels,
     mark_seed,
 )
-from .nested import make_unique_paths
 from .table import Cell, Layout, preview_table, resolve_layout
 
 name = "csv"

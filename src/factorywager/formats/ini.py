@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from . import rawconfig
 from .found import FoundValue
+from .tool_files import rawconfig
 
 name = "ini"
 

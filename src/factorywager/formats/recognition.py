@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import ArgumentValueError, CorruptError
 from ..model.shell import redirect_input
-from . import authenticator, csv, keepass, registry
+from . import csv, registry
 from .document import Document
-from .json_text import parse_json
 from .nested import get_dict, get_str
+from .password_managers import authenticator, keepass
+from .structured.json_text import parse_json
 
 if TYPE_CHECKING:
     from .found import Format
@@ -257,7 +258,7 @@ def _detect_json_format(document: Document) -> str | None:
 
 
 def _detect_yaml_format(document: Document) -> str | None:
-    from .yaml import read_leaves
+    from .structured.yaml import read_leaves
 
     try:
         paths = {leaf.path: leaf.value for leaf in read_leaves(document)}

@@ -14,32 +14,24 @@ from .found import path_ends_with
 from .names import make_display_keys, redact_keys
 from .table import format_row, read_row
 
-if TYPE_CHECKING:
-    from . import (  # noqa: F401 - as in `stores.provider`
-        authenticator,
-        bitwarden,
+if TYPE_CHECKING:  # the unused imports are for bundlers, as in `stores.provider`
+    from . import dotenv, fish, ini, shell  # noqa: F401
+    from .found import Format, FoundValue
+    from .password_managers import authenticator, bitwarden, keepass, onepassword  # noqa: F401
+    from .structured import json, toml, yaml  # noqa: F401
+    from .tool_files import (  # noqa: F401
         docker,
-        dotenv,
-        fish,
         git_credentials,
-        ini,
-        json,
-        keepass,
         keyring_file,
         kube,
         mysql,
         netrc,
         npmrc,
-        onepassword,
         pg_service,
         pgpass,
         rawconfig,
         rclone,
-        shell,
-        toml,
-        yaml,
     )
-    from .found import Format, FoundValue
 
 
 class ToolFile:
@@ -47,7 +39,7 @@ class ToolFile:
 
     Args:
         name: the format's name.
-        general: the name of the general format.
+        general: the module of the general format.
         paths: the ends of the file's path; see `path_ends_with`.
         secrets: the last parts of the keys whose values the tool knows to be secret.
         logins: a regular expression for such keys as a whole.
@@ -200,32 +192,38 @@ _FORMATS: Final[Mapping[str, str | ToolFile]] = {
     "shell": "shell",
     "fish": "fish",
     # botocore reads both with RawConfigParser
-    "aws": ToolFile("aws", "rawconfig", ".aws/credentials", ".aws/config", secrets=_AWS_SECRETS),
-    "npmrc": "npmrc",
-    "pypirc": ToolFile("pypirc", "rawconfig", ".pypirc", secrets=("password",)),  # twine: a section for each index
-    "netrc": "netrc",
-    "docker": "docker",
-    "git-credentials": "git_credentials",
-    "pgpass": "pgpass",
-    "pg-service": "pg_service",
-    "mysql": "mysql",
-    "kube": "kube",
+    "aws": ToolFile("aws", "tool_files.rawconfig", ".aws/credentials", ".aws/config", secrets=_AWS_SECRETS),
+    "npmrc": "tool_files.npmrc",
+    "pypirc": ToolFile(
+        "pypirc", "tool_files.rawconfig", ".pypirc", secrets=("password",)
+    ),  # twine: a section for each index
+    "netrc": "tool_files.netrc",
+    "docker": "tool_files.docker",
+    "git-credentials": "tool_files.git_credentials",
+    "pgpass": "tool_files.pgpass",
+    "pg-service": "tool_files.pg_service",
+    "mysql": "tool_files.mysql",
+    "kube": "tool_files.kube",
     "cargo": ToolFile(
-        "cargo", "toml", ".cargo/credentials.toml", ".cargo/credentials", secrets=("token", "secret-key")
+        "cargo", "structured.toml", ".cargo/credentials.toml", ".cargo/credentials", secrets=("token", "secret-key")
     ),
-    "gh": ToolFile("gh", "yaml", "gh/hosts.yml", secrets=("oauth_token",)),  # if gh does not use the system's keyring
-    "bundler": ToolFile("bundler", "yaml", ".bundle/config", logins=_BUNDLER_HOST),
-    "keyring": "keyring_file",
-    "rclone": "rclone",
-    "pip": ToolFile("pip", "rawconfig", "pip.conf", "pip.ini"),  # an index URL with a password in it is one value
-    "bitwarden": "bitwarden",
-    "1password": "onepassword",
-    "keepass": "keepass",
-    "authenticator": "authenticator",
+    "gh": ToolFile(
+        "gh", "structured.yaml", "gh/hosts.yml", secrets=("oauth_token",)
+    ),  # if gh does not use the system's keyring
+    "bundler": ToolFile("bundler", "structured.yaml", ".bundle/config", logins=_BUNDLER_HOST),
+    "keyring": "tool_files.keyring_file",
+    "rclone": "tool_files.rclone",
+    "pip": ToolFile(
+        "pip", "tool_files.rawconfig", "pip.conf", "pip.ini"
+    ),  # an index URL with a password in it is one value
+    "bitwarden": "password_managers.bitwarden",
+    "1password": "password_managers.onepassword",
+    "keepass": "password_managers.keepass",
+    "authenticator": "password_managers.authenticator",
     "ini": "ini",
-    "json": "json",
-    "yaml": "yaml",
-    "toml": "toml",
+    "json": "structured.json",
+    "yaml": "structured.yaml",
+    "toml": "structured.toml",
     "csv": "csv",
 }
 NAMES: Final = tuple(_FORMATS)

@@ -23,7 +23,7 @@ from ..detection.heuristics import UUID, entropy
 from ..detection.login import SCHEME, find_userinfo
 from ..formats.document import Document, make_unwritable_error
 from ..formats.found import FoundValue
-from ..formats.kube_manifests import decode_base64_text, make_base64_writer
+from ..formats.structured.kube_manifests import decode_base64_text, make_base64_writer
 
 MAX_LENGTH: Final = 1 << 14  # characters; so that no text takes long, whatever its quotes are
 

@@ -16,8 +16,8 @@ from typing import Final
 from .. import errors
 from ..errors import CorruptError, DeadlineError, FactoryWagerError, TooLongError
 from ..flow import Deadline, Flow
-from ..formats import keepass
 from ..formats.found import FoundValue, ValueOrigin
+from ..formats.password_managers import keepass
 from ..model import Secret
 from ..system.libc import disable_core_dumps
 from ..system.processes import IMPORT_PATH, Command, RunProcess, python_argv

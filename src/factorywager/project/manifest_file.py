@@ -9,7 +9,7 @@ from typing import Any, Final, Literal, cast
 
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from ..flow import Deadline, Flow
-from ..formats.toml_writing import format_toml_value
+from ..formats.structured.toml_writing import format_toml_value
 from ..model.home import state_directory
 from ..model.named_tuple import NamedTuple
 from ..model.paths import format_path, identify_path

@@ -125,7 +125,7 @@ def _detect_format(raw: bytes, title: str) -> Format:
 
 
 def _is_keepass_database(raw: bytes) -> bool:
-    from ..formats.keepass import is_database
+    from ..formats.password_managers.keepass import is_database
 
     return is_database(raw)
 

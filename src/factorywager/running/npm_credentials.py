@@ -155,7 +155,7 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
 
 
 def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
-    from ..formats.npmrc import quote_npmrc_value
+    from ..formats.tool_files.npmrc import quote_npmrc_value
 
     for name, value in logins.items():
         yield f"{name.removeprefix(_SETTING_PREFIX).decode()}={quote_npmrc_value(value.decode())}\n"

@@ -10,7 +10,7 @@ from base64 import b32encode
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.totp import Totp
+from factorywager.formats.password_managers.totp import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -147,7 +147,7 @@ def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> Non
     ],
 )
 def test_every_notation_for_steam_means_keepassxc_s(value: str) -> None:
-    """tests/formats/test_keepass_items.py compares that one with keepassxc-cli."""
+    """tests/formats/password_managers/test_keepass_items.py compares that one with keepassxc-cli."""
     assert Totp.parse(value) == Totp.parse(f"{URL}&encoder=steam&digits=5")
 
 

@@ -16,7 +16,7 @@ import pytest
 from pykeepass import PyKeePass
 
 from factorywager.flow.blocking import run
-from factorywager.formats import bitwarden
+from factorywager.formats.password_managers import bitwarden
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
 from factorywager.running.exports.managers import MANAGERS, ExportedEntry

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from factorywager.formats.totp import Totp
+from factorywager.formats.password_managers.totp import Totp
 from factorywager.model import Ref, Secret
 from factorywager.running.commands.export_all import _convert_seed
 from factorywager.running.exports.managers import MANAGERS, ExportedEntry

@@ -29,7 +29,7 @@ def redact_settings(name: str, text: str) -> str:
         if name.endswith((".toml", "cargo/config")):
             import tomllib
 
-            from ...formats.toml_writing import write_document
+            from ...formats.structured.toml_writing import write_document
 
             return write_document(_redact_value("", tomllib.loads(text)))
         return _redact_maven(text) if name.endswith(".xml") else _redact_lines(text)

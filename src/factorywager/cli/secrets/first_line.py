@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from ...errors import CorruptError
-from ...formats.totp import find_seed_line
+from ...formats.password_managers.totp import find_seed_line
 from ...model import Secret
 
 _BREAK: Final = re.compile(rb"\r?\n")

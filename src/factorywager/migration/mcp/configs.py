@@ -10,11 +10,11 @@ from functools import partial, reduce
 from typing import Any, Final, NamedTuple
 
 from ...errors import CorruptError
-from ...formats import json_text, toml
 from ...formats.document import Document, KeyPath
 from ...formats.found import path_ends_with
-from ...formats.json_editing import edit_values, load_json
 from ...formats.names import make_display_key
+from ...formats.structured import json_text, toml
+from ...formats.structured.json_editing import edit_values, load_json
 from ...model.home import user_home
 from ...model.paths import identify_path
 from ...project.value_files import MAX_FILE_BYTES

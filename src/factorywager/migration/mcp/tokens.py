@@ -13,8 +13,8 @@ from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError
 from ...formats.classification import find_suspicion, is_literal_value
 from ...formats.document import KeyPath
-from ...formats.json_text import blank_comments
 from ...formats.names import make_display_key, may_be_secret
+from ...formats.structured.json_text import blank_comments
 from ...model.paths import identify_path
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX

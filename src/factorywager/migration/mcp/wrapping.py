@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from ...formats import json_editing, toml_editing
 from ...formats.document import KeyPath
+from ...formats.structured import json_editing, toml_editing
 from ...model.reference import SCHEME
 from ...model.settings import HOME, STORE
 from .configs import McpConfig, McpServerEntry

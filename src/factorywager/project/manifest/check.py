@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from ...formats.toml_text import TomlPath
+from ...formats.structured.toml_text import TomlPath
 from ...model.fields import InvalidValueError
 from ..kinds.registry import TypeSpecificationError, parse_type
 from .grammar import CHAIN_ITEM, ROOT, ManifestKey

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 
-from ...formats.toml_text import TomlPath
+from ...formats.structured.toml_text import TomlPath
 from ...model.named_tuple import NamedTuple
 from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
 from .problem import FilePosition, ManifestProblem

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from ...formats.toml_text import TomlPath, TomlWalk, describe_toml_error
+from ...formats.structured.toml_text import TomlPath, TomlWalk, describe_toml_error
 from ...model.named_tuple import NamedTuple
 from .problem import FilePosition, ManifestProblem
 

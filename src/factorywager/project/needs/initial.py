@@ -9,7 +9,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...errors import ConflictError
-from ...formats.toml_writing import format_toml_key, format_toml_value
+from ...formats.structured.toml_writing import format_toml_key, format_toml_value
 from ...model.settings import DEFAULT_SERVICE
 from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
 from ..location import MANIFEST_NAME, PYPROJECT

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
-from ...formats.yaml_tree import decode_yaml
+from ...formats.structured.yaml_tree import decode_yaml
 from ...model.paths import identify_path, make_relative_path
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ...errors import CorruptError
-from ...formats.json_text import blank_comments
+from ...formats.structured.json_text import blank_comments
 from .env_reads.env_read import VARIABLE_NAME
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 

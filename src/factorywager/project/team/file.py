@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError, FactoryWagerError
-from ...formats.toml_writing import format_toml_value
+from ...formats.structured.toml_writing import format_toml_value
 from ...model import Ref
 from ...model.ref import variable_to_entry_name
 from ...stores.team import storage

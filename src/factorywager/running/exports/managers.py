@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...formats.keepass_placeholders import has_placeholder
+from ...formats.password_managers.keepass_placeholders import has_placeholder
 from ...model.named_tuple import NamedTuple
 from .seeds import ExportedSeed, find_seed
 

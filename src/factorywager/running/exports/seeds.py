@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from ...errors import CorruptError
-from ...formats.totp import MIN_SEED_LENGTH, Totp, find_seed_line, split_url
+from ...formats.password_managers.totp import MIN_SEED_LENGTH, Totp, find_seed_line, split_url
 from ...model.named_tuple import NamedTuple
 
 # A setup key alone looks like a password, so the secret's name must say what it is.

@@ -55,7 +55,7 @@ def load_command_providers() -> dict[str, CommandProvider]:
         tables: dict[str, Any] = tomllib.loads(raw.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
         from ...formats.document import describe_encoding_error
-        from ...formats.toml_text import describe_toml_error
+        from ...formats.structured.toml_text import describe_toml_error
 
         tables = {}
         what = (

@@ -11,7 +11,7 @@ import pytest
 from factorywager.addons.integrations.setup.agents import AgentIntegration
 from factorywager.addons.integrations.setup.difference import format_diff
 from factorywager.errors import ConflictError, CorruptError
-from factorywager.formats.json_editing import load_json
+from factorywager.formats.structured.json_editing import load_json
 from factorywager.model.agent_variables import FORWARDED_VARIABLES
 from factorywager.model.settings import SETTINGS
 

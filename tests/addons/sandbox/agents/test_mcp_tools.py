@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.formats.json_editing import set_value
+from factorywager.formats.structured.json_editing import set_value
 from harness.agents import AGENTS, API, MANIFEST, TOKEN, Agent, Workstation
 from harness.mocks.scripted_model import Call
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection
 from typing import Any, Final
 
-from ....formats.toml_text import TomlWalk
+from ....formats.structured.toml_text import TomlWalk
 from ....project.manifest.writing import verify_edit
 
 _SEPARATOR: Final = re.compile(r"[ \t]*,[ \t]*")

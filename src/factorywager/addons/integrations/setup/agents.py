@@ -12,8 +12,8 @@ from typing import Any, Final, NamedTuple
 
 from ....errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
 from ....flow import Deadline, Flow
-from ....formats.json_editing import delete_value, load_json, set_value
-from ....formats.json_text import blank_comments
+from ....formats.structured.json_editing import delete_value, load_json, set_value
+from ....formats.structured.json_text import blank_comments
 from ....system.processes import Command, ProcessResult, RunProcess, require_in_path
 from . import codex
 from .change import Exists, LoginCall, ToolChange, ToolLogin, parse_json_object, setting_conflict_error

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
-from ....formats.toml_writing import format_toml_value
+from ....formats.structured.toml_writing import format_toml_value
 from ....model.credential_request import format_credential_name
 from .change import (
     Exists,

@@ -10,7 +10,7 @@ from textwrap import wrap
 from typing import Any, Final
 
 from ....errors import CorruptError
-from ....formats.toml_text import TomlWalk
+from ....formats.structured.toml_text import TomlWalk
 from ....model.agent_variables import FORWARDED_VARIABLES
 from .change import ToolChange, setting_conflict_error
 

@@ -7,7 +7,7 @@ import re
 from difflib import SequenceMatcher
 from typing import Final
 
-from ....formats.json_editing import load_json
+from ....formats.structured.json_editing import load_json
 
 _VALUE: Final = re.compile(r"([=:]\s*)\S.*")
 

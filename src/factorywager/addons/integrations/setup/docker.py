@@ -173,7 +173,7 @@ def _describe_bypassed_store(document: dict[str, Any], added: Sequence[str]) -> 
 
 def _has_credentials(login: object) -> bool:
     """Whether a login has more than a username, which `change` leaves in the file."""
-    from ....formats.docker import decode_auth
+    from ....formats.tool_files.docker import decode_auth
 
     if not isinstance(login, dict):
         return False
@@ -274,7 +274,7 @@ def _extract_login(registry: str, login: dict[str, Any], path: str) -> list[tupl
 
 def _read_auth(auth: object, registry: str, path: str) -> tuple[str, str]:
     """The user name and password in ``auth``."""
-    from ....formats.docker import decode_auth
+    from ....formats.tool_files.docker import decode_auth
 
     if isinstance(auth, str) and (account := decode_auth(auth)) is not None:
         return account

@@ -181,7 +181,7 @@ def _parse_user_fields(block: str) -> dict[str, str]:
 
 def _find_plugin(block: str) -> tuple[str, str]:
     """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
-    from ....formats.yaml_tree import read_documents
+    from ....formats.structured.yaml_tree import read_documents
 
     found = _EXEC.search(block)
     if found and _OWN_COMMAND in found[0]:

@@ -34,7 +34,7 @@ paths = list_npm_files
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    from ....formats.npmrc import parse_npmrc_value  # `run` needs none of it
+    from ....formats.tool_files.npmrc import parse_npmrc_value  # `run` needs none of it
 
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
@@ -79,7 +79,7 @@ def restore_tokens(
     texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
 ) -> Flow[Sequence[str | None]]:
     """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
-    from ....formats.npmrc import quote_npmrc_value
+    from ....formats.tool_files.npmrc import quote_npmrc_value
 
     listed, npmrc = (text or "" for text in texts)
     references = [login for login in LOGIN_LINE.finditer(listed) if login[4].startswith(SCHEME)]

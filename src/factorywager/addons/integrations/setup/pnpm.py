@@ -13,7 +13,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ....formats.npmrc import parse_npmrc_value, quote_npmrc_value
+from ....formats.tool_files.npmrc import parse_npmrc_value, quote_npmrc_value
 from ....model.credential_request import format_credential_name, parse_credential_name
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error

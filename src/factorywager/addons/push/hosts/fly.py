@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Deadline
-from ....formats.yaml_tree import decode_yaml, read_documents
+from ....formats.structured.yaml_tree import decode_yaml, read_documents
 from ....model.paths import format_path
 from ....records.pushes import Destination
 from ....system.files.reading import FileKind, read_user_file

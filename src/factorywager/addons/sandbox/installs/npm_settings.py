@@ -113,7 +113,7 @@ def _format_line(key: str, value: str) -> str:
 def _unquote(text: str) -> str:
     if not re.search(r"""["';#\\]""", text):
         return text.strip()
-    from ....formats.npmrc import parse_npmrc_value  # most lines need none of it
+    from ....formats.tool_files.npmrc import parse_npmrc_value  # most lines need none of it
 
     return parse_npmrc_value(text)
 

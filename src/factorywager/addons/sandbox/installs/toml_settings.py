@@ -31,7 +31,7 @@ def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> 
     Args:
         conceal: takes a key and its text, and returns the text to write.
     """
-    from ....formats.toml_writing import write_document
+    from ....formats.structured.toml_writing import write_document
 
     def redact(key: str, value: Any) -> Any:
         if isinstance(value, dict):

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ....formats.toml_writing import format_toml_value
+from ....formats.structured.toml_writing import format_toml_value
 from ....model.paths import format_path
 from ....model.ref import escape_text
 from ....project.inventory import take_inventory

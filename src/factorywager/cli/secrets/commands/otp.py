@@ -11,7 +11,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
-from ....formats.totp import MIN_SEED_LENGTH, Totp
+from ....formats.password_managers.totp import MIN_SEED_LENGTH, Totp
 from ....model import Secret
 from ...options import ClipboardOptions, argument
 from ...results import Result

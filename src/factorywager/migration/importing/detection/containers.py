@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from ....errors import CorruptError
 from ....formats.compose import expand_defaults, list_definitions, list_values
-from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
+from ....formats.structured.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
 from ....model.paths import make_relative_path
 from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths

@@ -15,7 +15,7 @@ from typing import Any, Final
 from ....errors import CorruptError
 from ....formats.classification import find_suspicion
 from ....formats.compose import list_values
-from ....formats.yaml_tree import read_documents
+from ....formats.structured.yaml_tree import read_documents
 from ....project.dotenv.syntax.lines import DotenvLine, index_lines
 from ....project.dotenv.usage.source_files import remove_comments
 from .code import MODE_FILES

@@ -92,7 +92,7 @@ def _parse_package(text: str) -> Any:
     try:
         return json.loads(text)
     except ValueError:  # Bun accepts comments and trailing commas
-        from ....formats.json_text import blank_comments
+        from ....formats.structured.json_text import blank_comments
 
         return json.loads(blank_comments(text))
 

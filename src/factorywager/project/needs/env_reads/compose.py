@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from ....formats.compose import list_definitions, list_values
-from ....formats.yaml_tree import YamlText, read_documents
+from ....formats.structured.yaml_tree import YamlText, read_documents
 from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import LinePositions
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 from .....errors import CorruptError
 from .....formats.compose import ComposeService, expand_defaults, is_default_file, list_values, parse_services
 from .....formats.dockerfile import list_copied_files
-from .....formats.yaml_tree import blank_yaml_comments
+from .....formats.structured.yaml_tree import blank_yaml_comments
 from .....project.dotenv.syntax.lines import index_lines
 from ..containers import read_compose_text
 from ..tree import RepositoryTree, join_paths

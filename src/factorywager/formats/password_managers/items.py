@@ -1,0 +1,126 @@
+"""Helpers for password managers' exports: account names, notes, cards, attachments and one-time password seeds."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from ...errors import CorruptError
+from ...model.ref import variable_to_entry_name
+from ..columns import fold_name, strip_decoration
+from ..document import KeyPath, join_key_path
+from ..found import FoundValue, ValueOrigin
+from ..names import may_be_secret
+from ..nested import make_unique_paths
+from .totp import Totp
+
+MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
+MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", is_external=True)
+
+_LARGE: Final = ValueOrigin(
+    f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", is_external=True
+)
+_BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", is_external=True)
+_SKIPPED_ATTACHMENT_TEXT: Final = "(attachment)"  # in the place of its content, because empty values are not reported
+
+# Labels of fields, as `fold_label` returns them.
+NOTE_LABELS: Final = frozenset({"note", "notes", "extra", "comments", "additionalinfo"})
+SEED_LABELS: Final = frozenset(
+    {"totp", "totpuri", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword", "twofasecret"}
+)
+CARD_LABELS: Final = frozenset({"cardnumber", "ccnumber", "cvc", "cvv", "verificationnumber", "securitycode"})
+_ACCOUNTS: Final = ("username", "loginusername", "itemusername", "loginname", "login", "user", "email", "itememail")
+_ITEM: Final = re.compile(r'(("(?:[^"\\]|\\.)*"|[^.\[]+)(?:\[[0-9]+\])?)')  # with and without its number
+
+
+def fold_label(label: str | int) -> str:
+    """The name of a field or column, for comparison: ``cardnumber`` for ``Card Number``."""
+    return fold_name(strip_decoration(str(label)))
+
+
+def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
+    """The labels, besides those of passwords, that hold secrets in an export with these labels."""
+    return (
+        NOTE_LABELS
+        | SEED_LABELS
+        | CARD_LABELS
+        | {"pin"}
+        | (set() if CARD_LABELS.isdisjoint(labels) else {"number", "code"})
+    )
+
+
+def find_account(fields: Mapping[str, str]) -> str:
+    """The user name among an item's values, which are given by `fold_label`; empty if it has none."""
+    return next(filter(None, map(fields.get, _ACCOUNTS)), "")
+
+
+def add_accounts_to_titles(
+    found_values: list[FoundValue], accounts: Mapping[KeyPath, str], prefix: str = ""
+) -> list[FoundValue]:
+    """Tell items of the same name apart by their accounts: ``Gmail.alice.password`` for ``Gmail[0].password``.
+
+    Names that differ only in case count as the same, because their entries would.  Keys do not change.
+
+    Args:
+        found_values: their titles, or else their keys, begin with the prefix and the path of their item.
+        accounts: the user name of each item, by the path that `make_unique_paths` gave it.
+    """
+    counts = Counter(variable_to_entry_name(str(item[0])) for item in accounts)
+    paths = {
+        join_key_path(item): join_key_path((item[0], account) if _is_printable(account) else item[:1])
+        for item, account in accounts.items()
+        if isinstance(item[0], str) and counts[variable_to_entry_name(item[0])] > 1
+    }
+    numbers = make_unique_paths(map(variable_to_entry_name, paths.values()))
+    titles = {
+        item: path + join_key_path(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)
+    }
+
+    def retitle(found: FoundValue) -> FoundValue:
+        short = found.title or found.key
+        match = _ITEM.match(short, len(prefix))
+        item = next((each for each in match.groups() if each in titles), "") if match else ""
+        title = prefix + titles.get(item, "") + short[len(prefix + item) :]
+        return found if title == short or may_be_secret(title) else found._replace(title=title, short_title=short)
+
+    return list(map(retitle, found_values)) if titles else found_values
+
+
+def _is_printable(account: str) -> bool:
+    return 0 < len(account) <= 100 and account.isprintable() and "://" not in account and not may_be_secret(account)
+
+
+def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None = None) -> FoundValue:
+    """An attached file: a secret if it is a short text, and else a value that is skipped and reported.
+
+    Args:
+        content: ``None`` if the export does not have it.
+        origin: the reason why its whole item is skipped.
+    """
+    if content is None or len(content) > MAX_ATTACHMENT_SIZE:
+        return FoundValue(
+            key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE)
+        )
+    text = content.decode(errors="replace")
+    if "\0" in text or text.encode() != content:
+        return FoundValue(key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or _BINARY)
+    return FoundValue(key, text, secret=True, origin=origin)
+
+
+def mark_seed(found: FoundValue) -> FoundValue:
+    """The value of an item's TOTP field as a secret, with a remark if `fw secret otp` cannot use it."""
+    try:
+        if found.value and not found.value.startswith("fw://"):
+            Totp.parse(found.value)
+    except CorruptError as error:
+        return flag_unusable(found, error)
+    return found._replace(secret=True)
+
+
+def flag_unusable(found: FoundValue, error: CorruptError) -> FoundValue:
+    """A seed that is stored as it is written, with the reason why it gives no codes."""
+    return found._replace(
+        secret=True, remarks=(*found.remarks, f"`fw secret otp` cannot use this seed: {error.message}")
+    )

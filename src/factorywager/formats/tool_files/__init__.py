@@ -1,0 +1,1 @@
+"""Other tools' credential files, each parsed as its tool does."""

@@ -1,0 +1,69 @@
+"""`migrate` opens a KeePass database, and no database makes it work, or take memory, without end."""
+
+from __future__ import annotations
+
+import zlib
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import AuthenticationError, DeadlineError, InteractionNotAllowedError, TooLongError
+from factorywager.flow import Deadline
+from factorywager.flow.blocking import run
+from factorywager.model import Secret
+from factorywager.project.keepass_process import read_keepass
+from harness.command_line import CommandLine
+
+from .. import kdbx
+
+pytestmark = pytest.mark.external
+
+
+def _bomb() -> bytes:
+    """2 GiB of zeros in 2 MB, as gzip (RFC 1952): a part that needs nothing before it, many times."""
+    packer = zlib.compressobj(9, zlib.DEFLATED, -15)
+    part = packer.compress(bytes(1 << 20)) + packer.flush(zlib.Z_FULL_FLUSH)
+    return b"\x1f\x8b\x08\0\0\0\0\0\0\xff" + part * 2048 + packer.flush()
+
+
+@pytest.fixture
+def database(command: CommandLine) -> Path:
+    path = command.directory / "team.kdbx"
+    path.write_bytes(kdbx.database())
+    return path
+
+
+@pytest.mark.long
+def test_its_values_go_to_the_store(command: CommandLine, database: Path) -> None:
+    done = command(
+        "migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n".encode()
+    )
+    assert done.status == 0, done.err
+    assert "in plaintext" not in done.err
+    assert '"Recycle Bin.Old".Password' in done.err
+    assert "thrown away" not in done.err
+    got = command("get", "--service", "com.example.team", "mail[1].password")
+    assert got.out == b"second\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("given", "more", "error"),
+    [
+        (b"wrong", (), AuthenticationError),
+        (b"", ("--no-input",), InteractionNotAllowedError),
+        (kdbx.PASSWORD.encode(), ("--timeout", "0.01"), DeadlineError),
+    ],
+)
+def test_what_cannot_be_opened(
+    given: bytes, more: tuple[str, ...], error: type[AuthenticationError], command: CommandLine, database: Path
+) -> None:
+    assert command("migrate", database.name, "--all", *more, stdin=given).status == error.exit_status
+
+
+@pytest.mark.long
+def test_what_unpacks_to_gigabytes_is_refused() -> None:
+    raw = kdbx.Seal(kdbx.database()).of_packed(_bomb())
+    assert len(raw) < 4 << 20
+    with pytest.raises(TooLongError, match=r"bomb\.kdbx: .* too much memory"):
+        run(read_keepass(raw, "bomb.kdbx", Secret(kdbx.PASSWORD), Deadline(60)))

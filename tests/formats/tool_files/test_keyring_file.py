@@ -1,0 +1,56 @@
+"""The file in which python-keyring keeps passwords on servers: read as it reads them, and left whole for it."""
+
+from __future__ import annotations
+
+import base64
+import json
+
+import pytest
+
+from factorywager.errors import CorruptError
+from factorywager.formats.recognition import detect_format
+from harness.command_line import CommandLine
+
+from ..tools import SAMPLES, python_keyring
+
+FILE = "keyring_pass.cfg"
+TEXT = (SAMPLES / "keyring-1").read_text()  # as keyrings.alt 5 writes it
+
+
+def test_each_password_goes_to_its_service(command: CommandLine) -> None:
+    file = command.directory / FILE
+    file.write_text(TEXT)
+    refused = command("migrate", "--secrets", FILE)
+    assert refused.status != 0
+    assert "several services: com.a, com.b" in refused.err
+    assert "--service com.a" in refused.err
+    done = command("migrate", "--secrets", "--replace", "--json", "--service", "com.a", FILE)
+    document = json.loads(done.out)
+    assert [(each["name"], each["outcome"]) for each in document["entries"]] == [
+        ("bob", "migrated"),
+        ("eve_x", "migrated"),
+    ]
+    assert [each["why"] for each in document["left"]] == ["it belongs to the service com.b"]
+    assert command("get", "-n", "--service", "com.a", "bob").out == b"bobpw-991xyz"
+    assert command("get", "-n", "--service", "com.a", "eve_x").out.decode() == "pw-2 ü"
+    assert python_keyring(str(file)) == {
+        '"com.a".bob': "fw://com.a/bob",
+        '"com.a".eve_x': "fw://com.a/eve_x",
+        '"com.b".bob': "x3",
+    }
+    assert command("migrate", "--undo", FILE).status == 0
+    assert file.read_text() == TEXT
+
+
+def test_a_file_with_one_service_needs_no_option(command: CommandLine) -> None:
+    (command.directory / FILE).write_text(TEXT.partition("[com_2Eb]")[0])
+    assert command("migrate", "--secrets", FILE).status == 0
+    assert command("get", "-n", "--service", "com.a", "bob").out == b"bobpw-991xyz"
+
+
+def test_the_encrypted_file_is_refused() -> None:
+    sealed = base64.b64encode(b'{"salt": "x", "IV": "y", "password_encrypted": "z"}').decode()
+    raw = f"[com_2Ea]\nbob = \n\t{sealed}\n".encode()
+    with pytest.raises(CorruptError, match="encrypted") as caught:
+        detect_format(raw, "crypted_pass.cfg").read(raw, "crypted_pass.cfg", {})
+    assert "keyring get SERVICE USER" in (caught.value.hint or "")
