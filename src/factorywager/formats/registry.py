@@ -194,9 +194,8 @@ _FORMATS: Final[Mapping[str, str | ToolFile]] = {
     # botocore reads both with RawConfigParser
     "aws": ToolFile("aws", "tool_files.rawconfig", ".aws/credentials", ".aws/config", secrets=_AWS_SECRETS),
     "npmrc": "tool_files.npmrc",
-    "pypirc": ToolFile(
-        "pypirc", "tool_files.rawconfig", ".pypirc", secrets=("password",)
-    ),  # twine: a section for each index
+    # twine: a section for each index
+    "pypirc": ToolFile("pypirc", "tool_files.rawconfig", ".pypirc", secrets=("password",)),
     "netrc": "tool_files.netrc",
     "docker": "tool_files.docker",
     "git-credentials": "tool_files.git_credentials",
@@ -207,15 +206,13 @@ _FORMATS: Final[Mapping[str, str | ToolFile]] = {
     "cargo": ToolFile(
         "cargo", "structured.toml", ".cargo/credentials.toml", ".cargo/credentials", secrets=("token", "secret-key")
     ),
-    "gh": ToolFile(
-        "gh", "structured.yaml", "gh/hosts.yml", secrets=("oauth_token",)
-    ),  # if gh does not use the system's keyring
+    # if gh does not use the system's keyring
+    "gh": ToolFile("gh", "structured.yaml", "gh/hosts.yml", secrets=("oauth_token",)),
     "bundler": ToolFile("bundler", "structured.yaml", ".bundle/config", logins=_BUNDLER_HOST),
     "keyring": "tool_files.keyring_file",
     "rclone": "tool_files.rclone",
-    "pip": ToolFile(
-        "pip", "tool_files.rawconfig", "pip.conf", "pip.ini"
-    ),  # an index URL with a password in it is one value
+    # an index URL with a password in it is one value
+    "pip": ToolFile("pip", "tool_files.rawconfig", "pip.conf", "pip.ini"),
     "bitwarden": "password_managers.bitwarden",
     "1password": "password_managers.onepassword",
     "keepass": "password_managers.keepass",

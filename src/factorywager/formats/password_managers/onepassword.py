@@ -179,7 +179,7 @@ def _open_archive(raw: bytes, file: str) -> Iterator[ZipFile]:
         RuntimeError,
         NotImplementedError,
     ):
-        # ZipFile documents the first only, but damaged archives raise all of them (tests/formats/password_managers/test_keepers.py)
+        # ZipFile documents the first only, but damaged archives raise all of them (see test_keepers.py)
         raise CorruptError(f"{file}: not a 1Password export") from None
 
 

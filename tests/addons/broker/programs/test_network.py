@@ -209,7 +209,8 @@ def test_without_nftables_the_proxy_and_local_ports_still_work(machine: Isolated
     serve_text(machine, "api.example.test")
     serve_text(machine, "localhost", 11434, tls=False)
     # A mock: the kernel is asked for a netlink protocol that it does not have.
-    code = "import factorywager.addons.broker.sandbox_network.redirection as it; it._NETFILTER = 31; import factorywager.cli.main as main"
+    code = "import factorywager.addons.broker.sandbox_network.redirection as it; it._NETFILTER = 31; "
+    code += "import factorywager.cli.main as main"
     command = ["curl", "-sS", _URL, "http://localhost:11434"]
     done = machine.run(sys.executable, "-c", f"{code}; main.program()", *_CONTAINED[1:], *command)
     assert done.out.split() == [b"api.example.test:443", b"localhost:11434"], done
