@@ -54,6 +54,7 @@ def test_an_export_is_named_if_the_shell_keeps_the_reference(shop: Shop, recipe:
         ('\nexec fw run -- app "$@"', False),
         ('\nfw run -- app "$API_KEY"', True),
         ("\nseed && fw run -- app", True),
+        ("\napp  # without fw run", True),
         ("\nfw run -- app\nseed", True),
         ("; seed\nfw run -- app", True),
         ("", True),

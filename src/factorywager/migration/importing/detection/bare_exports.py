@@ -22,7 +22,7 @@ _EXPORT: Final = re.compile(
 _ONLY_FILTERS: Final = frozenset({"awk", "cat", "dirname", "echo", "egrep", "grep", "sed", "sort", "tr", "xargs"})
 _RUNS_FW: Final = re.compile(r"\b(?:fw|factorywager) run\b")
 # A line that only starts `fw run`. In `fw run -- psql "$DATABASE_URL"`, the shell would insert the reference.
-_ONLY_RUNS_FW: Final = re.compile(r"[^$`;&|]{0,200}\b(?:fw|factorywager) run\b(?:[^$`;&|]|\$[@*\d])*")
+_ONLY_RUNS_FW: Final = re.compile(r"[^$`;&|#]{0,200}\b(?:fw|factorywager) run\b(?:[^$`;&|]|\$[@*\d])*")
 _NEEDS_NO_SECRET: Final = re.compile(r"|#.*|fi|(?:cd|echo|set) [^$`;&|]*")
 _TOKEN: Final = re.compile(r"""'[^']*'|"(?:\\.|[^"\\])*"|\\.|[()`]""")
 _END_OF_COMMAND: Final = re.compile(r"""\s*(?:2> *\S+\s*)?(?:$|;|&(?!>)|\|\||[)}#\\])|["']""")
