@@ -100,6 +100,31 @@ def test_a_second_value_needs_a_history(place: Place, monkeypatch: pytest.Monkey
     done_by(place, "npm")
 
 
+def test_a_keyring_s_history_keeps_a_second_value(place: Place, keyring) -> None:
+    address = keyring.start().bus.address
+    for environment in (place.helpers.env, place.helpers.command.env):
+        environment.update(FACTORYWAGER_STORE="secret-service", DBUS_SESSION_BUS_ADDRESS=address)
+    _write(place, "npm", _TWO_NPM_TOKENS)
+    done_by(place, "npm")
+    older = place.helpers.command(
+        "--store", "secret-service", "get", "--service", SERVICE, "--version", "1", "npm:a.test"
+    )
+    assert OTHER.encode() in older.out
+
+
+def test_more_values_than_the_history_holds_stay_in_their_file(place: Place) -> None:
+    files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(11))])
+    assert (integrate(place, "npm").status, _read(files)) == (12, files)
+
+
+def test_a_terraform_login_without_a_token_does_not_block_the_undo(place: Place) -> None:
+    logins = _terraform({"a.test": {}, "b.test": {"token": OTHER}})
+    files = _write(place, "terraform", [_TERRAFORM.format(USED), None, logins])
+    done_by(place, "terraform")
+    done_by(place, "terraform", "--undo")
+    assert USED in str(_read(files))
+
+
 def test_a_dry_run_or_failure_stores_neither_value(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_):
         raise PlatformError("no login")

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.addons.integrations.setup import aws
+from factorywager.addons.integrations.setup.kubectl import accepts_renewal
 from factorywager.addons.integrations.setup.verification import LoginVerifier
 from harness.parts import require
 from harness.servers.guarded_server import GuardedServer
@@ -123,6 +124,20 @@ def test_aws_folders_renew_a_shared_login_once_all_have_the_new_keys(place: Plac
     configure(place, "aws", "c", NEW)
     done_by(place, "aws")
     assert ask_botocore(place)[1] == NEW
+
+
+def test_a_shared_identity_token_is_renewed_only_once_both_folders_have_it(place: Place) -> None:
+    for folder, token, status in (("a", LAB, 0), ("b", LAB, 0), ("b", NEW, 12), ("a", NEW, 0)):
+        file = configure(place, "docker", folder, token)
+        login = {"auths": {"a.test": {"identitytoken": token}}, "credHelpers": {"a.test": "factorywager"}}
+        file.write_text(json.dumps(login))
+        assert integrate(place, "docker").status == status
+
+
+@pytest.mark.parametrize("field", ["certificate-authority: ca.crt", "proxy-url: http://{}.test", "tls-server-name: {}"])
+def test_one_address_may_lead_to_two_clusters(field: str) -> None:
+    lab, prod = (f"server: https://k.test\n{field.format(name)}\n" for name in ("lab", "prod"))
+    assert not accepts_renewal([lab], [prod], "kubectl:default", NEW)
 
 
 def test_docker_folders_renew_a_shared_login_of_the_same_user(place: Place) -> None:

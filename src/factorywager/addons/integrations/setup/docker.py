@@ -7,6 +7,7 @@ import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import quote
 
 from ....errors import ConflictError, CorruptError
 from ....flow import Flow
@@ -128,6 +129,9 @@ def uses_entry(text: str, name: str) -> bool:
 
 def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, value: str) -> bool:
     """An entry is named after its user and registry, so `docker login` would renew it for both as well."""
+    # All identity tokens of a registry have one entry, so a new one may be another account's.
+    if name.startswith(f"docker:{quote(_IDENTITY)}@"):
+        return value in texts[0]
     return True
 
 

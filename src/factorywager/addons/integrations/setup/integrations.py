@@ -265,10 +265,7 @@ class Integrations:
         for name, value in surplus:
             entry = (HELPERS_SERVICE, name)
             if not (yield from self._keeps_history()):
-                raise ConflictError(
-                    f"the files have several values for {name}, and the store has no history; nothing was changed",
-                    hint="remove those that you do not need from the tool's files, then try again",
-                )
+                raise _make_surplus_error(name)
             present = yield from self._read(entry)
             earlier.setdefault(entry, present)
             yield from self._write(entry, value)
@@ -314,6 +311,16 @@ class Integrations:
             hint="delete the stored secret or remove the value from the file, then try again",
         )
 
+    def _require_in_history(self, ref: Ref, value: str) -> Flow[None]:
+        """Raise unless a version has this value. A write succeeds even if the history is full or damaged."""
+        expected = Secret(value.encode("utf-8", "surrogateescape"))
+        versions = yield from self._operations.versions(ref)
+        for version in versions:
+            kept = yield from self._operations.get_version(ref, version.number)
+            if kept == expected:
+                return
+        raise _make_surplus_error(ref.name)
+
     def _move(
         self,
         tool: str,
@@ -335,6 +342,8 @@ class Integrations:
                 fingerprints = writer.fingerprints
                 layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, fingerprints)
                 yield from self._store(values, change.list_surplus(), earlier)
+                for name, value in change.list_surplus():
+                    yield from self._require_in_history(Ref(HELPERS_SERVICE, name), value)
                 if values:
                     terms = self._operations.terms()
                     store = yield from self._operations.serving(terms)
@@ -430,6 +439,13 @@ def _describe_surplus(change: ToolChange) -> list[str]:
         f"`fw secret history {quote_argument(name)} --service {HELPERS_SERVICE}` keeps the others"
         for name in dict(change.list_surplus())
     ]
+
+
+def _make_surplus_error(name: str) -> ConflictError:
+    return ConflictError(
+        f"the files have several values for {name}, and no history can keep them all; no file was changed",
+        hint="remove those that you do not need from the tool's files, then try again",
+    )
 
 
 def _as_login(entry: Entry, value: str) -> ToolLogin:

@@ -7,6 +7,7 @@ Every kubectl since 1.11 knows the protocol `v1beta1`, and only those from 1.22 
 from __future__ import annotations
 
 import json
+import os
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping, Sequence
@@ -31,7 +32,7 @@ _USERS: Final = re.compile(r"^users:\n(?:(?:-| ).*\n?)*", re.MULTILINE)
 _USER: Final = re.compile(
     r"^( *)- name: (\S+(?: +[^\s#]\S*)*)(?: +#.*)?\n\1  user:(?: \{\})?\n?((?:\1    .*(?:\n|\Z))*)", re.MULTILINE
 )
-_CLUSTER_FIELD: Final = re.compile(r"\b(server|certificate-authority(?:-data)?): +(\S+)")
+_CLUSTER_FIELD: Final = re.compile(r"\b(server|proxy-url|tls-server-name|certificate-authority(?:-data)?): +(\S+)")
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
 _EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
 _CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
@@ -162,6 +163,9 @@ def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, val
     """Whether the kubeconfigs have one and the same cluster, so that no other server gets the credentials."""
     # Behind a tunnel, different clusters have the same address, but not the same authority.
     first, *others = [sorted(_CLUSTER_FIELD.findall(text)) for text in (*texts, *sources)]
+    # Each kubeconfig's folder may have its own `ca.crt`.
+    if any(key == "certificate-authority" and not os.path.isabs(path) for key, path in first):
+        return False
     servers = {address for key, address in first if key == "server"}
     return len(servers) == 1 and all(fields == first for fields in others)
 

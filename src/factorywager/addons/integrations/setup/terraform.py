@@ -107,7 +107,11 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     document = parse_json_object(tokens, paths[2])
     for name in (yield from logins.list_names("terraform")):
         host, existing = name.removeprefix("terraform:"), document.get("credentials") or {}
-        if host in existing or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
+        login = existing.get(host, {})
+        # A token that was saved since the setup stays.
+        if not isinstance(login, dict) or login.get("token"):
+            continue
+        if any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
             continue
         if (token := (yield from logins.read(name))) is None:
             continue
@@ -115,7 +119,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
             text, others = append_block(text, block), [append_block(each, block) for each in others]
         else:
-            document["credentials"] = existing | {host: {"token": token}}
+            document["credentials"] = existing | {host: login | {"token": token}}
             tokens = format_json_like(document, tokens)
     return text, None, tokens, *others
 
