@@ -241,7 +241,7 @@ RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
     "cli.project", "cli.project.current", "project", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.child_environment",
     "running.execution", "running.options", "running.plan", "running.references", "running.resources",
-    "running.recording", "project.nested_runs.delivery_record", "model.digests", "model.wsl",
+    "running.recording", "project.nested_runs", "project.nested_runs.delivery_record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
     "formats", "formats.document", "formats.dotenv", "formats.found", "formats.names",
