@@ -72,6 +72,7 @@ def _terraform(logins: dict[str, object]) -> str:
         ("docker", "docker:ada@a.test", _docker({"a.test": _login(USED), "https://a.test": _login(OTHER)})),
         ("git", "git:https://ada@a.test", [None, f"https://ada:{USED}@a.test\n", f"https://ada:{OTHER}@a.test\n"]),
         ("npm", "npm:a.test", _TWO_NPM_TOKENS),
+        ("npm", "npm:a.test", [None, f"{_NPM.format(USED)}//a.test:_authToken={OTHER}\n"]),
         ("pnpm", "npm:a.test", [_NPM.format(OTHER), None, _NPM.format(USED)]),
         ("terraform", "terraform:a.test", [None, None, _terraform({"a.test": {"token": USED, "org": OTHER}})]),
         ("terraform", "terraform:a.test", [_TERRAFORM.format(OTHER), None, _terraform({"a.test": {"token": USED}})]),
@@ -123,6 +124,13 @@ def test_a_terraform_login_without_a_token_does_not_block_the_undo(place: Place)
     done_by(place, "terraform")
     done_by(place, "terraform", "--undo")
     assert USED in str(_read(files))
+
+
+def test_an_undo_leaves_only_the_token_that_npm_used(place: Place) -> None:
+    files = _write(place, "npm", _TWO_NPM_TOKENS)
+    done_by(place, "npm")
+    done_by(place, "npm", "--undo")
+    assert list(_read(files).values()) == [_NPM.format(USED)]
 
 
 def test_a_dry_run_or_failure_stores_neither_value(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -38,7 +38,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
-    removed: list[tuple[str, str]] = []
+    plaintext: list[re.Match[str]] = []
     seen = {}
 
     def moved(found: re.Match[str]) -> str:
@@ -46,7 +46,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         if chosen and place not in chosen:
             return found[0]
         if "${" not in value:
-            removed.append((_entry(place, key), parse_npmrc_value(value)))
+            plaintext.append(found)
         elif not LEGACY_REFERENCE.fullmatch(value):
             if chosen:
                 raise setting_conflict_error(
@@ -58,6 +58,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 
     if text is not None:
         text = LOGIN_LINE.sub(moved, text)
+    # The last value stays in use, and npm prefers `//host/:_authToken` to `//host:_authToken` wherever it stands.
+    plaintext.sort(key=lambda login: "/:_" in login[1])
+    removed = [(_entry(login[2], login[3]), parse_npmrc_value(login[4])) for login in plaintext]
+
     known = {*list_moved_registries(listed or ""), *(place for place, _ in seen)}
     missing = [place for place in chosen or ([] if known else [DEFAULT_REGISTRY]) if place not in known]
     for place, key in [*seen, *((place, "_authToken") for place in missing)]:
@@ -141,7 +145,9 @@ def _replace_placeholder(npmrc: str, reference: re.Match[str], line: str) -> str
     # `npm config set` writes the file anew without comments.
     if placeholder is None:
         return append_block(npmrc, line)
-    return f"{npmrc[: placeholder.start()]}{line}{npmrc[placeholder.end() :]}"
+    # A second token for the registry has left a comment too.
+    rest = re.sub(rf"(?m)^{comment}$\n?", "", npmrc[placeholder.end() :])
+    return f"{npmrc[: placeholder.start()]}{line}{rest}"
 
 
 def _entry(place: str, key: str) -> str:
