@@ -37,6 +37,7 @@ def test_a_module_that_is_chosen_by_its_name_is_seen_to_be_imported(module: Modu
     for node in ast.walk(ast.parse(inspect.getsource(module))):
         if isinstance(node, ast.ImportFrom) and node.level == 1:
             seen |= {node.module} if node.module else {alias.name for alias in node.names}
+            seen |= {f"{node.module}.{alias.name}" for alias in node.names}  # modules of a subpackage
     assert named - seen == set()
     for name in named:
         import_module(f".{name}", module.__package__)
