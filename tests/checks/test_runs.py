@@ -64,6 +64,10 @@ def test_counting_warnings():
         warnings.warn("the only one")
         gc.collect()
     assert len(caught) == 1
+def test_naming_the_category(recwarn):
+    warnings.simplefilter("always", ResourceWarning)
+    open(__file__)
+    assert recwarn.pop(ResourceWarning)
 """
 
 
@@ -126,7 +130,7 @@ def test_tests_and_fixtures_inherit_only_listed_variables(tmp_path: Path, monkey
 @pytest.mark.long
 @pytest.mark.smoke
 def test_a_test_sees_no_warning_about_the_garbage_of_another(tmp_path: Path) -> None:
-    assert "2 passed" in _run(tmp_path, "test_made.py", module=LITTERING)
+    assert "3 passed" in _run(tmp_path, "test_made.py", module=LITTERING)
 
 
 @pytest.mark.external

@@ -48,6 +48,7 @@ def test_program_runs(example: Path) -> None:
     gc.collect()  # what earlier tests left behind may warn when it goes, and that is no warning of this program
     with mock.patch.dict(os.environ), warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
+        warnings.simplefilter("always", ResourceWarning)
         runpy.run_path(str(example), run_name="__main__")
     expected = {FutureWarning} if example.stem == "services" else set()
     assert {warning.category for warning in caught} == expected, [str(warning.message) for warning in caught]

@@ -2,36 +2,26 @@
 
 An unclosed file or socket in a reference cycle emits a `ResourceWarning` whenever the collector next runs. Python
 ignores that category, except in a test that asks for all warnings, as `pytest.warns` and ``recwarn`` do. Such a test
-would fail at random. Collecting before every test would take minutes, so it happens only when a test asks.
+would fail at random, and collecting first can take seconds. So a test gets that category only if it names it.
 """
 
 from __future__ import annotations
 
-import gc
 import warnings
 from collections.abc import Iterator
 
 import pytest
 
 
-@pytest.fixture(autouse=True)
-def own_garbage() -> Iterator[None]:
+@pytest.fixture(autouse=True, scope="session")
+def hide_resource_warnings() -> Iterator[None]:
     add_filter = warnings.simplefilter
-    has_collected = False
 
-    def collect_and_add_filter(action, category=Warning, lineno=0, append=False) -> None:
-        nonlocal has_collected
-        if not has_collected and action != "ignore" and issubclass(ResourceWarning, category):
-            has_collected = True
-            _collect_garbage()
+    def add_narrower_filter(action, category=Warning, lineno=0, append=False) -> None:
         add_filter(action, category, lineno, append)
+        if category is Warning:
+            add_filter("ignore", ResourceWarning)
 
     with pytest.MonkeyPatch.context() as monkeypatch:
-        monkeypatch.setattr(warnings, "simplefilter", collect_and_add_filter)
+        monkeypatch.setattr(warnings, "simplefilter", add_narrower_filter)
         yield
-
-
-def _collect_garbage() -> None:
-    for _ in range(5):  # a finalizer may release more
-        if not gc.collect():
-            return

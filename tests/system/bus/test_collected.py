@@ -70,6 +70,7 @@ def _pair() -> tuple[socket.socket, socket.socket]:
 def _errors_of_collection() -> list[str]:
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
+        warnings.simplefilter("always", ResourceWarning)
         gc.collect()
     return [str(one.message) for one in caught]
 
