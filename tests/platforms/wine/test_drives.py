@@ -65,7 +65,7 @@ class Computer(WindowsProject):
     def run_steps(self, *steps: tuple[str, str], status: int = 0) -> list[str]:
         """Run each command line in its directory, and return what it printed."""
         lines = [[directory, *line.split()] for directory, line in steps]
-        done = self.wine.python("-c", _DRIVER, json.dumps(lines), env=self.env)
+        done = self.wine.python("-c", _DRIVER, json.dumps(lines), env=self.env, within=400)
         *results, _ = done.out.decode().replace("\r", "").split(f"{_END}{status};\n")
         assert len(results) == len(steps), done.out.decode() + done.err
         return results
