@@ -47,6 +47,7 @@ EXCEPTIONS = {
         "addons/integrations/commands/integrate.py",
         "addons/integrations/helpers/ssh_agent.py",
         "addons/integrations/passwords.py",
+        "addons/integrations/setup/integrations.py",
         "addons/rotation/claims.py",
         "running/standalone.py",
     ),

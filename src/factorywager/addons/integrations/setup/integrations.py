@@ -342,8 +342,8 @@ class Integrations:
                 fingerprints = writer.fingerprints
                 layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, fingerprints)
                 yield from self._store(values, change.list_surplus(), earlier)
-                for name, value in change.list_surplus():
-                    yield from self._require_in_history(Ref(HELPERS_SERVICE, name), value)
+                for name, surplus in change.list_surplus():
+                    yield from self._require_in_history(Ref(HELPERS_SERVICE, name), surplus)
                 if values:
                     terms = self._operations.terms()
                     store = yield from self._operations.serving(terms)

@@ -1,1 +1,1 @@
-"""The steps of `fw migrate`: which values move, where to, and what it prints."""
+"""The steps of `fw secret migrate`: which values move, where to, and what it prints."""
