@@ -73,7 +73,8 @@ def test_naming_the_category(recwarn):
 
 def _run(directory: Path, *options: str, module: str = MODULE, statuses: tuple[int, ...] = (0, 5)) -> str:
     (directory / "test_made.py").write_text(module)
-    options = ("-p", "conftest", "-p", "no:cacheprovider", "-rsf", "--rootdir=.", *options)
+    # Without --basetemp, pytest ends by deleting the folders of earlier runs, which can take minutes.
+    options = ("-p", "conftest", "-p", "no:cacheprovider", "-rsf", "--rootdir=.", "--basetemp=temp", *options)
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options],
         cwd=directory,

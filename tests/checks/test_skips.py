@@ -51,8 +51,9 @@ def test_a_skip_is_a_failure_in_ci_only(code: str, ci: str, passes: bool, tmp_pa
     module.write_text(code)
     other = tmp_path / "test_fine.py"
     other.write_text("def test_fine(): pass\n")
+    folders = ["--rootdir=.", "--basetemp=temp", "."]  # by default, it would delete the folders of earlier runs
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "conftest", "-p", "no:cacheprovider", "--rootdir", ".", "."],
+        [sys.executable, "-m", "pytest", "-q", "-p", "conftest", "-p", "no:cacheprovider", *folders],
         cwd=tmp_path,
         env={**os.environ, "PYTHONPATH": str(TESTS), "CI": ci},
         capture_output=True,
