@@ -15,6 +15,21 @@ from .operations import SERVICE
 pytestmark = pytest.mark.external
 
 NAMES = [f"several-{number}" for number in range(8)]
+SHORT, AMPLE = 1, 60  # seconds
+
+
+def _fail_writing(fake: FakeSecretService, secrets: Caller, fault: Fault, skip: int, timeout: float) -> StoreError:
+    fake.arm(fault, "CreateItem", skip=skip)
+    secrets.operations.timeout = timeout
+    with pytest.raises(StoreError) as caught:
+        secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})
+    fake.disarm()
+
+    if fault is Fault.NEVER_ANSWERS:
+        # Wait for the calls that are still queued, which would count towards the next fault's `skip`.
+        secrets.operations.timeout = AMPLE
+        secrets.get(SERVICE, "absent")
+    return caught.value
 
 
 @pytest.mark.parametrize("skip", [0, 1, 3, 7])
@@ -27,12 +42,13 @@ def test_what_was_acknowledged_is_named(
     fake: FakeSecretService, open_secrets: Callable[..., Caller], fault: Fault, skip: int
 ) -> None:
     """It was empty where the connection ended, whatever had been stored."""
-    secrets = open_secrets("secret-service", interactive=True, timeout=2 if fault is Fault.NEVER_ANSWERS else 60)
-    fake.arm(fault, "CreateItem", skip=skip)
-    with pytest.raises(StoreError) as caught:
-        secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})
-    fake.disarm()
-    error = caught.value
+    secrets = open_secrets("secret-service", interactive=True, timeout=AMPLE)
+    if fault is Fault.NEVER_ANSWERS:
+        error = _fail_writing(fake, secrets, fault, skip, SHORT)
+        if len(error.stored) < skip:  # on a busy machine, the deadline can come before the fault
+            error = _fail_writing(fake, secrets, fault, skip, AMPLE)
+    else:
+        error = _fail_writing(fake, secrets, fault, skip, AMPLE)
     assert error.service == SERVICE
     assert error.name in NAMES if error.stored else error.name in (None, *NAMES)
     assert error.name not in error.stored
@@ -47,7 +63,7 @@ def test_a_lost_search_does_not_hide_what_was_stored(
 ) -> None:
     if "KeePassXC" in str(fake.personality):
         pytest.skip("needs a daemon that is written to in one go")
-    secrets = open_secrets("secret-service", interactive=True, timeout=60)
+    secrets = open_secrets("secret-service", interactive=True, timeout=AMPLE)
     fake.arm(Fault.DISCONNECTS, "SearchItems", skip=2)
     with pytest.raises(StoreError) as caught:
         secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})
