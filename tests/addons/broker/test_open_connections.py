@@ -69,10 +69,12 @@ def test_a_websocket_ends_with_its_rule_but_not_with_its_value(started: Start, u
 def test_a_tunnel_ends_with_its_host(started: Start) -> None:
     hosts = Hosts(API, OTHER)
     running = started(policy=hosts)
-    with closing(running.client(API)) as kept, running.raw(OTHER) as removed:
+    with closing(running.client(API)) as kept, closing(running.client(OTHER)) as removed:
         kept.connect()
+        # With the end of the handshake still unread, closing the tunnel would reset the connection.
+        assert ask(removed, "GET", "/").status == 200
         hosts.names.remove(OTHER)
-        assert removed.recv(1) == b""
+        assert removed.sock.recv(1) == b""
         assert ask(kept, "GET", "/").status == 200
 
 

@@ -7,7 +7,8 @@ import os
 import re
 import socket
 import ssl
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -120,10 +121,21 @@ def test_a_request_for_another_host_is_misdirected(host: str, running: Running) 
     )
 
 
-def test_a_server_that_cannot_be_reached_is_named_with_the_reason(started: Callable[..., Running]) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        port = taken.getsockname()[1]
-    running = started(credential(API), places={(API, 443): port, (OTHER, 443): port})
+@pytest.fixture
+def closed_port() -> Iterator[int]:
+    """A port that refuses connections. On Linux it stays bound, so that no server can get it."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        port = reserved.getsockname()[1]
+        if sys.platform != "linux":  # elsewhere, a connection to a bound port may time out instead
+            reserved.close()
+        yield port
+
+
+def test_a_server_that_cannot_be_reached_is_named_with_the_reason(
+    started: Callable[..., Running], closed_port: int
+) -> None:
+    running = started(credential(API), places={(API, 443): closed_port, (OTHER, 443): closed_port})
     answer = running.ask("GET", "/user", KEY)
     reason = ".+" if os.name == "nt" else "connection refused"  # Windows words it in the user's language
     assert answer.status == 502

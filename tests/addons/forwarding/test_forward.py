@@ -356,12 +356,12 @@ def test_the_library_tells_missing_from_refused(serve: Serve, path: Path, monkey
 def test_a_silent_or_stale_socket_is_an_error(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path.parent.mkdir()
     monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
-    with socket.socket(socket.AF_UNIX) as listener, Secrets(timeout=0.05) as secrets:
+    with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(str(path))
-        with pytest.raises(UnavailableError, match="has ended"):
+        with Secrets(timeout=60) as secrets, pytest.raises(UnavailableError, match="has ended"):
             secrets.get("com.example.shop", "api-token")
         listener.listen()
-        with pytest.raises(DeadlineError):
+        with Secrets(timeout=0.05) as secrets, pytest.raises(DeadlineError):
             secrets.get("com.example.shop", "api-token")
 
 

@@ -71,6 +71,7 @@ def change_secret(name, value):
         os.kill(os.getppid(), getattr(signal, fault))
         os._exit(1) if fault == "SIGKILL" else signal.pause()  # the test goes on, so the state must not be written
     if fault == "hang":
+        Path(path).with_suffix(".hung").touch()
         signal.pause()
     if fault == "flood":
         sys.exit(value)

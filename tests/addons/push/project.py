@@ -71,6 +71,11 @@ class Shop:
     def calls(self):
         return self._read_state()["calls"]
 
+    @property
+    def has_hung(self):
+        """Whether a CLI has reached a ``hang`` fault."""
+        return self._state.with_suffix(".hung").exists()
+
     def set_on_host(self, name, value):
         state = self._read_state()
         state["time"] += 1

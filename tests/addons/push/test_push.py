@@ -308,7 +308,12 @@ def test_development_values_need_their_profiles_name(shop, line):
 
 def test_a_hanging_cli_is_stopped_and_the_progress_kept(shop):
     shop.set_faults(MAIL_PASSWORD="hang")
-    assert "vercel did not exit within 5 s" in shop.fw(f"push {VERCEL} --timeout 5", 11)
+    for seconds in (5, 20):  # on a busy machine, an earlier call can time out
+        output = shop.fw(f"push {VERCEL} --timeout {seconds}", 11)
+        if shop.has_hung:
+            break
+    assert shop.has_hung
+    assert f"vercel did not exit within {seconds} s" in output
     shop.set_faults()
     plan = shop.plan("--yes")
     assert (plan["STRIPE_SECRET_KEY"], plan["MAIL_PASSWORD"], shop.values) == ("unchanged", "add", PRODUCTION)

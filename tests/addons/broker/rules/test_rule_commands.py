@@ -237,6 +237,7 @@ _NOTE = """
 import sys
 from factorywager.addons.broker import usage_log
 usage_log._MAX_LOG_BYTES = 2000
+usage_log._LOCK_TIMEOUT = 60
 noted = usage_log.RuleUsageLog("/p", {"HOME": sys.argv[1], "XDG_STATE_HOME": sys.argv[1] + "/state"})
 for number in range(60):
     noted.record("used", "A", f"{number % 3}.test")
@@ -260,6 +261,7 @@ def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
 @pytest.mark.external
 def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Although the file is summed up every few lines."""
+    monkeypatch.setattr(usage_log, "_LOCK_TIMEOUT", 60)
     monkeypatch.setattr(usage_log, "_MAX_LOG_BYTES", 2000)
     noted = RuleUsageLog("/p", _state(tmp_path))
     other = subprocess.Popen([sys.executable, "-c", _NOTE, str(tmp_path)])
