@@ -45,6 +45,7 @@ class ProjectCredentials(HostPolicy):
         self._blocked_lock = threading.Lock()
         self._watched: Sequence[str] = ()
         self._stamp: Sequence[int] = ()
+        self._record_inode = 0
         self._first_manifest_time = 0
         self._lock = threading.Lock()
         self._store_lock = threading.Lock()  # separate, so that a store that hangs cannot keep a removed rule in effect
@@ -154,8 +155,11 @@ class ProjectCredentials(HostPolicy):
         return list_allowed_hosts(self._manifest, self._handover)
 
     def has_changed(self) -> bool:
-        before, self._stamp = self._stamp, [*map(_read_change_time, self._watched)]
-        return before != self._stamp
+        before = (self._stamp, self._record_inode)
+        self._stamp = [*map(_read_change_time, self._watched)]
+        # The folder keeps its time if a record is replaced within the same tick of the file system's clock.
+        self._record_inode = _read_inode(self._handover.get("record") or "")
+        return before != (self._stamp, self._record_inode)
 
     def refresh(self) -> None:
         self.reload(only_if_changed=True)
@@ -202,5 +206,12 @@ class ProjectCredentials(HostPolicy):
 def _read_change_time(path: str) -> int:
     try:
         return os.stat(path).st_mtime_ns
+    except OSError:
+        return 0
+
+
+def _read_inode(path: str) -> int:
+    try:
+        return os.stat(path).st_ino
     except OSError:
         return 0

@@ -83,6 +83,16 @@ def test_the_very_next_request_gets_the_new_rules(broker: Running) -> None:
         assert b"no rule allows TOKEN" in ask(client, "GET", "/user", _KEY).body
 
 
+def test_a_new_record_is_noticed_within_one_tick_of_the_clock(credentials: ProjectCredentials) -> None:
+    project = load_project(None, [], os.environ, __version__)
+    record = Path(Trust().locate_record(project))
+    Trust().allow(project)
+    for path in (record, record.parent):
+        os.utime(path, (1, 1))
+    assert credentials.has_changed()
+    assert not credentials.has_changed()
+
+
 def test_a_rule_is_removed_without_any_request(broker: Running, credentials: ProjectCredentials) -> None:
     _allow()
     eventually(lambda: not credentials.get_cached()[0].requests, "the rule is gone")
