@@ -142,7 +142,7 @@ def _replace_placeholder(npmrc: str, reference: re.Match[str], line: str) -> str
     place, key = reference.group(2, 3)
     comment = rf"; `\w+ run` has {re.escape(f'//{place}/:{key}')}"
     placeholder = re.search(rf"^(?:{comment}|{re.escape(reference[0])})$\n?", npmrc, re.MULTILINE)
-    # `npm config set` writes the file anew without comments.
+    # `npm config set` rewrites the file without comments.
     if placeholder is None:
         return append_block(npmrc, line)
     # A second token for the registry has left a comment too.

@@ -87,9 +87,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
     (helper, tokens), configurations = texts[1:3], [texts[0], *texts[3:]]
     configured_tokens = _TOKEN.findall("\n".join(filter(None, reversed(configurations))))
-    text, *others = (each and _TOKEN.sub("", each) for each in configurations)
-    for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
-        if _BLOCK not in (each or "") and _OTHER.search(each or ""):
+    text, *others = (config and _TOKEN.sub("", config) for config in configurations)
+    for path, config in zip([paths[0], *paths[3:]], [text, *others], strict=True):
+        if _BLOCK not in (config or "") and _OTHER.search(config or ""):
             raise setting_conflict_error(
                 path, "it has a `credentials` block that cannot be moved, or another credentials helper"
             )
@@ -98,12 +98,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     # What `terraform login` has written takes precedence (`Merge` in cliconfig.go), so it comes last.
     removed = [(format_credential_name("terraform", host), token) for host, token in configured_tokens + saved_tokens]
     script = build_launcher(paths[1], helper, program)
-    written = (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others))
+    written = (append_block(text, _BLOCK), script, tokens, *(append_block(other, _BLOCK) for other in others))
     return ToolChange(written, dict(removed), removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    tokens, (text, *others) = texts[2], (each and _OWN.sub("", each) for each in (texts[0], *texts[3:]))
+    tokens, (text, *others) = texts[2], (config and _OWN.sub("", config) for config in (texts[0], *texts[3:]))
     document = parse_json_object(tokens, paths[2])
     for name in (yield from logins.list_names("terraform")):
         host, existing = name.removeprefix("terraform:"), document.get("credentials") or {}
@@ -111,13 +111,13 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         # A token that was saved since the setup stays.
         if not isinstance(login, dict) or login.get("token"):
             continue
-        if any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
+        if any(f'credentials "{host}"' in (config or "") for config in (text, *others)):
             continue
         if (token := (yield from logins.read(name))) is None:
             continue
         if logins.was_elsewhere(name, paths[2]):
             block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
-            text, others = append_block(text, block), [append_block(each, block) for each in others]
+            text, others = append_block(text, block), [append_block(other, block) for other in others]
         else:
             document["credentials"] = existing | {host: login | {"token": token}}
             tokens = format_json_like(document, tokens)
