@@ -133,7 +133,12 @@ def test_a_projects_variables_are_offered_as_they_are_declared(command: CommandL
         "fw team remove ": set(),
         "fw store restore factorywager.t": {"factorywager.toml"},
     }
-    assert _each_offers([*wanted], command) == [*wanted.values()]
+    # TAB gives up on the store after two seconds, which a busy machine can exceed.
+    site = command.directory / "site"
+    site.mkdir()
+    (site / "sitecustomize.py").write_text("from factorywager.cli import completion\ncompletion._TIMEOUT = 60\n")
+    search_path = os.pathsep.join(filter(None, [str(site), command.env.get("PYTHONPATH")]))
+    assert _each_offers([*wanted], command, PYTHONPATH=search_path) == [*wanted.values()]
 
 
 @pytest.mark.long

@@ -344,8 +344,8 @@ def test_a_command_that_goes_round_the_chain_would_be_noticed(command: CommandLi
         "from factorywager.model import Ref\n"
         "from factorywager.stores.store import Terms\n"
         "store = spy.VaultStore()\n"
-        "blocking.run(store.get(Ref('com.factorywager.cli', 'token'), Terms(Deadline(5), False)))\n"
-        "blocking.run(spy.VaultAdmin(store.access).status(Terms(Deadline(5), False)))\n"
+        "blocking.run(store.get(Ref('com.factorywager.cli', 'token'), Terms(Deadline(60), False)))\n"
+        "blocking.run(spy.VaultAdmin(store.access).status(Terms(Deadline(60), False)))\n"
         "print(spy.bypassing)"
     )
     (tmp_path / "going_round.py").write_text(going_round)

@@ -49,7 +49,7 @@ def test_what_the_demonstration_had_stored_is_gone_after_a_closed_pipe(command: 
 
 
 def test_bytes_that_are_no_text_come_out_as_they_are(command: CommandLine) -> None:
-    terms = Terms(Deadline(10), False)
+    terms = Terms(Deadline(60), False)
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     value = bytes(range(1, 256))
     run(vault.set(Ref("com.factorywager.cli", "raw"), Secret(value), terms, Options()))

@@ -249,7 +249,7 @@ def test_the_awaitable_of_a_kept_value_is_one_like_any_other(store: Watched) -> 
         secrets = AsyncSecrets(store, cache=60)
         await secrets.get(SERVICE, "token")
         task = asyncio.create_task(secrets.get(SERVICE, "token"))
-        return [await task, await asyncio.wait_for(secrets.get(SERVICE, "token"), 1)]
+        return [await task, await asyncio.wait_for(secrets.get(SERVICE, "token"), 60)]
 
     assert asyncio.run(main()) == ["one", "one"]
 

@@ -52,6 +52,12 @@ def _set(command: CommandLine, name: str, value: str) -> None:
     assert command("set", "--service", "com.example.shop", name, "--yes", stdin=value.encode()).status == 0
 
 
+def _overwrite(path: Path, text: str) -> None:
+    """Edit a file in place. `write_text` would empty it first, and the watcher could take that for the change."""
+    with path.open("r+") as file:
+        file.write(text.ljust(path.stat().st_size, "\n"))
+
+
 @pytest.fixture
 def start(project: CommandLine) -> Iterator[Start]:
     """Starts `run` with these words; whatever is left of it ends with the test."""
@@ -97,10 +103,10 @@ def test_a_command_starts_again_with_what_has_changed(project: CommandLine, star
     second = _says(process)
     assert second[1:] == [token("made-up-2"), "localhost", "a"]
     assert second[0] != first[0]
-    (project.directory / ".env").write_text("PLAIN=b\n")
+    _overwrite(project.directory / ".env", "PLAIN=b\n")
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1:] == [token("made-up-2"), "localhost", "b"]
-    (project.directory / "factorywager.toml").write_text(_FILE.replace("localhost", "db.example.com"))
+    _overwrite(project.directory / "factorywager.toml", _FILE.replace("localhost", "db.example.com"))
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1:] == [token("made-up-2"), "db.example.com", "b"]
     status, said = _ends(process)
@@ -114,7 +120,7 @@ def test_a_file_that_is_a_source_is_watched(project: CommandLine, start: Start) 
     (project.directory / ".env").write_text("PLAIN=a\n")
     process = start("--watch", sys.executable, "program.py")
     assert _says(process)[3] == "a"
-    (project.directory / ".env").write_text("PLAIN=b\n")
+    _overwrite(project.directory / ".env", "PLAIN=b\n")
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[3] == "b"
 
@@ -123,11 +129,11 @@ def test_what_makes_no_difference_leaves_the_command_alone(project: CommandLine,
     process = start("--watch", sys.executable, "program.py")
     pid = _says(process)[0]
     _set(project, "other", "made-up")  # of no declaration
-    (project.directory / "factorywager.toml").write_text(_FILE + "[secrets.")
+    _overwrite(project.directory / "factorywager.toml", _FILE + "[secrets.")
     assert process.stderr is not None
     assert b"the command keeps its current values" in process.stderr.readline()
     assert lives(int(pid))
-    (project.directory / "factorywager.toml").write_text(_FILE.replace("localhost", "db.example.com"))
+    _overwrite(project.directory / "factorywager.toml", _FILE.replace("localhost", "db.example.com"))
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1:3] == ["made-up-1", "db.example.com"]
 
@@ -147,7 +153,7 @@ def test_a_named_command_says_how_it_is_watched(project: CommandLine, start: Sta
     assert project("allow").status == 0
     process = start("@web")
     assert _says(process)[1] == "made-up-1"
-    path.write_text((_FILE + commands).replace("localhost", "db.example.com"))
+    _overwrite(path, (_FILE + commands).replace("localhost", "db.example.com"))
     assert process.stderr is not None
     assert (
         b"has changed since you trusted it" in process.stderr.readline()
@@ -186,7 +192,7 @@ def test_a_new_command_that_cannot_start_leaves_the_old_one(project: CommandLine
     assert project("allow").status == 0
     process = start("@web")
     _says(process)
-    path.write_text(text.replace(sys.executable, "no-such-command"))
+    _overwrite(path, text.replace(sys.executable, "no-such-command"))
     assert project("allow").status == 0
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1] == "made-up-1"

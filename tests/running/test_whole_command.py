@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import shlex
 import signal
-import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -17,6 +16,7 @@ from harness.behaviours import line, lives
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, interruptible
+from harness.servers.ports import free_ports
 from harness.terminal import Terminal
 
 pytestmark = [pytest.mark.external, pytest.mark.skipif(sys.platform != "linux", reason="the tests read /proc")]
@@ -66,8 +66,8 @@ def _change(shop: CommandLine) -> None:
 @pytest.mark.parametrize("fw", [pytest.param(_FW, marks=pytest.mark.smoke), ON_A_MAC], ids=["linux", "mac"])
 def test_npm_restarts_and_ends_with_its_server(shop: CommandLine, start: Start, fw: Sequence[str]) -> None:
     npm, dash = require("npm", "dash")
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        shop.env |= {"PORT": str(free.getsockname()[1]), "npm_config_update_notifier": "false"}
+    (port,) = free_ports(1)
+    shop.env |= {"PORT": str(port), "npm_config_update_notifier": "false"}
     if fw is ON_A_MAC:
         shop.env["FACTORYWAGER_STORE"] = "vault"
     (shop.directory / "server.js").write_text(_SERVER)

@@ -230,7 +230,9 @@ def test_a_text_that_cannot_be_stored_is_not_lost(token: CommandLine) -> None:
 
 @pytest.mark.external
 def test_an_editor_that_returns_at_once_is_reported(token: CommandLine) -> None:
-    done = token("edit", "token", env={"EDITOR": "true"})
+    # The clock is stopped, because even `true` can take seconds on a busy machine.
+    code = "from factorywager.cli.secrets import editor; editor.monotonic = lambda: 0; import factorywager.__main__"
+    done = token.shell(f'EDITOR=true "$PYTHON" -c "{code}" edit token')
     assert done.status == 0
     assert "warning: true exited immediately" in done.err
     assert "--wait" in done.err

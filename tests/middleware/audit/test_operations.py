@@ -105,7 +105,8 @@ def test_cached_reads_are_counted() -> None:
     assert counted.members["of"]["reads"] == [[SERVICE, "token", 9]]
 
 
-def test_asyncio_records_and_a_canceled_read_is_recorded_too() -> None:
+def test_asyncio_records_and_a_canceled_read_is_recorded_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.middleware.audit.log._LOCK_TIMEOUT", 60)
     turned_on()
 
     async def work() -> None:

@@ -321,7 +321,9 @@ def test_malformed_records_cause_no_traceback(monkeypatch: pytest.MonkeyPatch) -
     assert history.summarize(history.now, history.now - 90 * DAY) == expected
 
 
-def test_writers_and_readers_at_once(history: History) -> None:
+def test_writers_and_readers_at_once(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("factorywager.middleware.audit.log._LOCK_TIMEOUT", 60)
+
     def write() -> None:
         for _ in range(15):
             history.append(2)

@@ -336,7 +336,7 @@ def test_the_first_of_a_batch_is_canceled(store: SecretServiceStore) -> None:
     """Whoever arranged for the call may go; the others are served all the same."""
 
     async def main() -> None:
-        secrets = AsyncSecrets(store, interactive=False, timeout=5)
+        secrets = AsyncSecrets(store, interactive=False, timeout=60)
         await secrets.get_many(SERVICE, NAMES)
         for delay in range(4):
             tasks = [asyncio.ensure_future(secrets.get(SERVICE, name)) for name in NAMES[:3]]

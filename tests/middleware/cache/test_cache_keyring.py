@@ -183,15 +183,15 @@ def test_first_readers_at_once_make_one_listener(cached: Caller, raw: RawService
     def reader(facade: Any):
         return (yield facade.get(SERVICE, "token"))
 
-    before = _listeners()
+    before = _listeners()  # those of earlier tests may end at any time
     assert cached.together([reader] * 30) == ["one"] * 30
-    assert _listeners() == before + 1
+    assert len(_listeners() - before) == 1
     (cached.wrapped.operations.cache).close()
-    eventually(lambda: _listeners() == before, "the listener ends with its cache")
+    eventually(lambda: _listeners() <= before, "the listener ends with its cache")
 
 
-def _listeners() -> int:
-    return sum(thread.name == "factorywager-signals" for thread in threading.enumerate())
+def _listeners() -> set[threading.Thread]:
+    return {thread for thread in threading.enumerate() if thread.name == "factorywager-signals"}
 
 
 @pytest.mark.long

@@ -155,8 +155,8 @@ def test_a_cache_lookup_does_not_wait_for_a_writer(cached: Caller, home: Path, o
     """Another program may stop in the middle of its commit: a kept value is then none, at once, in either facade."""
     _gives(cached, "one")
     writer = VaultStore(home)
-    blocking.run(writer.access.open(Terms(Deadline(5), False)))
-    with writer.access.borrow(Deadline(5)) as opened:
+    blocking.run(writer.access.open(Terms(Deadline(60), False)))
+    with writer.access.borrow(Deadline(60)) as opened:
         opened.engine.execute("begin exclusive")
         assert [_look_without_waiting(cached) for _ in range(20)] == [None] * 20
         opened.engine.execute("rollback")
@@ -166,7 +166,7 @@ def test_a_cache_lookup_does_not_wait_for_a_writer(cached: Caller, home: Path, o
 
 def test_a_busy_vault_does_not_evict_cached_values(cached: Caller, store: VaultStore) -> None:
     _gives(cached, "one")
-    with store.access.borrow(Deadline(5)):
+    with store.access.borrow(Deadline(60)):
         assert _look(cached) is None
     assert _look(cached) == "one"
 

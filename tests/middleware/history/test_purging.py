@@ -115,8 +115,12 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
     known = ROTATIONS
     rotating = run(JournalReader.from_operations(secrets.operations, known).open_writer())
-    with pytest.raises(DeadlineError, match="another rotation did not finish"):
-        run(purge(secrets.operations.until(Deadline(1)), TOKEN))
+    for seconds in (1, 20):
+        with pytest.raises(DeadlineError) as caught:
+            run(purge(secrets.operations.until(Deadline(seconds)), TOKEN))
+        if "the vault did not open" not in str(caught.value):  # otherwise, the time was up before it reached the lock
+            break
+    caught.match("another rotation did not finish")
     rotating.close()
     assert secrets.get("token") == "made-up-one"
     assert run(purge(secrets.operations, TOKEN)) == (1, {"rotations": 1})

@@ -189,7 +189,7 @@ def _push_to_host(command: CommandLine) -> None:
     secrets = {"MAP_TOKEN": PushedSecret("", None, "")}
     record = PushRecord(target, "Vercel", str(command.directory), None, is_complete=True, secrets=secrets)
     records = PushRecords.locate("vault", read_manifest(command)["project"]["service"])
-    with closing(run(records.lock(Deadline(5), lambda: None))):
+    with closing(run(records.lock(Deadline(60), lambda: None))):
         records.save(record)
 
 

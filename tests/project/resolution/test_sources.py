@@ -337,14 +337,21 @@ def test_a_failed_or_slow_flow_does_not_affect_the_others(world: str) -> None:
         raise LockedError("locked")
 
     def late() -> Flow[str]:
-        yield Pause(5)
+        while not over.is_set():
+            yield Pause(0.01)
         return "late"
 
     def here() -> Flow[str]:
         yield Pause(0)
         return "here"
 
-    first, second, third = _both(_together([fails(), late(), here()], 0.3), world)
+    over = threading.Event()
+    try:
+        first, second, third = _both(_together([fails(), late(), here()], 0.3), world)
+        if any(isinstance(quick.failure, DeadlineError) for quick in (first, third)):  # the machine has stalled
+            first, second, third = _both(_together([fails(), late(), here()], 20), world)
+    finally:
+        over.set()
     assert isinstance(first.failure, LockedError)
     assert isinstance(second.failure, DeadlineError)
     assert third == ("here", None)

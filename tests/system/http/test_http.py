@@ -208,9 +208,11 @@ def test_a_server_that_ends_during_the_handshake_may_be_asked_again(
 
 
 def test_nobody_listens(client: HttpClient, drive) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
-    assert "refused" in refused(UnavailableError, drive, get(client, f"http://127.0.0.1:{port}")).message
+    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as holder:
+        holder.bind(("127.0.0.1", 0))  # a client's port, which no server of another test can get
+        holder.connect(listener.getsockname())
+        port = holder.getsockname()[1]
+        assert "refused" in refused(UnavailableError, drive, get(client, f"http://127.0.0.1:{port}")).message
 
 
 @pytest.mark.parametrize(

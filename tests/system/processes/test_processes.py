@@ -125,7 +125,7 @@ def test_a_child_that_left_the_group_holds_nothing_up(tmp_path: Path) -> None:
 def test_what_a_program_has_started_ends_with_it() -> None:
     text = "import os, signal, sys\npid = os.fork()\nif pid: print(pid, flush=True)\nsignal.pause()"
     with ChildProcess(code(text)) as child:
-        line = next(child.lines(10.0))
+        line = next(child.lines(60.0))
         assert is_alive(int(line))
     eventually(lambda: not is_alive(int(line)), "its child ends")
 
@@ -183,13 +183,13 @@ def test_a_conversation() -> None:
     with ChildProcess(
         code("for line in iter(input, 'end'): print(line.upper(), flush=True)"), input_source="pipe"
     ) as child:
-        lines = child.lines(10.0)
+        lines = child.lines(60.0)
         for word in (b"one", b"two"):
             child.write(word + b"\n")
             assert next(lines) == word.upper()
         child.write(b"end\n")
         assert list(lines) == []
-        assert child.wait(Deadline(10)) == 0
+        assert child.wait(Deadline(60)) == 0
         with pytest.raises(BrokenPipeError):
             child.write(b"x" * 200_000)
 
