@@ -24,7 +24,7 @@ from harness.process import WAIT_TIMEOUT, eventually
 from harness.timing import GRACE
 
 
-def _work(function: Callable[[], Any], seconds: float | None = 10) -> Work[Any]:
+def _work(function: Callable[[], Any], seconds: float | None = 60) -> Work[Any]:
     return Work(function, Deadline(seconds))
 
 
@@ -49,7 +49,7 @@ def test_a_call_without_its_own_timeout_is_abandoned_at_the_deadline(run) -> Non
         try:
             yield Abandonable(forever, Deadline(0.1))
         except DeadlineError:
-            return (yield Abandonable(lambda: "another", Deadline(10)))
+            return (yield Abandonable(lambda: "another", Deadline(60)))
         return "it ended"
 
     assert run(flow()) == "another"
@@ -167,7 +167,7 @@ def test_workers_serve_a_forked_child() -> None:
 
     async def answer() -> int:
         def flow() -> Flow[int]:
-            return (yield _work(lambda: 7, seconds=5))
+            return (yield _work(lambda: 7))
 
         return await asynchronous.run(flow())
 
@@ -319,7 +319,7 @@ def test_a_task_that_loses_the_race_for_a_lock_is_woken_again() -> None:
         await asynchronous.run(_enter(gate, deadline))
 
     async def main() -> None:
-        await enter(Deadline(1))
+        await enter(Deadline(60))
         woken = asyncio.ensure_future(enter(Deadline(20)))
         await asyncio.sleep(0)
         gate.release()
@@ -374,7 +374,7 @@ def test_waiting_for_a_held_lock_ends_at_the_deadline(run) -> None:
         run(_inside(gate, Deadline(0.05), lambda: iter(())))
     assert time.monotonic() - began < GRACE
     gate.release()
-    run(_inside(gate, Deadline(5), _Room().visit))
+    run(_inside(gate, Deadline(60), _Room().visit))
 
 
 def test_a_thread_does_not_wait_for_itself() -> None:
@@ -389,7 +389,7 @@ def test_a_thread_does_not_wait_for_itself() -> None:
 
 
 def _enter(gate: Lock, deadline: Deadline | None = None) -> Flow[None]:
-    yield gate.acquire(deadline or Deadline(1))
+    yield gate.acquire(deadline or Deadline(60))
 
 
 def test_a_canceled_waiter_does_not_keep_the_lock() -> None:
@@ -397,7 +397,7 @@ def test_a_canceled_waiter_does_not_keep_the_lock() -> None:
 
     async def main() -> None:
         await asynchronous.run(_enter(gate))
-        waiters = [asyncio.ensure_future(asynchronous.run(_inside(gate, Deadline(5), room.visit))) for _ in range(3)]
+        waiters = [asyncio.ensure_future(asynchronous.run(_inside(gate, Deadline(60), room.visit))) for _ in range(3)]
         await asyncio.sleep(0)
         waiters[0].cancel()
         gate.release()

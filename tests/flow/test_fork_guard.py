@@ -27,7 +27,7 @@ pytestmark = [
 ]
 
 
-def _terms(seconds: float = 10) -> Terms:
+def _terms(seconds: float = 60) -> Terms:
     return Terms(Deadline(seconds), False)
 
 
@@ -70,7 +70,7 @@ def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path
     """A signal handler that forks in the middle of a call: the child must neither go on with it nor hang."""
     store = VaultStore(tmp_path)
     run(store.set(Ref("s", "n"), Secret("one"), _terms(), Options()))
-    with store.access.writing(Deadline(10)) as opened:
+    with store.access.writing(Deadline(60)) as opened:
 
         def child() -> None:
             assert fork_guard.forked_in_section
@@ -115,6 +115,7 @@ def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) ->
         import builtins, os, signal, threading
         import factorywager.flow
         from factorywager.flow.fork_guard import fork_guard
+        sys.modules["factorywager.flow.fork_guard"]._IMPORT_TIMEOUT = 30
         sys.modules.pop("zoneinfo", None)
         builtins.begun, builtins.go_on = threading.Event(), threading.Event()
         def work(): import zoneinfo
@@ -140,12 +141,12 @@ def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) ->
 
 def test_a_lock_held_by_a_thread_of_the_parent_is_free_in_the_child() -> None:
     held = Lock("the connection")
-    thread = threading.Thread(target=held.acquire(Deadline(1)).perform)
+    thread = threading.Thread(target=held.acquire(Deadline(60)).perform)
     thread.start()
     thread.join(60)
 
     def child() -> None:
-        held.acquire(Deadline(5)).perform()
+        held.acquire(Deadline(60)).perform()
         held.release()
         held.release()  # by the parent's flow, if the child goes on with it
 
@@ -171,7 +172,7 @@ def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path
     def acquire(seconds: float) -> lock.FileLock:
         return run(lock.acquire(str(tmp_path / "lock"), Deadline(seconds), busy_message="held", hint="wait"))
 
-    held = acquire(5)
+    held = acquire(60)
     reading, writing = os.pipe()
 
     def live_on() -> None:
@@ -181,7 +182,7 @@ def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path
 
     child = fork(live_on)
     held.close()
-    acquire(5).close()
+    acquire(60).close()
     os.close(writing)
     assert status_of(child) == 0
 

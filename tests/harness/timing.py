@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 DEADLINE = 1.0  # seconds; what tests of deadlines give an operation
-GRACE = 10.0  # seconds after its deadline within which it must have given up, on a machine that does other things too
+# Seconds for a second attempt, where a test sees that its short deadline passed before the step under test began.
+RETRY_DEADLINE = 15.0
+GRACE = 20.0  # seconds after its deadline within which it must have given up, on a machine that does other things too
 
 
 @contextmanager

@@ -59,7 +59,7 @@ def test_every_fault_is_looked_at_somewhere(fault: Fault) -> None:
 
 
 def test_a_fault_shows_where_and_as_often_as_it_was_armed(fake: FakeSecretService, open_secrets) -> None:
-    secrets = open_secrets("secret-service", interactive=True, timeout=5)
+    secrets = open_secrets("secret-service", interactive=True, timeout=60)
     assert outcome(OPERATIONS["get"], secrets) == OLD
     fake.arm(Fault.WRONG_SIGNATURE, "SearchItems", skip=1, times=1)
     told = [outcome(OPERATIONS["exists"], secrets) for _ in range(3)]

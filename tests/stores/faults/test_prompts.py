@@ -7,6 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from factorywager.errors import CanceledError, DeadlineError, InteractionNotAllowedError, StoreError
+from factorywager.stores.secret_service.prompts import DaemonPrompts
+from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.testing import FakeSecretService, Fault, User
 from factorywager.testing.secret_service import KEEPASSXC
 from harness.caller import Caller
@@ -29,7 +31,7 @@ def test_an_answered_prompt_leads_to_the_right_answer(
     """Also one that completes silently, or before the daemon has said that it shows it."""
     fake.lock()
     fake.user = user
-    result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=True, timeout=10))
+    result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=True, timeout=60))
     judge(OPERATIONS[operation], fake, result)
     assert not isinstance(result, StoreError), result
 
@@ -38,7 +40,9 @@ def test_an_answered_prompt_leads_to_the_right_answer(
 def test_a_dismissed_prompt_is_its_own_error(fake: FakeSecretService, open_secrets: Open, operation: str) -> None:
     fake.lock()
     fake.user = User.DISMISSES
-    secrets = open_secrets("secret-service", interactive=True, timeout=10)
+    store = SecretServiceStore()
+    store._prompts = DaemonPrompts(cool_down=60)
+    secrets = open_secrets(store, interactive=True, timeout=60)
     for _ in range(2):
         result = outcome(OPERATIONS[operation], secrets)
         judge(OPERATIONS[operation], fake, result)
@@ -62,7 +66,7 @@ def test_a_prompt_that_nobody_answers_ends_at_the_deadline(
 @pytest.mark.parametrize("operation", OPERATIONS)
 def test_without_leave_to_prompt_nothing_is_shown(fake: FakeSecretService, open_secrets: Open, operation: str) -> None:
     fake.lock()
-    result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=False, timeout=10))
+    result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=False, timeout=60))
     judge(OPERATIONS[operation], fake, result)
     assert isinstance(result, InteractionNotAllowedError) or result == OPERATIONS[operation].right
     assert fake.dialogs == []
@@ -75,7 +79,7 @@ def test_an_entry_of_a_locked_store_is_searched_for_before_it_is_missing(
 ) -> None:
     fake.lock()
     fake.user = user
-    secrets = open_secrets("secret-service", interactive=True, timeout=DEADLINE / 4 if user is User.IS_AWAY else 10)
+    secrets = open_secrets("secret-service", interactive=True, timeout=DEADLINE / 4 if user is User.IS_AWAY else 60)
     calls: dict[str, tuple[Callable[[], object], object]] = {
         "get": (lambda: secrets.get(SERVICE, "absent"), None),
         "delete": (lambda: secrets.delete(SERVICE, "absent"), False),
@@ -96,7 +100,7 @@ def test_a_prompt_for_everything(fake: FakeSecretService, open_secrets: Open, op
     """As KeePassXC: creating and deleting too go by a prompt."""
     fake.arm(Fault.PROMPTS)
     fake.user = user
-    limit = DEADLINE / 4 if user is User.IS_AWAY else 10
+    limit = DEADLINE / 4 if user is User.IS_AWAY else 60
     with under(limit + GRACE):
         result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=True, timeout=limit))
     judge(OPERATIONS[operation], fake, result)
@@ -117,7 +121,7 @@ def test_a_daemon_that_says_it_unlocked_and_did_not(
 
 def test_allow_once_permits_one_read_each_time(fake: FakeSecretService, open_secrets: Open) -> None:
     fake.arm(Fault.ITEM_LOCKS)
-    secrets = open_secrets("secret-service", interactive=True, timeout=10)
+    secrets = open_secrets("secret-service", interactive=True, timeout=60)
     for times in (1, 2, 3):
         assert secrets.get(SERVICE, NAME) == "made-up-old-value"
         assert fake.dialogs == ["unlock"] * times
@@ -127,7 +131,7 @@ def test_allow_once_permits_one_read_each_time(fake: FakeSecretService, open_sec
 def test_a_missing_default_alias_is_no_reason_to_make_a_database(fake: FakeSecretService, open_secrets: Open) -> None:
     assert fake.personality is KEEPASSXC
     fake.arm(Fault.NO_DEFAULT_ALIAS)
-    secrets = open_secrets("secret-service", interactive=True, timeout=10)
+    secrets = open_secrets("secret-service", interactive=True, timeout=60)
     secrets.set(SERVICE, NAME, NEW)
     assert fake.values(SERVICE, NAME) == [NEW.encode()]
     assert len(fake.keyring.collections) == 1

@@ -31,7 +31,7 @@ REMEDIED = (
 
 @pytest.fixture
 def secrets(fake: FakeSecretService, open_secrets: Open) -> Caller:
-    return open_secrets("secret-service", interactive=True, timeout=10)
+    return open_secrets("secret-service", interactive=True, timeout=60)
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
@@ -101,8 +101,8 @@ def test_a_locked_item_never_tells_hashes(fake: FakeSecretService, open_secrets:
     fake.arm(Fault.HASHED_ATTRIBUTES)
     fake.lock()
     with pytest.raises(InteractionNotAllowedError):
-        OPERATIONS[operation].call(open_secrets("secret-service", interactive=False, timeout=10))
-    told = OPERATIONS[operation].call(open_secrets("secret-service", interactive=True, timeout=10))
+        OPERATIONS[operation].call(open_secrets("secret-service", interactive=False, timeout=60))
+    told = OPERATIONS[operation].call(open_secrets("secret-service", interactive=True, timeout=60))
     assert told == OPERATIONS[operation].right
 
 
@@ -111,7 +111,7 @@ def test_a_locked_item_never_tells_hashes(fake: FakeSecretService, open_secrets:
 def test_kwallets_leading_zero_never_garbles_a_value(fake: FakeSecretService, open_secrets: Open, turn: int) -> None:
     """About one session in 256 there has two different keys."""
     fake.arm(Fault.LEADING_ZERO_SHARED_KEY, times=1)
-    secrets = open_secrets("secret-service", interactive=True, timeout=10)
+    secrets = open_secrets("secret-service", interactive=True, timeout=60)
     secrets.set(SERVICE, NAME, NEW)
     assert fake.values(SERVICE, NAME) == [NEW.encode()]
     fake.restart()

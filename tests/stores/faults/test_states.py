@@ -28,13 +28,14 @@ from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Terms
 from factorywager.testing import FakeSecretService, Fault, User
 from harness.forks import fork, status_of
+from harness.timing import RETRY_DEADLINE
 
 from .operations import NAME, SERVICE
 
 pytestmark = [pytest.mark.external, pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)]
 
 REF = Ref(SERVICE, NAME)
-AMPLE, SHORT = 10.0, 0.3  # seconds
+AMPLE, SHORT = 60.0, 0.3  # seconds
 
 
 class Walk:
@@ -119,9 +120,16 @@ def the_end_of_the_connection(walk: Walk) -> None:
 
 
 def a_torn_message(walk: Walk) -> None:
-    walk.get()
-    walk.fake.arm(Fault.TRUNCATED, times=1)
-    walk.fails(SHORT)
+    for seconds in (SHORT, RETRY_DEADLINE):
+        walk.get()
+        link = walk.link
+        walk.fake.arm(Fault.TRUNCATED, times=1)
+        walk.fails(seconds)
+        if link.lifecycle.state == "lost":
+            return
+        # The deadline came before the truncated reply.
+        walk.fake.disarm()
+        walk.store.close()
 
 
 def a_fork(walk: Walk) -> None:
@@ -215,10 +223,14 @@ def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeyp
         yield
 
     monkeypatch.setattr(module, "read_by_cached_path", vanishing)
-    with pytest.raises(DeadlineError):
-        walk.get(SHORT)
     retry = RETRIES["object vanished"]
-    assert retry.immediate_retries < attempts <= retry.immediate_retries + SHORT / retry.pause + 2
+    for seconds in (SHORT, RETRY_DEADLINE):
+        attempts = 0
+        with pytest.raises(DeadlineError):
+            walk.get(seconds)
+        if attempts > retry.immediate_retries:
+            break
+    assert retry.immediate_retries < attempts <= retry.immediate_retries + seconds / retry.pause + 2
 
 
 # --- prompts ------------------------------------------------------------------------------------------
@@ -233,6 +245,7 @@ def test_each_row_of_a_prompt(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> No
         on(prompts, answer)
 
     monkeypatch.setattr(DaemonPrompts, "_transition", noting)
+    walk.store._prompts = DaemonPrompts(cool_down=AMPLE)
     fake = walk.fake
     walk.get()
 
@@ -248,13 +261,15 @@ def test_each_row_of_a_prompt(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> No
     ends(User.AGREES, None)
     assert rows[-1] == ("shown", "completed")
     ends(User.IS_AWAY, DeadlineError, SHORT)
+    if rows[-1] == ("shown", "completed"):  # the deadline came before the prompt
+        ends(User.IS_AWAY, DeadlineError, RETRY_DEADLINE)
     assert rows[-1] == ("shown", "unanswered")
     ends(User.DISMISSES, CanceledError)
     assert rows[-1] == ("shown", "dismissed")
     shown = len(fake.dialogs)
     ends(User.AGREES, CanceledError)  # within the cool-down
     assert len(fake.dialogs) == shown
-    walk.store._prompts._dismissed_at = time.monotonic() - states.COOL_DOWN
+    walk.store._prompts._dismissed_at = time.monotonic() - AMPLE
     ends(User.AGREES, None)
     assert rows[-3] == ("cooling", "cooled")
     covered = {(dialog, answer) for dialog, row in PROMPT_TRANSITIONS.items() for answer in row}

@@ -39,7 +39,7 @@ LOUD = (
     Fault.OVERSIZED_MESSAGE,
     Fault.GARBAGE,
 )
-SHORT, AMPLE = 0.1, 5.0  # seconds
+SHORT, AMPLE = 0.1, 20.0  # seconds
 
 # Only Bun's three operations are in the quick run; the others fail in much the same way.
 _ONCE = [pytest.param(name, marks=[pytest.mark.long] * (name not in ("get", "set", "delete"))) for name in OPERATIONS]

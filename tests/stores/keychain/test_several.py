@@ -21,7 +21,7 @@ LISTS = [("login,build", "build"), ("build,login", "build"), ("login", "build")]
 @pytest.fixture
 def secrets(keychain: KeychainDouble) -> Secrets:
     """On a login keychain with one entry, before another keychain became the default."""
-    secrets = Secrets(keychain.open(), interactive=False, timeout=10)
+    secrets = Secrets(keychain.open(), interactive=False, timeout=60)
     secrets.set(SERVICE, "token", "of login")
     return secrets
 

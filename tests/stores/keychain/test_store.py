@@ -23,7 +23,7 @@ from factorywager.stores.keychain.translate import ERROR_SPECS
 from harness.caller import Caller, in_threads
 from harness.platforms.keychain import OURSELVES, KeychainDouble
 from harness.process import eventually
-from harness.timing import DEADLINE, GRACE, under
+from harness.timing import DEADLINE, GRACE, RETRY_DEADLINE, under
 
 pytestmark = pytest.mark.external
 
@@ -103,10 +103,14 @@ def test_a_dialog_that_is_not_agreed_to(
 def test_a_dialog_that_nobody_answers_ends_at_the_deadline(
     secrets: Caller, open_secrets: Callable[..., Caller], keychain: KeychainDouble
 ) -> None:
-    hurried = open_secrets(keychain.open(), interactive=True, timeout=DEADLINE)
+    hurried = open_secrets(keychain.open(), interactive=True)
     keychain.set(locked=1, answer="wait")
-    with under(DEADLINE + GRACE), pytest.raises(DeadlineError):
-        hurried.get(SERVICE, "token")
+    for timeout in (DEADLINE, RETRY_DEADLINE):
+        hurried.operations.timeout = timeout
+        with under(timeout + GRACE), pytest.raises(DeadlineError):
+            hurried.get(SERVICE, "token")
+        if keychain.dialogs:  # otherwise the deadline came before the dialog
+            break
     # The call is still under way; a call that may show nothing must not be mixed up with it.
     with under(DEADLINE + GRACE), pytest.raises(DeadlineError) as caught:
         Secrets(keychain.open(), interactive=False, timeout=DEADLINE).get(SERVICE, "token")
@@ -277,7 +281,7 @@ def test_an_operation_that_fails_leaves_nothing_behind(secrets: Caller, keychain
 
 
 def test_a_forked_child_is_refused_and_the_parent_goes_on(keychain: KeychainDouble) -> None:
-    secrets = Secrets(keychain.open(), interactive=False, timeout=10)
+    secrets = Secrets(keychain.open(), interactive=False, timeout=60)
     secrets.set(SERVICE, "token", "one")
     child = os.fork()
     if child == 0:

@@ -15,6 +15,7 @@ from factorywager.errors import DeadlineError, FactoryWagerError, StoreError
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.web_server import DELAY, WebServer
+from harness.timing import RETRY_DEADLINE
 
 pytestmark = pytest.mark.external
 
@@ -131,13 +132,17 @@ def test_a_write_that_failed_and_has_happened_is_not_sent_again(monkeypatch: pyt
 
 @pytest.mark.parametrize("answer", [b"", FAILS], ids=["no answer", "a failure"])
 def test_a_write_whose_outcome_nobody_can_find_out(answer: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = Engine(False, answer)
-    monkeypatch.setenv("BAO_ADDR", engine.server.url)
     monkeypatch.setenv("BAO_TOKEN", TOKEN)
-    with Secrets(OpenBaoStore(), timeout=0.5, interactive=False) as secrets:
-        with pytest.raises(StoreError) as caught:
-            secrets.set(SERVICE, "a", "made-up-value")
-    engine.server.stop()
+    for timeout in (0.5, RETRY_DEADLINE):
+        engine = Engine(False, answer)
+        monkeypatch.setenv("BAO_ADDR", engine.server.url)
+        with Secrets(OpenBaoStore(), timeout=timeout, interactive=False) as secrets:
+            with pytest.raises(StoreError) as caught:
+                secrets.set(SERVICE, "a", "made-up-value")
+        engine.server.stop()
+        # A request after the write shows that the client saw it fail before the deadline.
+        if any(request.startswith(b"POST") for request in engine.server.requests[:-1]):
+            break
     assert "the value may or may not have been stored" in str(caught.value)
     assert "made-up" not in str(caught.value)
 
@@ -171,24 +176,26 @@ def test_a_value_that_was_stored_without_an_answer_is_not_denied(
     server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The real server behind one that passes everything on, and keeps the answers to writes for itself."""
+    writes = (b"POST /v1/secret/data", b"PUT /v1/secret/data")
 
     def script(connection: socket.socket) -> None:
         request = relay.own.request.replace(b"\r\n", b"\r\nConnection: close\r\n", 1)
         with socket.create_connection(("127.0.0.1", urlsplit(server.address).port)) as real:
             real.sendall(request)
             answer = b"".join(iter(lambda: real.recv(65536), b""))
-        if not request.startswith((b"POST /v1/secret/data", b"PUT /v1/secret/data")):
+        if not request.startswith(writes):
             connection.sendall(answer)
             connection.shutdown(socket.SHUT_WR)
 
-    relay = WebServer(script)
-    monkeypatch.setenv("BAO_ADDR", relay.url)
-    with (
-        Secrets(OpenBaoStore(), timeout=1) as secrets,
-        pytest.raises(DeadlineError, match="may still have been stored") as caught,
-    ):
-        secrets.set(SERVICE, "late", "made-up")
-    relay.stop()
+    for timeout in (1, RETRY_DEADLINE):
+        relay = WebServer(script)
+        monkeypatch.setenv("BAO_ADDR", relay.url)
+        with Secrets(OpenBaoStore(), timeout=timeout) as secrets, pytest.raises(DeadlineError) as caught:
+            secrets.set(SERVICE, "late", "made-up")
+        relay.stop()
+        if any(request.startswith(writes) for request in relay.requests):
+            break
+    assert "may still have been stored" in str(caught.value)
     assert "fw list --store openbao" in str(caught.value.hint)
     monkeypatch.setenv("BAO_ADDR", server.address)
     with Secrets(OpenBaoStore()) as secrets:

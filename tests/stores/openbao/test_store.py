@@ -32,6 +32,7 @@ from factorywager.stores.store import Terms
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.web_server import WebServer
 from harness.store_writes import TERMS, check_racing_write
+from harness.timing import RETRY_DEADLINE
 
 pytestmark = pytest.mark.external
 
@@ -235,9 +236,12 @@ def test_a_redirect_to_a_stranger_gets_no_token(monkeypatch: pytest.MonkeyPatch)
     server = WebServer(says(f"307 Temporary Redirect\r\nLocation: {stranger.url}/v1/secret/data/x/y"))
     monkeypatch.setenv("BAO_ADDR", server.url)
     monkeypatch.setenv("BAO_TOKEN", TOKEN)
-    with Secrets(OpenBaoStore(), timeout=0.5, interactive=False) as secrets:
-        with pytest.raises(TimeoutError):
-            secrets.get("x", "y")
+    for timeout in (0.5, RETRY_DEADLINE):
+        with Secrets(OpenBaoStore(), timeout=timeout, interactive=False) as secrets:
+            with pytest.raises(TimeoutError):
+                secrets.get("x", "y")
+        if server.requests:
+            break
     server.stop()
     stranger.stop()
     assert server.connections

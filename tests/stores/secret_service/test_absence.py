@@ -98,20 +98,27 @@ def test_what_was_acknowledged_outlives_kills_under_load(filled: GnomeKeyring, s
 # --- stopped ------------------------------------------------------------------------------------------
 
 
+def _read_without_hurry(hasty: Caller) -> str | None:
+    """Read with the same client but a long timeout, where the call must succeed."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(hasty.operations, "timeout", 60)
+        return hasty.get(SERVICE, "token")
+
+
 def test_a_daemon_stopped_before_the_first_call(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
     filled.freeze()
     with under(DEADLINE + GRACE), pytest.raises(DeadlineError):
         hasty.get(SERVICE, "token")
     filled.thaw()
-    assert hasty.get(SERVICE, "token") == "one"
+    assert _read_without_hurry(hasty) == "one"
 
 
 def test_fifty_calls_to_a_stopped_daemon_all_end_at_their_deadline(
     filled: GnomeKeyring, open_secrets: Callable[..., Caller]
 ) -> None:
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
-    hasty.get(SERVICE, "token")
+    _read_without_hurry(hasty)
     filled.freeze()
 
     def reader(facade):
@@ -123,7 +130,7 @@ def test_fifty_calls_to_a_stopped_daemon_all_end_at_their_deadline(
     with under(DEADLINE + GRACE + 1):  # fifty threads on two cores
         assert hasty.together([reader] * 50) == ["ERR_SECRETS_TIMEOUT"] * 50
     filled.thaw()
-    assert hasty.get(SERVICE, "token") == "one"
+    assert _read_without_hurry(hasty) == "one"
 
 
 @pytest.mark.parametrize("hurried_first", [True, False])
@@ -135,7 +142,7 @@ def test_a_reader_in_a_hurry_does_not_fail_the_patient_ones(
 
     store = SecretServiceStore()
     hasty = open_secrets(store, interactive=False, timeout=DEADLINE)
-    assert hasty.get(SERVICE, "token") == "one"
+    assert _read_without_hurry(hasty) == "one"
     given_up = threading.Event()
 
     def hurried(facade):
@@ -167,7 +174,7 @@ def test_a_stopped_bus_ends_at_the_deadline_too(
     filled: GnomeKeyring, bus: Bus, open_secrets: Callable[..., Caller]
 ) -> None:
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
-    assert hasty.get(SERVICE, "token") == "one"
+    assert _read_without_hurry(hasty) == "one"
     fresh = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
     bus.freeze()
     try:
@@ -179,13 +186,13 @@ def test_a_stopped_bus_ends_at_the_deadline_too(
             hasty.set(SERVICE, "large", "x" * 4_000_000)
     finally:
         bus.thaw()
-    assert hasty.get(SERVICE, "token") == "one"
+    assert _read_without_hurry(hasty) == "one"
 
 
 def test_a_deadline_covers_all_steps_together(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
     """A daemon that answers each step just in time must not stretch the operation step by step."""
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
-    hasty.get(SERVICE, "token")
+    _read_without_hurry(hasty)
     over = threading.Event()
 
     def stutter() -> None:

@@ -72,6 +72,7 @@ def test_a_stopped_daemon_is_an_error_and_no_reason_for_the_vault(
     with under(DEADLINE + GRACE), pytest.raises(DeadlineError):
         secrets.set(SERVICE, "token", "two")
     filled.thaw()
+    secrets.operations.timeout = 60
     assert secrets.get(SERVICE, "token") == "one"
     assert not _vault_of(filled.bus).exists()
 

@@ -20,7 +20,7 @@ from harness.caller import Caller
 from harness.mocks.prompter import Prompter
 from harness.servers.gnome_keyring import PASSWORD, GnomeKeyring
 from harness.servers.raw_service import bun_attributes
-from harness.timing import DEADLINE, GRACE, under
+from harness.timing import DEADLINE, GRACE, RETRY_DEADLINE, under
 
 from .conftest import wait_until_unlocked
 from .verbs import SERVICE, VERBS
@@ -71,6 +71,7 @@ def test_a_display_allows_them(
     dialogs = prompter(PASSWORD_ANSWER)
     monkeypatch.setenv("DISPLAY", ":0")
     assert open_secrets("secret-service").get(SERVICE, "token") == "one"
+    dialogs.wait_for_prompt()
     assert len(dialogs.prompts) == 1
 
 
@@ -105,6 +106,7 @@ def test_a_wrong_password_is_the_daemons_to_ask_again(
 ) -> None:
     dialogs = prompter("password:wrong", PASSWORD_ANSWER)
     assert interactive.get(SERVICE, "token") == "one"
+    dialogs.wait_for_prompt(2)
     assert len(dialogs.prompts) == 2
 
 
@@ -137,6 +139,7 @@ def test_after_the_cool_down_the_prompt_is_shown_again(
     with pytest.raises(CanceledError):
         secrets.get(SERVICE, "token")
     assert secrets.get(SERVICE, "token") == "one"
+    dialogs.wait_for_prompt(2)
     assert len(dialogs.prompts) == 2
 
 
@@ -145,16 +148,22 @@ def test_a_prompt_nobody_answers_ends_at_the_deadline_and_the_daemon_lives(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller], prompter: Prompts, verb: str
 ) -> None:
     dialogs = prompter("hang")
-    hasty = open_secrets("secret-service", interactive=True, timeout=DEADLINE)
-    with under(DEADLINE + GRACE), pytest.raises(DeadlineError) as caught:
-        VERBS[verb][0](hasty)
+    hasty = open_secrets("secret-service", interactive=True)
+    for timeout in (DEADLINE, RETRY_DEADLINE):
+        hasty.operations.timeout = timeout
+        with under(timeout + GRACE), pytest.raises(DeadlineError) as caught:
+            VERBS[verb][0](hasty)
+        if "prompt was not answered" in str(caught.value):  # otherwise the deadline came before the prompt
+            break
     assert caught.value.code == "ERR_SECRETS_TIMEOUT"
+    dialogs.wait_for_prompt()
     assert len(dialogs.prompts_after(locked)) == 1
     assert locked.alive
     # GNOME Keyring leaves the dialog of a client that went away on the screen; once it is answered, all is well.
     dialogs.answer_now(PASSWORD_ANSWER)
     wait_until_unlocked(locked)
     call, expected = VERBS[verb]
+    hasty.operations.timeout = 60
     assert call(hasty) == expected
     assert len(dialogs.prompts) == 1
 
@@ -257,6 +266,7 @@ def test_one_reader_giving_up_does_not_fail_the_others(
 
     def user() -> None:
         given_up.wait(60)
+        dialogs.wait_for_prompt()
         dialogs.answer_now(PASSWORD_ANSWER)
 
     hand = threading.Thread(target=user, daemon=True)

@@ -150,7 +150,7 @@ def test_a_lock_that_could_not_be_taken_blocks_no_later_write(alice, monkeypatch
         patch.setenv("FACTORYWAGER_HOME", str(tmp_path / "file" / "home"))
         with pytest.raises(StoreError):
             alice.set(TOKEN, "made-up")
-    Secrets(alice.store, timeout=5).set(*TOKEN, "made-up")
+    Secrets(alice.store, timeout=60).set(*TOKEN, "made-up")
 
 
 def test_a_new_clone_accepts_a_profile_after_the_main_key_changed(alice) -> None:

@@ -298,7 +298,7 @@ def test_a_pipe_in_the_place_of_a_file_is_refused_at_once(
     held = os.open(path, os.O_RDWR) if written_to else None
     try:
         line = {"get": ["get", "token"], "set": ["set", "token"], "rekey": ["vault", "rekey"]}[verb]
-        done = command(*line, "--timeout", "5", stdin=b"other")  # which ends it after 30 seconds
+        done = command(*line, "--timeout", "20", stdin=b"other")  # which ends it after 30 seconds
     finally:
         if held is not None:
             os.close(held)

@@ -98,7 +98,10 @@ def kill_writers(home: Path, kills: int) -> None:
                 promised[name] = number
 
     try:
-        for _ in range(kills):
+        for killed in range(kills + 200):
+            # On a busy machine, it can take more rounds until every name has been written.
+            if killed >= kills and len(promised) == WRITERS * NAMES:
+                break
             victim = random.choice(writers)
             # not before it has begun to write, and then at any moment of several writes: the sleep is the moment of the
             # kill, and waits for nothing

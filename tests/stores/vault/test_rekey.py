@@ -25,7 +25,7 @@ from factorywager.errors import (
     DeadlineError,
     FactoryWagerError,
 )
-from factorywager.flow import Deadline, asynchronous
+from factorywager.flow import Deadline, Work, asynchronous
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_directory
 from factorywager.model.locked import LockedBuffer
@@ -33,7 +33,6 @@ from factorywager.model.ref import VAULT_KEYS_SERVICE
 from factorywager.operations import Operations
 from factorywager.records.vaults import KeyStore, RecordVault
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.store import Terms
 from factorywager.stores.vault import generations, kernel_keyring
 from factorywager.stores.vault.wire import (
     Mode,
@@ -206,11 +205,15 @@ def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
         finally:
             done.set()
 
+    def expire_at_commit(function: Callable[[], object], deadline: Deadline) -> Work[object]:
+        return Work(function, Deadline(0) if function.__qualname__ == "rekey.<locals>.work" else deadline)
+
     monkeypatch.setattr(generations, "_copy_and_commit", late)
+    monkeypatch.setattr(generations, "Work", expire_at_commit)
     new = tmp_path / "new.key"
     path = str(new) if mode is Mode.KEY_FILE else None
     with pytest.raises(DeadlineError):
-        asyncio.run(asynchronous.run(admin(vault).rekey(mode, Terms(Deadline(0.5), False), key_file=path)))
+        asyncio.run(asynchronous.run(admin(vault).rekey(mode, terms(), key_file=path)))
     go.set()
     assert done.wait(60)
     assert read(open_vault(os_store=keeper), "entry") == "made-up"

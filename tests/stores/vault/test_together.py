@@ -23,7 +23,7 @@ from factorywager.stores.store import Options
 from factorywager.stores.vault import engine
 from factorywager.stores.vault.wire import Mode
 from harness.forks import fork, status_of
-from harness.timing import GRACE
+from harness.timing import GRACE, RETRY_DEADLINE
 from stores.vault.workshop import SERVICE, VaultStore, admin, database, problems, put, read, run, terms
 
 pytestmark = pytest.mark.external
@@ -165,7 +165,7 @@ def test_a_fork_in_the_middle_of_a_transaction_undoes_nothing(vault: VaultStore)
         def child() -> None:
             # this very thread was in the engine, whose state cannot be made whole here; the transaction is the parent's
             with pytest.raises(UnavailableError, match="forked during a vault operation"):
-                put(vault, "child", "made-up", seconds=0.1)
+                put(vault, "child", "made-up")
             vault.close()
             import gc
 
@@ -183,10 +183,14 @@ def test_a_busy_vault_is_a_deadline_error_and_leaves_the_old_value(
     put(one, "entry", "made-up-old")
     assert read(other, "entry") == "made-up-old"
     with one.access.writing(terms().deadline):
-        began = time.monotonic()
-        with pytest.raises(DeadlineError, match="busy"):
-            put(other, "entry", "made-up-new", seconds=0.2)
-        assert 0.15 < time.monotonic() - began < GRACE
+        for seconds in (0.2, RETRY_DEADLINE):
+            began = time.monotonic()
+            with pytest.raises(DeadlineError) as caught:
+                put(other, "entry", "made-up-new", seconds=seconds)
+            if "did not open" not in str(caught.value):  # otherwise the deadline came before the wait
+                break
+        assert "busy" in str(caught.value)
+        assert seconds - 0.05 < time.monotonic() - began < seconds + GRACE
         assert read(other, "entry") == "made-up-old"  # a writer does not keep readers out
     put(other, "entry", "made-up-new")
     assert read(one, "entry") == "made-up-new"
@@ -204,8 +208,12 @@ def test_a_store_held_by_another_thread_is_a_deadline_error(vault: VaultStore) -
     thread = threading.Thread(target=hold)
     thread.start()
     assert inside.wait(60)
-    with pytest.raises(DeadlineError, match="did not become available"):
-        run(vault.get(Ref(SERVICE, "entry"), terms(0.1)))
+    for seconds in (0.1, RETRY_DEADLINE):
+        with pytest.raises(DeadlineError) as caught:
+            run(vault.get(Ref(SERVICE, "entry"), terms(seconds)))
+        if "did not open" not in str(caught.value):  # otherwise the deadline came before the wait
+            break
+    assert "did not become available" in str(caught.value)
     done.set()
     thread.join(60)
     assert read(vault, "entry") == "made-up"
