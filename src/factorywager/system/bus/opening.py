@@ -172,10 +172,13 @@ class _Exchange(Request[bytes]):
         self._socket, self._line, self._deadline = sock, line, deadline
 
     def perform(self) -> bytes:
-        self._socket.settimeout(self._deadline.remaining())
-        self._socket.sendall(self._line)
-        self._socket.settimeout(self._deadline.remaining())
-        return self._socket.recv(RECV_SIZE)
+        try:
+            self._socket.settimeout(self._deadline.remaining())
+            self._socket.sendall(self._line)
+            self._socket.settimeout(self._deadline.remaining())
+            return self._socket.recv(RECV_SIZE)
+        except BlockingIOError:  # no time was left, and a timeout of 0 makes a socket non-blocking
+            raise TimeoutError from None
 
     async def perform_async(self) -> bytes:
         import asyncio
