@@ -113,8 +113,10 @@ def test_the_page_s_commands(shells: list[Shell]) -> None:
     _type(alice, "printf third | fw set STRIPE_KEY", "git pull")
     follow(GUIDE["When your copy differs from the team's"], alice, statuses={"fw team push": 22})
 
-    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production")
-    _type(alice, "fw import --yes .env.production", "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
+    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production.local")
+    _type(alice, "echo PORT=443 > .env.production")
+    follow(GUIDE["Share a profile's settings"].replace("fw import", "fw import --yes"), alice)
+    _type(alice, "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
     _type(alice, f"fw team add deploy {SOMEBODY}")
-    follow(GUIDE["Restrict a profile"] + GUIDE["Share a profile's settings"], alice)
+    follow(GUIDE["Restrict a profile"], alice)
     follow(GUIDE["Remove a member"], alice)
