@@ -155,6 +155,6 @@ def wine(tmp_path: Path) -> Iterator[Wine]:
 
 
 @pytest.mark.long
-@pytest.mark.timeout(900)  # hundreds of programs start in Wine, each takes a second
+@pytest.mark.timeout(1800)  # hundreds of programs start in Wine, each takes a second
 def test_credential_manager_under_wine(wine: Wine, agrees: Callable[[str, str], None]) -> None:
     agrees("Credential Manager", measured(on_windows(wine)))
