@@ -435,7 +435,7 @@ def _restore_files(files: Sequence[ChangedFile], private: Sequence[str] = ()) ->
 
 def _describe_surplus(change: ToolChange) -> list[str]:
     return [
-        f"the files have several values for {name}, and only one stays in use or returns with --undo; "
+        f"the files have several values for {name}, and only one stays in use or returns with an undo; "
         f"`fw secret history {quote_argument(name)} --service {HELPERS_SERVICE}` keeps the others"
         for name in dict(change.list_surplus())
     ]
