@@ -21,13 +21,16 @@ _ROWS: Final = 1000  # Wine redraws the whole console when it scrolls
 _SKIPPED_COLUMNS: Final = re.compile(r"\x1b\[(\d+)C")  # how Wine writes spaces
 _CONTROLS: Final = re.compile(r"\x1b\[[0-9;?]*[a-zA-Z]|\x1b\][^\x07]*\x07")
 _PROGRESS: Final = re.compile(r"[^\n]*\r(?=[^\r\n])")  # a slow command shows a line, and then overwrites it
+# The console may break the first line once more, before the indented ones.
+_NO_GIT_WARNING: Final = re.compile(r"warning: git cannot read this repository.*\n(?:.*\n)??(?: {9}.*\n)+")
 _UNFINISHED: Final = re.compile(r"(?:\x1b(?:\[[0-9;?]*|\][^\x07]*)?|\r)\Z")
 
 
 class WindowsShell(Shell):
     """A Windows machine of its own, so Credential Manager is empty.
 
-    Git for Windows does not run under Wine, so Linux's git runs the lines that begin with ``git``.
+    Git for Windows does not run under Wine, so Linux's git runs the lines that begin with ``git``. ``fw`` finds no
+    git here, and its warning about that is left out of what is shown.
 
     Args:
         env: ``HOME`` becomes the user's profile folder, and its ``bin`` is on the PATH.
@@ -67,7 +70,7 @@ class WindowsShell(Shell):
             return self._run_git(line)
         if until is not None:  # a typed Ctrl-C does not end a server under Wine, so it runs until `close`
             return Shown(self._enter(line, questions, until), 0)
-        text = self._enter(line, questions)
+        text = _NO_GIT_WARNING.sub("", self._enter(line, questions))
         status = int(self._enter("echo %errorlevel%"))
         self._enter("cd .")  # resets the status, which some built-in commands leave as it is
         return Shown(text, status)
