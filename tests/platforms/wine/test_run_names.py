@@ -42,6 +42,7 @@ def test_two_values_for_one_variable_are_rejected(project: WindowsProject) -> No
     assert (done.out, "are the same variable on Windows" in done.err) == (b"", True), done
 
 
+@pytest.mark.smoke
 def test_imported_secrets_keep_their_case_under_run_and_load(project: WindowsProject) -> None:
     Path(".env").write_text(f"TF_VAR_db_password={VALUE}\nTF_VAR_region=us\nTF_VAR_zone=a\n")
     assert project.fw("import").status == 0

@@ -65,7 +65,9 @@ def load_variables(
         for file in _list_files_to_load(layout):
             file_values = _read_file_values(file, values, known={**outer, **values, **variables})
             for name, value in file_values.items():
-                if name in outer and not override:
+                # On Windows, `os.environ` finds TF_VAR_region, but its copy `outer` has only TF_VAR_REGION.
+                is_set_by_caller = name in environment and name not in delivery.unset
+                if is_set_by_caller and not override:
                     continue
                 if not _is_left_to_program(delivery, layout, file, name):
                     variables.setdefault(name, value)
