@@ -106,7 +106,20 @@ def is_only_for_fw(pipeline: ExportPipeline, line: str, later_lines: Sequence[st
     if not line.rstrip()[:-1].endswith(pipeline.commands):  # another command follows on the same line
         return False
     commands = [text for text in map(str.strip, later_lines) if not _NEEDS_NO_SECRET.fullmatch(text)]
+    commands = [_TOKEN.sub(_drop_quoted_argument, command) for command in commands]
     return bool(commands) and all(map(_ONLY_RUNS_FW.fullmatch, commands))
+
+
+def _drop_quoted_argument(token: re.Match[str]) -> str:
+    """Remove text that the script's shell passes on unchanged, as in ``python -c "import app; app.main()"``."""
+    text = token[0]
+    if _RUNS_FW.search(text):  # another shell runs it: sh -c 'fw run -- app; seed'
+        return text
+    if text.startswith("'"):
+        return ""
+    if text.startswith('"') and not re.search("[$`]", text):
+        return ""
+    return text
 
 
 def list_selected_references(pipeline: str, text: str) -> list[str]:
