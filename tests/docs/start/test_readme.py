@@ -181,9 +181,10 @@ def test_the_pasted_commands_install_import_and_run(
     assert f"port 3000, key {SECRET}\n" in _type(shell, running)
 
 
-def test_the_demo_runs(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("harness.terminal.WAIT_TIMEOUT", 240)  # one wait covers every command that the demo starts
-    shown = machine("ada").type(_find_block("sh", " demo").rpartition(".venv/bin/")[2].strip())
+def test_the_demo_runs(machine: Machine) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("harness.terminal.WAIT_TIMEOUT", 240)  # one wait covers every command that the demo starts
+        shown = machine("ada").type(_find_block("sh", " demo").rpartition(".venv/bin/")[2].strip())
     assert shown.status == 0, shown.text
     assert "API_TOKEN = made-up-to…" in shown.text
 
