@@ -69,6 +69,8 @@ def test_the_rest_of_a_paste_does_not_reach_the_shell(command: CommandLine) -> N
 def test_several_sheets_are_entered_and_corrected(command: CommandLine) -> None:
     stranger, *_ = print_sheets(command, "--split", "3/4")
     first, second, third, _ = print_sheets(command, "--split", "3/4")
+    if list_words(first)[:2] == list_words(stranger)[:2]:  # a set's random identifier has only 15 bits
+        first, second, third, _ = print_sheets(command, "--split", "3/4")
     rows, words = list_rows(second), list_words(second)
     rows[1] = re.sub("7 [a-z]+", "7 xyzzy", rows[1])
     short = list_words(third)
@@ -81,7 +83,7 @@ def test_several_sheets_are_entered_and_corrected(command: CommandLine) -> None:
         "this sheet is from another set",
         "word 7 of the recovery sheet is misspelled",
         f"word {left_out + 1} of the recovery sheet is missing",
-    ]
+    ], terminal.screen
 
 
 @pytest.mark.long
