@@ -81,13 +81,18 @@ class ChildProcess:
         self._output: IO[bytes] = self._process.stdout
         self._read_output = make_reader(self._output.fileno())
         self._watch = _open_pidfd(self._process.pid)
+        # A thread closes its own pipe. It outlives `stop` if a daemon holds the other end, and after a signal it
+        # retries with the descriptor's number, which must not belong to another file by then.
+        self._pipes_to_close = [self._process.stdin, self._output, self._process.stderr]
         try:
             if self._watch is None:
                 self._reap_in_thread()
             if isinstance(input_source, bytes):
                 self._in_thread(lambda: self._feed_stdin(input_source))
+                self._pipes_to_close.remove(self._process.stdin)
             if capture_stderr:
                 self._in_thread(self._collect_stderr)
+                self._pipes_to_close.remove(self._process.stderr)
         except BaseException:
             self.stop()
             raise
@@ -216,7 +221,7 @@ class ChildProcess:
             self.kill()
             self._wait_for_status(Deadline(_KILL_TIMEOUT))  # one in an uninterruptible wait is left to the system
             self._join()
-            for pipe in (self._process.stdin, self._output, self._process.stderr):
+            for pipe in self._pipes_to_close:
                 if pipe is not None:
                     with suppress(OSError):
                         pipe.close()
@@ -299,9 +304,11 @@ class ChildProcess:
     def _collect_stderr(self) -> None:
         """Read its standard error, on a thread: a program that complains at length must not wait for a reader."""
         assert self._process.stderr is not None
-        with suppress(OSError, ValueError):
+        with suppress(OSError, ValueError), self._process.stderr:
             while chunk := self._process.stderr.read(1 << 12):
                 self._stderr += chunk[: _MAX_STDERR - len(self._stderr)]
+                if self._output.closed:  # `stop` has finished, so this comes from a daemon, which may never end
+                    return
 
 
 def _open_pidfd(pid: int) -> int | None:

@@ -122,6 +122,28 @@ def test_a_child_that_left_the_group_holds_nothing_up(tmp_path: Path) -> None:
     os.kill(int(note.read_text()), signal.SIGKILL)
 
 
+def _stop_beside_daemon(action: str) -> tuple[int, dict[str, str]]:
+    """Stop a program whose daemon keeps its pipes. Return the daemon, and our descriptors for its input and errors."""
+    text = f"import os, signal\nif os.fork(): signal.pause()\nos.setsid()\nprint(os.getpid(), flush=True)\n{action}"
+    with ChildProcess(code(text), input_source=bytes(1 << 22), capture_stderr=True) as child:
+        daemon = int(next(child.lines(60.0)))
+        links = [f"/proc/self/fd/{pipe.fileno()}" for pipe in (child._process.stdin, child._process.stderr)]
+        return daemon, {link: os.readlink(link) for link in links}
+
+
+def test_a_descriptor_is_not_reused_while_a_thread_waits_on_it() -> None:
+    daemon, pipes = _stop_beside_daemon("signal.pause()")
+    try:
+        assert {link: os.readlink(link) for link in pipes} == pipes
+    finally:
+        os.kill(daemon, signal.SIGKILL)
+
+
+def test_a_daemon_s_endless_errors_are_not_read_for_ever() -> None:
+    daemon, _ = _stop_beside_daemon("while True: os.write(2, b'x')")
+    eventually(lambda: not is_alive(daemon), "its pipe is closed")
+
+
 def test_what_a_program_has_started_ends_with_it() -> None:
     text = "import os, signal, sys\npid = os.fork()\nif pid: print(pid, flush=True)\nsignal.pause()"
     with ChildProcess(code(text)) as child:
