@@ -24,7 +24,8 @@ from .child import FORWARDED_SIGNALS, ExecStatusPipe, fork_child, signal_own_gro
 from .process_tree import ProcessTree
 from .relay import STREAM_NAMES, OutputFilter, OutputRelay
 from .reload_policy import ReloadPolicy
-from .signal_probe import GroupSignalProbe, keep_pending
+from .signal_probe import GroupSignalProbe
+from .stray_signals import redirect_stray_signals
 from .streams import ProgramStream, copy_window_size, is_foreground, open_program_streams
 from .survivors import TERMINATING_SIGNALS, start_background_relay, start_signal_forwarder
 from .terminal import TerminalSession
@@ -78,22 +79,18 @@ class Supervisor:
         signals = (FORWARDED_SIGNALS - ignored) | {signal.SIGCHLD}
         inherited = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # one that is ignored would leave us no status
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | {signal.SIGTTOU})
-        unhandled = [number for number in signals if signal.getsignal(number) is signal.SIG_DFL]
         try:
             with GroupSignalProbe(signals) as probe:
                 with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
                     self._start(program, mask, inherited is signal.SIG_IGN, probe)
                 self._start_relays()
-                for number in unhandled:  # see `GroupSignalProbe`
-                    signal.signal(number, keep_pending)
-                status = self._wait(signals, probe)
-                self._end_descendants(signals)
+                with redirect_stray_signals(signals):
+                    status = self._wait(signals, probe)
+                    self._end_descendants(signals)
             self._finish_relays()
         finally:
             if self._session is not None:
                 self._session.close()
-            for number in unhandled:
-                signal.signal(number, signal.SIG_DFL)
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         return status
 
