@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 from datetime import datetime
 from unittest.mock import Mock, patch
 
@@ -18,8 +20,12 @@ pytestmark = pytest.mark.external
 SET = "set API_KEY"
 EDIT = "secret edit API_KEY"
 IN_TEAM = "--store team"
-START = "run --mask -- true"  # which does not replace the process
 DIFFERS = "API_KEY in your vault differs"
+
+
+def read_start_messages(member):
+    argv = [sys.executable, "-m", "factorywager", "run", "--", "true"]
+    return subprocess.run(argv, cwd=member.directory, env=member.env, capture_output=True, text=True, check=True).stderr
 
 
 def change_in_team(team):
@@ -218,24 +224,24 @@ def test_a_start_is_silent_about_a_chosen_value(load):
     team = load()
     alice = team.alice
     assert "warning" not in alice.answer(SET, NEW, "mine").err
-    assert alice.fw(START).err == ""
+    assert read_start_messages(alice) == ""
     for line in ("check", "export --format json --secrets"):
         assert DIFFERS in alice.fw(line).err
     assert json.loads(alice.do("check --json"))["differs_from_team"] == ["API_KEY"]
     change_in_team(team)
-    assert alice.fw(START).err == ""
+    assert read_start_messages(alice) == ""
     alice.answer(SET, NEW)
-    assert (alice.fw(START).err, alice.read(""), alice.read(IN_TEAM)) == ("", NEW, OTHER)
+    assert (read_start_messages(alice), alice.read(""), alice.read(IN_TEAM)) == ("", NEW, OTHER)
 
 
 def test_a_script_s_value_is_no_choice(load):
     alice = load().alice
     alice.answer(SET, NEW, "mine")
     assert "still has a different value" in alice.fw(SET, OTHER).err
-    assert DIFFERS in alice.fw(START).err
+    assert DIFFERS in read_start_messages(alice)
 
 
 def test_a_start_is_silent_about_an_outdated_copy(load):
     alice = load(change_in_team).alice
-    assert (alice.fw(START).err, alice.read("")) == ("", OTHER)
+    assert (read_start_messages(alice), alice.read("")) == ("", OTHER)
     assert "is outdated" in alice.do("status")
