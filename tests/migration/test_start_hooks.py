@@ -329,11 +329,12 @@ def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
 
 
 @pytest.mark.long
-def test_only_the_import_warns_about_a_python_editor(user):
+def test_only_the_import_names_a_python_editor(user):
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
     create_environment(user)
-    assert "fw integrate python" in " ".join(user.fw("import").err.split())
+    assert "launch.json (editor)" in user.fw("import").err
+    assert "fw integrate python" in " ".join(user.fw("import --dry-run").err.split())
     assert list_warnings(user) == []
 
 

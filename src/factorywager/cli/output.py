@@ -172,6 +172,14 @@ class Output:
             self.progress(None)
             write_stderr(fit_line(escape_text(adapt_program_name(text)), 2))
 
+    def note_once(self, *lines: str) -> None:
+        """Print a note of several lines once, however often it comes up."""
+        text = "\n".join(lines)
+        if text not in self._warned:
+            self._warned.add(text)
+            for line in lines:
+                self.note(line)
+
     def warning(self, text: str) -> None:
         """Print each text once, however often it comes up."""
         if not self.quiet and text not in self._warned:

@@ -31,7 +31,10 @@ def test_a_default_for_a_secret(command: CommandLine) -> None:
     service = f"{SERVICE}    environment:\n      API_TOKEN: "
     # The app has a loader of its own, so the secret's line gets no guard.
     project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
-    said = project.run_import(moved=MOVED)
+    assert "always start Compose with `fw run`" in project.run_import(moved=MOVED)
+    dry_run = command("import", "--dry-run")
+    assert dry_run.status == 0
+    said = dry_run.err
     probe = make_compose_probe("compose.yaml")
     assert ("value for API_TOKEN;" in said, project.read(probe, through_fw=False)["API_TOKEN"]) == (True, "changeme")
     [line] = re.findall(r"top-level line `(.*)`", said)

@@ -140,7 +140,8 @@ def test_an_unexpanded_line_in_the_environment_is_ignored(user: User) -> None:
 
 def test_another_loader_prevents_the_guard(user: User) -> None:
     write(user, "package.json", NODE_APP)
-    assert "an empty or default value" in read_output(user, "import")
+    assert "always start Compose with `fw run`" in read_output(user, "import")
+    assert "an empty or default value" in read_output(user, "import --dry-run")
     assert list_guarded(user) == []
     assert "default" not in read_output(user, "check")
 

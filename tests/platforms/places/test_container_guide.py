@@ -145,8 +145,8 @@ def test_a_build_in_stages_keeps_its_values(shop: Shop, engine: Engine) -> None:
 
 def test_forgetting_run_leaves_the_database_its_password(shop: Shop) -> None:
     compose = SERVICE + '    env_file: .env\n    command: [redis-server, --requirepass, "${DB_PASSWORD}"]\n'
-    advice = import_files(shop, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", "compose.yaml": compose})
-    [line] = re.findall(r"top-level line `(.*)`", advice)
+    import_files(shop, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", "compose.yaml": compose})
+    [line] = re.findall(r"top-level line `(.*)`", import_files(shop, {}, "--dry-run"))
     assert line in find_block("yaml", "x-fw")
     write(shop, {"compose.yaml": f"{line}\n{compose}"})
     shop.check("fw run -- docker compose up -d")
@@ -198,7 +198,8 @@ def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) ->
 @pytest.mark.long
 def test_docker_run_gets_a_secret_that_another_file_sets(shop: Shop) -> None:
     files = {**APP, **TOKEN, ".env.test": "API_TOKEN=\n", "README.md": "docker run --env-file .env my-app\n"}
-    [advice] = re.findall(r"`(fw run .*) …`", import_files(shop, files))
+    assert "README.md (docker run)" in import_files(shop, files)
+    [advice] = re.findall(r"`(fw run .*) …`", import_files(shop, {}, "--dry-run"))
     assert f"API_TOKEN={SECRET}" in shop.check(find_block("sh", "-e API_TOKEN")).split()
     assert {f"API_TOKEN={SECRET}", "MAIL=smtp"} <= set(shop.check(f"{advice} --env-file .env my-app").split())
 

@@ -61,11 +61,16 @@ class Workspace(Shop):
     def run_app_and_tests(self) -> str:
         return self.check(self.format_exec("python app.py; python conftest.py"))
 
+    def expand_list(self, output: str) -> str:
+        """Return an import's warnings. If it only lists some, they are those of the command that it names."""
+        listed = re.search(r"`(fw import --dry-run)` says what to do", output)
+        return self.check(f"{listed[1]} 2>&1") if listed else output
+
     def follow_import(self) -> str:
         """Import, do what the warnings say, and return the prefix for a rebuild."""
-        advice = self("import").err
+        advice = self.expand_list(self("import").err)
         for keep, undo in re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice):
-            advice = self.check(f"{undo} && {keep} 2>&1")
+            advice = self.expand_list(self.check(f"{undo} && {keep} 2>&1"))
         if "`environment`" in advice:
             self.list_secrets(advice, COMPOSE)
         config = json.loads(read(self, CONFIG))
@@ -73,7 +78,7 @@ class Workspace(Shop):
             config["runArgs"] += [word for name in names.split(", ") for word in ("-e", name)]
         write(self, {CONFIG: json.dumps(config)})
         if "`fw import` again" in advice:
-            advice = import_files(self, {})
+            advice = self.expand_list(import_files(self, {}))
         assert ":?" not in advice
         [prefix] = re.findall(r"`(fw run [^`]*) code \.`", advice)
         return prefix

@@ -16,7 +16,7 @@ from ...system.repositories import find_worktree_root
 from .cautions import list_guard_warnings, list_reader_warnings
 from .plaintext import READ_TIMEOUT, list_plaintext_warnings
 from .readers import RepositorySurvey
-from .start_warnings import describe_broken_starts, list_moved_secrets
+from .start_warnings import describe_lasting_starts, list_moved_secrets
 
 if TYPE_CHECKING:
     from ...project.resolver import Resolver
@@ -50,9 +50,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                 governing = each.dotenv.layout_by_variable
                 governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]
                 warnings += list_setter_warnings(layout, governed)
-                warnings += describe_broken_starts(
-                    survey(layout.search_root), list_moved_secrets(layout), is_repeat=True
-                )
+                warnings += describe_lasting_starts(survey(layout.search_root), list_moved_secrets(layout))
                 warnings += list_reader_warnings(layout, survey(layout.search_root))
                 warnings += list_guard_warnings(layout, survey(layout.search_root))
         finally:

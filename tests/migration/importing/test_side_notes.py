@@ -1,0 +1,158 @@
+"""`import` lists its guesses and the second ways of starting, and the command above the list gives their advice."""
+
+from __future__ import annotations
+
+import re
+import sys
+from contextlib import closing
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.parts import require
+from harness.shell import Question, Shell
+
+from .in_process import Shop
+from .workshop import OTHER, SECRET, write
+
+pytestmark = pytest.mark.external
+
+TOKEN = f"API_TOKEN={SECRET}\nPORT=3000\n"
+WITHOUT_SCRIPT = {"package.json": '{"dependencies": {"dotenv": "17"}}', "main.js": "require('dotenv').config()\n"}
+APP = {**WITHOUT_SCRIPT, "package.json": '{"dependencies": {"dotenv": "17"}, "scripts": {"dev": "node main.js"}}'}
+EDITOR = {".vscode/launch.json": '{"configurations": [{"type": "node", "program": "main.js"}]}'}
+SERVICE = "services:\n  app:\n    image: node\n"
+MOUNT = "    volumes: ['.:/app']\n"
+
+# The files, the row of the list, and a part of the advice.
+LISTED = {
+    "editor": (EDITOR, "launch.json (editor)", '"runtimeExecutable": "fw"'),
+    "dev container": ({".devcontainer.json": "{}"}, ".devcontainer.json (dev container)", '"-e", "API_TOKEN"'),
+    "Dockerfile": ({"Dockerfile": "COPY . ."}, "Dockerfile (Docker image)", "docker run -e API_TOKEN"),
+    "README": ({"README.md": "docker run -p 80:80 -v .:/app a"}, "README.md (docker run)", "docker run -e API_TOKEN"),
+    "pm2": ({"ecosystem.config.js": ""}, "ecosystem.config.js (pm2)", "--update-env"),
+    "Supervisor": ({"app.conf": "[program:app]\n"}, "app.conf (Supervisor)", "before each `command`"),
+    "systemd": ({"a.service": "[Service]\nExecStart=node main.js"}, "a.service (systemd)", "ExecStart="),
+    "Procfile": ({"a.rake": "sh 'foreman export runit a'"}, "a.rake (exported Procfile)", "export that copy"),
+    "text reader": ({"key.sh": "grep TOKEN .env"}, "key.sh:1 (may read .env as text)", "--except NAME"),
+    "Compose": (
+        {"compose.yaml": f"{SERVICE}    env_file: .env"},
+        "compose.yaml (always start Compose with `fw run`)",
+        "x-fw: ${API_TOKEN:?start with fw run}",
+    ),
+    "own copy": (
+        {
+            "compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env",
+            "main.js": "require('dotenv').config({ override: true })",
+        },
+        "compose.yaml (main.js may prefer the container's copy of .env)",
+        "change it to prefer the environment",
+    ),
+}
+WARNED = {
+    "Compose service": {**APP, "compose.yaml": SERVICE + MOUNT},
+    "Docker in a script": {**APP, "run.sh": "docker run --env-file .env a"},
+    "unit that names .env": {**APP, "a.service": "[Service]\nEnvironmentFile=.env\nExecStart=node main.js"},
+    "PHP server": {"composer.json": '{"require": {"laravel/framework": ""}}', "artisan": ""},
+    "no start command": {**WITHOUT_SCRIPT, **EDITOR},
+}
+
+
+def find_advised_command(output: str) -> str:
+    [command] = re.findall(r"If you use one, `fw (.*?)` says what to do", output)
+    return command
+
+
+@pytest.mark.parametrize(("files", "row", "advice"), LISTED.values(), ids=LISTED)
+def test_import_lists_a_side_note_and_a_later_dry_run_gives_its_advice(
+    shop: Shop, files: dict[str, str], row: str, advice: str
+) -> None:
+    write(shop, {".env": TOKEN, **APP, **files})
+    output = shop.fw("import")
+    assert row in output
+    assert advice not in output
+    assert "checked that" not in output
+
+    imported = shop.read_files()
+    assert advice in shop.fw(find_advised_command(output))
+    assert shop.read_files() == imported
+
+
+@pytest.mark.parametrize("files", WARNED.values(), ids=WARNED)
+def test_import_warns_if_a_start_is_certain_to_fail_or_may_be_the_only_one(shop: Shop, files: dict[str, str]) -> None:
+    write(shop, {".env": TOKEN, **files})
+    output = shop.fw("import")
+    assert re.search(r"warning: .* will not (get|pass) API_TOKEN", output)
+    assert "These may miss" not in output
+
+
+def test_import_warns_of_a_dev_container_if_check_repeats_that(shop: Shop) -> None:
+    container = {".devcontainer.json": '{"runArgs": ["-e", "API_TOKEN"]}'}
+    write(shop, {".env": f"{TOKEN}MAIL_TOKEN={OTHER}\n", **APP, **container})
+    warning = "warning: .devcontainer.json: the dev container will not get MAIL_TOKEN"
+    assert warning in shop.fw("import")
+    assert warning in shop.fw("check")
+
+
+@pytest.mark.parametrize("option", ["--dry-run", "--json"])
+def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: Shop, option: str) -> None:
+    write(shop, {".env": TOKEN, **APP, **EDITOR})
+    output = shop.fw(f"import {option}")
+    assert "launch.json: an app that the editor starts will not get API_TOKEN" in output
+    assert "These may miss" not in output
+
+
+@pytest.mark.parametrize(
+    ("arguments", "run_command"),
+    [
+        ("config/dev.env", "fw run"),
+        (".env.staging", "fw run --profile staging"),
+        ("config/dev.env --only API_TOKEN", "fw run"),
+        ("config/dev.env --store vault", "fw run --store vault"),
+    ],
+)
+def test_the_advised_dry_run_keeps_the_files_and_the_store(shop: Shop, arguments: str, run_command: str) -> None:
+    file = arguments.split()[0]
+    script = f"require('dotenv').config({{ path: '{file}' }})"
+    write(shop, {file: TOKEN, **APP, "main.js": script, "ecosystem.config.js": ""})
+    output = shop.fw(f"import {arguments}")
+    assert f"`{run_command} -- pm2 restart" in shop.fw(find_advised_command(output))
+
+
+def test_the_advised_dry_run_keeps_the_profile(shop: Shop) -> None:
+    shop.import_files({".env.staging": f"MAIL_TOKEN={OTHER}\n"}, "import .env.staging")
+    write(shop, {".env": TOKEN, **APP, "ecosystem.config.js": ""})
+    output = shop.fw("import .env --profile staging")
+    assert "`fw run --profile staging -- pm2 restart" in shop.fw(find_advised_command(output))
+
+
+def test_an_apps_second_start_is_listed_if_only_the_root_has_a_start_command(shop: Shop) -> None:
+    web = {f"apps/web/{name}": text for name, text in {".env": TOKEN, **WITHOUT_SCRIPT, **EDITOR}.items()}
+    write(shop, {**web, "package.json": '{"workspaces": ["apps/*"], "scripts": {"dev": "nx serve"}}'})
+    output = shop.fw("import")
+    assert "launch.json (editor)" in output
+    assert '"runtimeExecutable": "fw"' in shop.fw(find_advised_command(output))
+
+
+def test_an_import_without_changes_lists_nothing(shop: Shop) -> None:
+    shop.import_files({".env": TOKEN, **APP, **EDITOR})
+    assert "launch.json" not in shop.fw("import")
+
+
+def test_the_start_command_is_the_first_next_step(shop: Shop) -> None:
+    write(shop, {".env": f"{TOKEN}MAIL_TOKEN=\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n", **APP})
+    steps = re.findall("Start your app|Fill in a secret|Import more files|Undo", shop.fw("import"))
+    assert steps == ["Start your app", "Fill in a secret", "Import more files", "Undo"]
+
+
+@pytest.mark.long
+def test_the_list_comes_once_and_before_the_question(command: CommandLine) -> None:
+    require("node")  # for the last question
+    write(command, {".env": TOKEN, **APP, **EDITOR})
+    questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "*"), Question("[y/N]: ", "n")]
+    with closing(Shell(command.env, command.directory)) as shell:
+        shown = shell.type(f"{sys.executable} -m factorywager import", questions).text
+    before, _, after = shown.partition("[Y/n/choose]")
+    assert "launch.json (editor)" in before
+    assert "launch.json" not in after
+    assert "Moved 1 secret" in after
