@@ -45,7 +45,8 @@ FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervi
 FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed_run.py", "running/options.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += (
-    "project/dotenv/delivery/delivery.py",
+    "project/dotenv/delivery/other_profiles.py",
+    "project/dotenv/delivery/stale.py",
     "project/dotenv/syntax/loaders.py",
     "project/team/copies.py",
 )

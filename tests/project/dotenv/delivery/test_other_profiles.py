@@ -1,0 +1,150 @@
+"""Production's secrets reach neither an agent nor another profile's build, and a start that carries them says so."""
+
+from __future__ import annotations
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.printenv import ENV
+from migration.importing import workshop
+
+from ..checkout import NEXT, PYTHON, Checkout, Delivered
+
+_FILES = {
+    ".env.local": "KEY=dev # reference",
+    ".env.production.local": "KEY=live # reference",
+    ".env.staging": "KEY=staging # comment",
+}
+_PRODUCTION_LINE = ".env.production.local:KEY"
+_NOTICE = "note: KEY is also passed with production's value*.env.production.local"
+
+
+def _list_values(delivered: Delivered) -> set[str]:
+    return set(delivered.environment.values())
+
+
+@pytest.mark.parametrize(
+    ("loaders", "command", "value"),
+    [
+        (NEXT, "next build", "staging"),
+        (NEXT, "sh release.sh", "sta$ging"),  # Next.js would cut the plain variable
+        (f"{NEXT} turbo", "turbo run deploy", "staging"),
+    ],
+)
+def test_production_s_line_gets_the_profile_s_value_where_a_loader_would_take_it(
+    shop: Checkout, loaders: str, command: str, value: str
+) -> None:
+    shop.add(_FILES, loaders)
+    shop.store("shop/staging/key", value)
+    delivered = shop.deliver(command, profiles="staging")
+    assert delivered.variables[_PRODUCTION_LINE] == value.replace("$", "\\$")
+    assert "live" not in _list_values(delivered)
+    assert "production's" not in str(delivered.messages)
+
+
+@pytest.mark.parametrize("command", ["npm run build -w web", "sh release.sh"])
+def test_an_app_gets_the_profile_s_value_if_it_is_started_from_the_root(shop: Checkout, command: str) -> None:
+    shop.add({}, members=["web"], toml='[profiles.staging]\ninherits = ["default"]')
+    shop.add(_FILES, NEXT, folder="web")
+    delivered = shop.deliver(command, profiles="staging")
+    assert delivered.variables[f"web/{_PRODUCTION_LINE}"] == "staging"
+    assert "live" not in _list_values(delivered)
+
+
+def test_a_build_gets_no_production_value_if_the_profile_empties_the_secret(shop: Checkout) -> None:
+    shop.add(_FILES | {".env.staging": "KEY=\nOTHER=other # comment"}, f"{NEXT} turbo")
+    assert shop.deliver("turbo build", profiles="staging").variables[_PRODUCTION_LINE] == ""
+
+
+def test_a_build_gets_no_production_value_if_the_caller_sets_the_secret(shop: Checkout) -> None:
+    shop.add(_FILES, f"{NEXT} turbo")
+    assert shop.deliver("KEY=mine turbo build", profiles="staging").variables[_PRODUCTION_LINE] == "mine"
+
+
+@pytest.mark.parametrize(
+    ("files", "command"),
+    [
+        ({"copy.sh": ". ./.env.production.local"}, "next build"),
+        ({}, "dotenv -e .env.production.local -- next build"),
+        ({}, "SOURCE=.env.production.local next build"),
+        ({}, "sh release.sh"),
+    ],
+)
+def test_production_s_line_keeps_its_value_if_a_script_may_want_it(
+    shop: Checkout, files: dict[str, str], command: str
+) -> None:
+    shop.add(_FILES | files, NEXT)
+    delivered = shop.deliver(command, profiles="staging")
+    assert delivered.variables["KEY"] == "staging"
+    assert delivered.variables[_PRODUCTION_LINE] == "live"
+    delivered.assert_messages(_NOTICE)
+
+
+def test_a_build_is_told_of_production_s_value_if_the_profile_has_none(shop: Checkout) -> None:
+    shop.add(_FILES | {".env.staging": "OTHER=other # comment"}, NEXT)
+    delivered = shop.deliver("next build", profiles="staging")
+    assert delivered.variables[_PRODUCTION_LINE] == "live"
+    delivered.assert_messages("note: KEY is not set for staging, so a program that loads .env.production.local gets")
+
+
+@pytest.mark.parametrize(("command", "message"), [("next dev", _NOTICE), ("next build", None)])
+def test_a_start_without_a_profile_names_production_s_secret_unless_it_builds(
+    shop: Checkout, command: str, message: str | None
+) -> None:
+    shop.add(_FILES, NEXT)
+    delivered = shop.deliver(command)
+    assert delivered.variables[_PRODUCTION_LINE] == "live"
+    delivered.assert_messages(message)
+
+
+@pytest.mark.parametrize("mode", ["test", "development"])
+def test_the_files_of_tests_and_development_keep_their_values(shop: Checkout, mode: str) -> None:
+    shop.add({".env": "KEY=dev # reference", f".env.{mode}": "KEY=own # reference"}, NEXT)
+    delivered = shop.deliver("next dev", is_for_agent=True)
+    assert delivered.variables[f".env.{mode}:KEY"] == "own"
+    delivered.assert_messages()
+
+
+@pytest.mark.parametrize("command", ["claude", "KEY=mine claude", "next build", "claude .env.production.local"])
+def test_an_agent_gets_no_production_value(shop: Checkout, command: str) -> None:
+    shop.add(_FILES, NEXT)
+    delivered = shop.deliver(command, is_for_agent=True)
+    assert "live" not in _list_values(delivered)
+    assert "dev" in _list_values(delivered)
+    delivered.assert_messages()
+
+
+def test_an_agent_gets_no_production_value_if_its_prompt_names_the_file(shop: Checkout) -> None:
+    shop.add({".env": "KEY=dev # comment", ".env.production": "KEY=live # comment"}, PYTHON)
+    assert shop.deliver("claude explain .env.production", is_for_agent=True).variables == {"KEY": "dev"}
+
+
+def test_an_agent_needs_the_profile_for_a_secret_that_only_production_has(shop: Checkout) -> None:
+    shop.add({".env.production.local": "KEY=live # reference"}, NEXT)
+    delivered = shop.deliver("claude", is_for_agent=True)
+    assert "live" not in _list_values(delivered)
+    delivered.assert_messages("warning: KEY is not passed*`--profile production`")
+    assert shop.deliver("claude", profiles="production", is_for_agent=True).variables["KEY"] == "live"
+
+
+@pytest.mark.posix("a shell script")
+def test_the_commands_keep_production_s_secret_from_an_agent_and_an_exported_file(command: CommandLine) -> None:
+    live, staging = workshop.OTHER, "Zt5Mv8Qa1Kd4Xw7Hc3Ns"
+    values = {".env.local": workshop.SECRET, ".env.production.local": live, ".env.staging": staging}
+    files = {name: f"API_TOKEN={value}\n" for name, value in values.items()}
+    workshop.import_files(command, workshop.NEXT | files, *files)
+
+    agent = command("agent", "run", "--give", "API_TOKEN", "--", *ENV)
+    assert agent.status == 0, agent.err
+    assert workshop.SECRET in agent.out.decode()
+    assert live not in agent.out.decode()
+
+    export = ("export", "--secrets", "--profile", "staging")
+    assert command(*export, "-o", "staging.sh").status == 0
+    assert staging in workshop.read(command, "staging.sh")
+    assert live not in workshop.read(command, "staging.sh")
+
+    for_this_shell = command(*export)
+    assert for_this_shell.status == 0
+    assert live in for_this_shell.out.decode()
+    assert "API_TOKEN is also passed with production's value" in for_this_shell.err
