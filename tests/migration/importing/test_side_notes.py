@@ -112,7 +112,7 @@ def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: Shop,
     ],
 )
 def test_the_advised_dry_run_keeps_the_files_and_the_store(shop: Shop, arguments: str, run_command: str) -> None:
-    file = arguments.split()[0]
+    file = arguments.split(maxsplit=1)[0]
     script = f"require('dotenv').config({{ path: '{file}' }})"
     write(shop, {file: TOKEN, **APP, "main.js": script, "ecosystem.config.js": ""})
     output = shop.fw(f"import {arguments}")
