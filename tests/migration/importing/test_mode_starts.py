@@ -1,0 +1,43 @@
+"""The start command for a file such as `.env.submit` has its profile, unless the project selects that mode itself."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+
+from .in_process import Shop
+from .workshop import OTHER, SECRET, import_files, run_env, write
+
+pytestmark = pytest.mark.external
+
+
+def make_vite_project(**scripts: str) -> dict[str, str]:
+    package = {"devDependencies": {"vite": "7"}, "scripts": {"dev": "vite", **scripts}}
+    return {"package.json": json.dumps(package), ".env": f"API_TOKEN={SECRET}\n"}
+
+
+def test_the_start_has_the_profile_if_nothing_selects_the_mode(command: CommandLine) -> None:
+    import_files(command, make_vite_project(submit="uploader"))
+    output = import_files(command, {".env.submit": f"STORE_SECRET={OTHER}\n"}, ".env.submit")
+    assert "Start your app: fw run --profile submit -- npm run dev" in output
+    assert run_env(command, "--profile", "submit")["STORE_SECRET"] == OTHER
+
+
+@pytest.mark.parametrize(
+    ("mode", "files"),
+    [
+        ("development", make_vite_project()),
+        ("production", make_vite_project()),
+        ("staging", make_vite_project(preview="vite build --mode staging")),
+        ("staging", {**make_vite_project(), "Makefile": "preview:\n\tnpx vite build --mode=staging\n"}),
+        ("staging", make_vite_project(seed="dotenvx run -f .env.staging -- node seed.js")),
+    ],
+)
+def test_the_start_has_no_profile_if_the_project_selects_the_mode(shop: Shop, mode: str, files: dict[str, str]) -> None:
+    write(shop, {**files, f".env.{mode}": f"STORE_SECRET={OTHER}\n"})
+    output = shop.fw(f"import .env .env.{mode}")
+    assert "Start your app: fw run -- npm run dev" in output
+    assert "--profile" not in output
