@@ -13,6 +13,7 @@ from ..model.paths import make_relative_path
 
 _DOCKERFILE: Final = re.compile(r"(?:[\w.-]+\.)?(?:[Dd]ocker|Container)file(?:[.-](?!dockerignore)[\w.-]+)?")
 _COPY: Final = re.compile(r"(?im)^[ \t]*(?:COPY|ADD)[ \t](?!.*--from=)(.+)")
+_WORKDIR: Final = re.compile(r"""(?i)[ \t]*WORKDIR[ \t]+["']?([^\s"']+)""")
 
 
 def is_dockerfile(name: str) -> bool:
@@ -33,20 +34,55 @@ def list_copied_files(files: Iterable[str], dockerfile: str, context: str, read:
 
     copied = []
     for file, relative in relative_paths.items():
-        is_source = any(pattern == "." or _matches(relative, pattern) for pattern in patterns)
+        is_source = any(_is_source(relative, pattern) for pattern in patterns)
         if is_source and not _is_ignored(relative, ignore_rules):
             copied.append(file)
     return copied
+
+
+def locate_copies(relative: str, dockerfile_text: str) -> list[str]:
+    """Return the paths in the image to which ``COPY`` and ``ADD`` put a file, given relative to the build context."""
+    copies = []
+    working_folder = "/"
+    for line in dockerfile_text.replace("\\\n", " ").splitlines():
+        if workdir := _WORKDIR.match(line):
+            working_folder = posixpath.join(working_folder, workdir[1])
+        elif copy := _COPY.match(line):
+            sources, destination = _parse_copy(copy[1])
+            folder = posixpath.join(working_folder, destination)
+            copies += [_place_copy(relative, source, folder) for source in sources if _is_source(relative, source)]
+    return copies
+
+
+def _place_copy(relative: str, source: str, destination: str) -> str:
+    """Return the path of a file in the image, given the pattern that matches it or one of its folders."""
+    parts = relative.split(os.sep)
+    # Of a folder, Docker copies only the contents.
+    below = parts if source == "." else parts[source.count("/") + 1 :]
+    # A single file keeps its name only if the destination is a folder.
+    if not below and destination.endswith(("/", ".")):
+        below = parts[-1:]
+    return posixpath.normpath(posixpath.join(destination, *below))
+
+
+def _is_source(relative: str, pattern: str) -> bool:
+    return pattern == "." or _matches(relative, pattern)
 
 
 def _list_source_patterns(dockerfile_text: str) -> list[str]:
     """What ``COPY`` and ``ADD`` take from the build context: ``.env*`` for ``COPY --chown=app ./.env* /app/``."""
     patterns = []
     for arguments in _COPY.findall(dockerfile_text.replace("\\\n", " ")):
-        paths = [word for word in re.findall(r"""[^\s"',\[\]]+""", arguments) if not word.startswith("--")]
-        sources = paths[:-1]  # the last path is the destination
-        patterns += [posixpath.normpath(source.lstrip("/")) for source in sources]
+        sources, _ = _parse_copy(arguments)
+        patterns += sources
     return patterns
+
+
+def _parse_copy(arguments: str) -> tuple[list[str], str]:
+    """Return the source patterns and the destination of a ``COPY`` or ``ADD``."""
+    paths = [word for word in re.findall(r"""[^\s"',\[\]]+""", arguments) if not word.startswith("--")]
+    *sources, destination = paths or [""]
+    return [posixpath.normpath(source.lstrip("/")) for source in sources], destination
 
 
 def _is_ignored(relative: str, rules: str) -> bool:
