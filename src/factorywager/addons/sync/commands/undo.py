@@ -46,7 +46,8 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
         when = format_local(datetime.fromisoformat(begun))
         notes = [f"Undid the sync from {when}: restored {format_count(len(restored), 'secret')}."]
         if left:
-            notes.append(f"Skipped because they changed after the sync: {', '.join(map(syncs.label, left))}.")
+            skipped = ", ".join(map(syncs.label, left))
+            notes.append(f"Skipped because they changed after the sync, or only one store still has them: {skipped}.")
         return Result(
             lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
             note=notes,
