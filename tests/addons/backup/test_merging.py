@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -63,7 +64,11 @@ def _model(here: list[Value], there: list[Value]) -> tuple[RestoreOutcome, list[
     more = [each for at, each in enumerate(other) if each.text not in [later.text for later in other[at + 1 :]]]
     more = [each for each in more if not any(one.text == each.text and one.minute >= each.minute for one in here)]
     before = sorted([*more, *own], key=lambda each: each.minute)
-    return fate, [each.text for each in (*before[-9:], last)]
+    previous = [each.text for each in before[-9:]]
+    loser = mine if fate is RestoreOutcome.REPLACED else theirs
+    if loser.text not in previous:
+        previous[0] = loser.text
+    return fate, [*previous, last.text]
 
 
 @given(_HISTORIES, _HISTORIES)
@@ -95,6 +100,19 @@ def test_a_vault_has_then_what_the_rule_says(tmp_path: Path) -> None:
     expected = {Ref(SERVICE, str(at)): _model(there, here) for at, (here, there) in enumerate(histories)}
     assert restored.outcomes == rehearsed.outcomes == {ref: fate for ref, (fate, _) in expected.items()}
     assert other.histories() == {ref: texts for ref, (_, texts) in expected.items()}
+
+
+@pytest.mark.parametrize("is_backup_newer", [True, False])
+def test_restore_keeps_the_older_value_if_the_newer_has_a_full_history(tmp_path: Path, is_backup_newer: bool) -> None:
+    older, newer = Computer(tmp_path / "older"), Computer(tmp_path / "newer")
+    older.put("token", "only-copy")
+    newer.put("token", *map(str, range(1, 13)))
+    source, target = (newer, older) if is_backup_newer else (older, newer)
+    source.back_up(tmp_path / "file")
+
+    target.restore(tmp_path / "file")
+
+    assert target.histories() == {_REF: ["only-copy", *map(str, range(4, 13))]}
 
 
 def test_a_store_that_keeps_whole_seconds_is_not_newer_within_one() -> None:

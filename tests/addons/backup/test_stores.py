@@ -6,6 +6,7 @@ import errno
 import os
 import time
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -13,9 +14,11 @@ import pytest
 
 from addons.backup.workshop import SERVICE, Computer
 from factorywager.addons.backup.collector import BackupCollector
+from factorywager.addons.backup.commands import restore
 from factorywager.addons.backup.file import write_backup
 from factorywager.addons.backup.lines import BackupHeader, encode_backup
 from factorywager.addons.backup.merging import RestoreOutcome
+from factorywager.addons.backup.restorer import BackupRestorer
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
@@ -27,6 +30,7 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.stores.vault.wire import Mode
 from factorywager.system.files import exchange
 from harness.backups import KEY
+from harness.in_process import run_in_process
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -153,6 +157,39 @@ def test_a_value_that_a_store_cannot_take_costs_only_itself(request: pytest.Fixt
     finally:
         run(keyring.operations.delete_many(service, ["token", "bytes"]))
         keyring.operations.close()
+
+
+def test_restore_keeps_the_replaced_value_in_a_keyring(own_keyring: Daemon, tmp_path: Path) -> None:
+    keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
+    with closing(keyring.operations):
+        # The keyring's own dates have whole seconds, but a restored value keeps its exact date.
+        vault.put("token", "only-copy")
+        vault.back_up(tmp_path / "file")
+        keyring.restore(tmp_path / "file")
+        vault.put("token", *map(str, range(1, 13)))
+        vault.back_up(tmp_path / "file")
+
+        keyring.restore(tmp_path / "file")
+
+        assert keyring.histories() == {Ref(SERVICE, "token"): ["only-copy", *map(str, range(4, 13))]}
+
+
+def test_restore_names_no_history_if_the_store_takes_none_from_the_backup(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Like a remote store, the memory store keeps only the values that it has had itself."""
+    old, new = Computer(tmp_path / "old"), Computer(tmp_path / "new", MemoryStore())
+    old.put("token", "earlier")
+    old.back_up(tmp_path / "file")
+    new.put("token", "later")
+    monkeypatch.setattr(restore, "BackupRestorer", lambda _: BackupRestorer(new.operations))
+    monkeypatch.setattr(restore, "load_identities", lambda *_: [KEY])
+
+    done = run_in_process(["store", "restore", str(tmp_path / "file"), "--store", "vault"])
+
+    assert done.status == 0
+    assert new.histories() == {Ref(SERVICE, "token"): ["later"]}
+    assert done.out.rstrip().endswith(b"kept the current value")
 
 
 def test_a_store_without_a_history_keeps_its_value(tmp_path: Path) -> None:

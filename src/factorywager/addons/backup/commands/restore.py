@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 _MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
 
-# Details about an entry, in stores that keep previous versions, and in others.
+# Details about an entry, in stores that take a backup's values as previous versions, and in others.
 _DETAILS: Final = {
     RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
     RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
@@ -179,7 +179,7 @@ def _build_rows(session: Session, restorer: BackupRestorer) -> list[tuple[str, s
     ]
     for outcome in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
         refs = sorted(ref for ref, each in restorer.outcomes.items() if each is outcome)
-        detail = _DETAILS[outcome][not restorer.keeps_history]
+        detail = _DETAILS[outcome][not restorer.takes_history]
         rows += [
             (
                 outcome.value,
