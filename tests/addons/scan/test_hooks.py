@@ -14,6 +14,7 @@ import pytest
 
 from factorywager.addons.scan.hook import STAGES
 from harness.command_line import CommandLine
+from harness.parts import require
 
 from .hooked_repository import VALUE as _VALUE
 from .hooked_repository import Repository
@@ -357,6 +358,32 @@ def test_git_lfs_and_the_search_both_get_what_is_pushed(repository: Repository, 
     done = repository.git("push --quiet origin main", **env)
     assert done.status == 0, done.err
     assert (tmp_path / "seen").read_text().startswith("refs/heads/main ")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("storage", [pytest.param(None, marks=pytest.mark.smoke), "elsewhere"])
+def test_a_clean_push_uploads_lfs_files_if_lfs_came_after_the_hooks(
+    hooked: Repository, tmp_path: Path, storage: str | None
+) -> None:
+    require("git-lfs")
+    remote = tmp_path / "remote.git"
+    setup = [f"init --quiet --bare {remote}", f"remote add origin {remote.as_uri()}"]
+    setup += [f"config lfs.storage {storage}"] if storage else []
+    for line in (*setup, "lfs install --local --skip-repo", "lfs track '*.bin'"):
+        assert hooked.git(line).status == 0
+    hooked.write("model.bin", "large")
+    hooked.write("leak", _VALUE)
+    assert hooked.git("add --all").status == 0
+    assert hooked.git("commit --quiet --no-verify --message m").status == 0
+
+    assert hooked.git("push --quiet origin main").status != 0
+    assert not (remote / "lfs/objects").exists()
+
+    assert hooked.git("rm --quiet leak").status == 0
+    assert hooked.git("commit --quiet --no-verify --amend --message m").status == 0
+    done = hooked.git("push --quiet origin main")
+    assert done.status == 0, done.err
+    assert [path.read_text() for path in remote.glob("lfs/objects/*/*/*")] == ["large"]
 
 
 @pytest.mark.long
