@@ -229,6 +229,25 @@ def test_a_wrapped_server_is_extended_and_a_new_value_needs_force(fw: CommandLin
 
 
 @long
+@pytest.mark.parametrize("place", ["variable", "argument"])
+def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(fw: CommandLine, place: str) -> None:
+    server = make_server(TOKEN=TOKEN) if place == "variable" else make_server("--token", TOKEN)
+    file = write_config(fw.directory / ".mcp.json", a=server)
+    twin = write_config(fw.directory / "twin.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
+    assert fw("import", ".mcp.json").status == 0
+    imported = file.read_text()
+    file.write_text(imported.replace("fw://local.project.mcp/claude.a.token", OTHER))
+
+    done = fw("import", ".mcp.json", "--force")
+
+    assert done.status == 0, done.err
+    assert file.read_text() == imported
+    assert observe_servers(fw, file) == observe_servers(fw, twin)
+    assert fw("import", "--undo", "--all", ".mcp.json").status == 0
+    assert load_json(file.read_text()) == load_json(twin.read_text())
+
+
+@long
 def test_what_stays_is_named_with_status_20(fw: CommandLine) -> None:
     remote = {"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {OTHER}"}}
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)

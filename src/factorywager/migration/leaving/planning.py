@@ -13,7 +13,7 @@ from ...project.migrated.file_records import FileTreatment
 from .. import drafts
 from ..config_write_back import plan_config_write_back
 from ..mcp.configs import is_mcp_file
-from ..mcp.undoing import plan_mcp_write_back
+from ..mcp.undoing import plan_mcp_write_back, remove_idle_wrappers
 from ..merging_edits import DotenvStatement, add_as_comments, is_overwritten, list_lost_settings
 from ..undo import build_missing_error, list_removed_entries
 from ..undo_files import LoaderFinder, filter_by_service, read_files
@@ -210,6 +210,8 @@ class LeavingPlanner:
         raw = file.raw
         for imported in imports:
             raw = restore_config(imported, raw, self._stored)
+        if is_mcp_file(file.path):
+            return remove_idle_wrappers(file.path, raw, [imported.edited for imported in imports if imported.edited])
         return raw
 
     def _restore_dotenv(self, file: FileWithPlaceholders, imports: Sequence[ImportedFile]) -> bytes:

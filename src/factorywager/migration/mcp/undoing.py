@@ -17,7 +17,7 @@ from .. import drafts
 from ..write_back import FileWithPlaceholders, Placeholder, StoredEntry, WriteBack, describe_foreign_placeholder
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .names import choose_mcp_service
-from .wrapping import WrappedReference, get_value, list_references, read_wrapper, restore_values
+from .wrapping import WrappedReference, get_value, list_references, read_wrapper, restore_values, unwrap_servers
 
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
@@ -51,6 +51,24 @@ def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[
         if isinstance(path[-1], int):
             path = (*path[:-1], path[-1] - len(read_wrapper(each.server) or ()) + len(read_wrapper(server) or ()))
         yield each, path, str(get_value(original, path))[len(str(get_value(imported, each.path))) - len(each.text) :]
+
+
+def remove_idle_wrappers(path: str, raw: bytes, imported: Sequence[bytes]) -> bytes:
+    """Unwrap the servers that an import has wrapped, and whose references were replaced with new tokens since.
+
+    Args:
+        imported: the file as each of its imports has left it.
+    """
+    try:
+        config = parse_config(raw, path)
+        versions = [parse_config(version, path) for version in imported]
+    except CorruptError:  # it must not stand in the way of undoing other files
+        return raw
+
+    wrapped = {reference.server.path for version in versions for reference in list_references(version)}
+    wrapped &= {server.path for server in config.servers if read_wrapper(server) is not None}
+    idle = wrapped - {reference.server.path for reference in list_references(config)}
+    return unwrap_servers(config, idle).encode(raw) if idle else raw
 
 
 def read_mcp_files(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -136,12 +136,21 @@ def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
     return config.edit_servers({path: partial(_restore_server, path, values) for path in paths})
 
 
+def unwrap_servers(config: McpConfig, paths: Iterable[KeyPath]) -> McpConfig:
+    """Start these servers, which have a wrapper and no reference, without `fw run`."""
+    return config.edit_servers({path: partial(_unwrap_server, path) for path in paths})
+
+
 def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig) -> McpConfig:
     for each in list(list_references(config)):
         if each.server.path == path and each.text in values:
             config = replace_suffix(config, each.path, each.text, values[each.text])
     if any(each.server.path == path for each in list_references(config)):
         return config
+    return _unwrap_server(path, config)
+
+
+def _unwrap_server(path: KeyPath, config: McpConfig) -> McpConfig:
     server = _get_server(config, path)
     count = len(read_wrapper(server) or ())
     if not server.has_command_array:
