@@ -121,3 +121,21 @@ def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: s
     done = command("rotate", "--install-timer", kind)
     assert (done.status, done.out, f"cannot write a {kind} timer" in done.err) == (2, b"", True)
     assert not Path(command.env["HOME"], ".config/systemd").exists()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_schedule", [pytest.param(True, marks=pytest.mark.smoke), False])
+def test_undoing_an_import_names_the_timer_if_it_still_rotates(command: CommandLine, has_schedule: bool) -> None:
+    (command.directory / ".env").write_text("DB_PASSWORD=made-up-7Qx2Lm9Kp\n")
+    assert command("import", "--yes").status == 0
+    schedule = 'rotate_after = "30d"\nrotate = { driver = "generated" }\n' if has_schedule else ""
+    (command.directory / "factorywager.toml").write_text(
+        (command.directory / "factorywager.toml").read_text() + f"\n[secrets.SESSION_KEY]\nrequired = false\n{schedule}"
+    )
+    assert command("rotate", "--install-timer", "systemd").status == 0
+    (unit,) = Path(command.env["HOME"], ".config/systemd/user").glob("*.service")
+
+    done = command("import", "--undo", "--all")
+
+    assert done.status == 0, done.err
+    assert (f"{unit.name} still rotates SESSION_KEY" in " ".join(done.err.split())) is has_schedule

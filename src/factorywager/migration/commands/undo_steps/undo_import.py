@@ -29,6 +29,7 @@ from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
 from .undo_scope import UndoOptions, UndoScope
 from .undo_stored import list_stored_entries, report_remote_entries
+from .undo_timers import warn_of_rotation_timers
 
 if TYPE_CHECKING:
     from ....cli.results import Result
@@ -46,12 +47,18 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
         NotFoundError: there is nothing to undo, or only ``--all`` can do it.
         ConflictError: a file cannot be restored; nothing was changed.
     """
+    start = os.path.dirname(identify_path(options.files[0])) if options.files else get_current_directory()
+    result = _undo_in_folder(session, options, start)
+    warn_of_rotation_timers(session, start)
+    return result
+
+
+def _undo_in_folder(session: Session, options: UndoOptions, start: str) -> Result[UndoneImport]:
     dry_run_state = DryRunState()
     session.allow_protected()
     values = PlaceholderValues(session.operations, session.open_store, is_needed=options.all)
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         try:
-            start = os.path.dirname(identify_path(options.files[0])) if options.files else get_current_directory()
             checkout = find_checkout(start)
             journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
             selector = MigrationSelector(service=options.service, moves=find_relocated_migrations(journals, checkout))
