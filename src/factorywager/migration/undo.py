@@ -17,7 +17,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ..errors import ConflictError, FactoryWagerError, NotFoundError
 from ..flow import Flow, Work
@@ -25,8 +25,10 @@ from ..flow.progress import Progress
 from ..formats import registry
 from ..model import Secret
 from ..model.paths import format_path, identify_path
+from ..model.reference import SCHEME
+from ..model.shell import quote_argument
 from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord
+from ..project.migrated.file_records import FileRecord, FileTreatment
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
@@ -38,6 +40,8 @@ from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .transaction import MigrationContext, MigrationPhase
 from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
 from .undo_manifests import undo_manifests
+
+_OVERWRITE_HINT: Final = "save a copy of your changes, then overwrite the file with the original (force=True)"
 
 
 class _FileToRestore(NamedTuple):
@@ -227,7 +231,7 @@ def _plan_restore(
     is_changed = now is not None and not after(now)
     if is_changed and old.path != file.path:
         if not force:
-            raise _build_modified_error(file)
+            raise _build_modified_error(file, _OVERWRITE_HINT)
         raise ConflictError(
             f"{file.path} is now a symbolic link to a file that the migration did not change",
             hint="remove the link, then run `fw secret migrate --undo --force` to recreate the file",
@@ -309,15 +313,20 @@ def _merge_file(
         fingerprints, target.file, before, target.now or b"", (yield from file_records.read_declared(records, journal))
     )
     if result is None:
-        raise _build_modified_error(target.file)
+        raise _build_modified_error(target.file, _advise_on_edited_file(target))
     return result
 
 
-def _build_modified_error(file: FileRecord) -> ConflictError:
-    return ConflictError(
-        f"{file.given} was modified after the migration; nothing was undone",
-        hint="save a copy of your changes, then overwrite the file with the original (force=True)",
-    )
+def _build_modified_error(file: FileRecord, hint: str) -> ConflictError:
+    return ConflictError(f"{file.given} was modified after the migration; nothing was undone", hint=hint)
+
+
+def _advise_on_edited_file(target: _FileToRestore) -> str:
+    # Only a reference shows where its value belongs, so a blanked file cannot be filled in.
+    if target.file.treatment is not FileTreatment.REPLACE or SCHEME.encode() not in (target.now or b""):
+        return _OVERWRITE_HINT
+    command = f"fw import --undo --all {quote_argument(_show_file(target))}"
+    return f"run `{command}` to write the values back and keep your changes"
 
 
 def build_missing_error(file: FileRecord, run: str) -> ConflictError:
