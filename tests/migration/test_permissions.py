@@ -69,17 +69,24 @@ def test_a_file_that_another_program_replaced(on_vault: Workshop) -> None:
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root may give files away")
-@pytest.mark.parametrize("gone", [False, True])
-def test_the_owner_and_the_group_of_before(on_vault: Workshop, gone: bool) -> None:
+@pytest.mark.parametrize(
+    ("owner", "gone", "expected"),
+    [(4000, False, (4000, 5000)), (4000, True, (1234, 4321)), (1234, False, (1234, 4321))],
+    ids=["new owner", "deleted", "new group"],
+)
+def test_undo_restores_owner_and_group_unless_the_file_has_a_new_owner(
+    on_vault: Workshop, owner: int, gone: bool, expected: tuple[int, int]
+) -> None:
     on_vault.file.chmod(0o640)
     os.chown(on_vault.file, 1234, 4321)
     on_vault.migrate()
-    os.chown(on_vault.file, 4000, 5000)
+    os.chown(on_vault.file, owner, 5000)
     if gone:
         on_vault.file.unlink()
     on_vault.undo(force=gone)
     found = on_vault.file.stat()
-    assert (found.st_uid, found.st_gid, _mode(on_vault.file)) == (1234, 4321, 0o640)
+    assert (found.st_uid, found.st_gid) == expected
+    assert _mode(on_vault.file) == 0o640
 
 
 def test_an_access_list_of_later_is_not_kept(on_vault: Workshop) -> None:

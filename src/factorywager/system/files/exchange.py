@@ -374,6 +374,10 @@ def _restrict_ownership(descriptor: int, within: Permissions, original: os.stat_
 
     Where they cannot be given, only the owner may use it.
     """
+    # Root could take the file away from a user who has been given it since.
+    if original is not None and within.uid != original.st_uid and sys.platform != "win32" and os.geteuid() == 0:
+        within = Permissions(within.mode)
+
     draft_status = os.fstat(descriptor)
     current = draft_status if original is None else original
     uid = current.st_uid if within.uid is None else within.uid
