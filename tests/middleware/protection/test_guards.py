@@ -150,3 +150,16 @@ def test_a_keyring_gets_a_new_history_key_and_needs_no_mark(store, keyring, monk
         (home / "protected-secret-service").unlink()
         run_in_process(["set", f"fw://{PLAIN}"], "newest")
         assert reveal(system, *PLAIN) == "newest" != read_stored(system, *PLAIN)
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_set_warns_if_an_unreadable_value_may_have_been_protected(store, has_key):
+    with store.access.writing(Operations(store).terms().deadline) as opened:
+        opened.engine.execute("update versions set sealed = zeroblob(60) where name = ?", (LOCKED.name,))
+        if not has_key:
+            opened.engine.execute("delete from entries where service = ?", (PROTECTION_SERVICE,))
+
+    done = run_in_process(["set", f"fw://{LOCKED}", "--generate", "--yes"])
+
+    assert done.status == 0
+    assert (f"run `fw protect fw://{LOCKED}`" in done.err) is has_key

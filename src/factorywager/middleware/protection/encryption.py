@@ -14,10 +14,13 @@ from ...errors import (
     LockedError,
     StoreError,
     UnavailableError,
+    UnreadableWarning,
+    warn_and_continue,
 )
 from ...flow import Deadline, Flow, Work
 from ...flow.request import pause_deadlines
 from ...model import Ref, Secret
+from ...model.reference import format_reference
 from ...model.secret import is_protected
 from .envelope import Envelope, encrypt_value
 from .keys import KeyRecord, read_records
@@ -46,6 +49,22 @@ def encrypt_values(
                 key_id = Envelope.parse(existing[name]).key_id
         encrypted[name] = encrypt_value(records.find(key_id).public, Ref(service, name), value)
     return encrypted
+
+
+def warn_of_lost_protection(store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[None]:
+    """Warn that these unreadable entries are replaced without protection. Only the value shows whether one had it."""
+    # Nothing was ever protected in a store without a key. If even the keys are unreadable, that is unknown.
+    with suppress(StoreError):
+        records = yield from read_records(store, terms)
+        if not records.active and not records.damaged:
+            return
+
+    for ref in refs:
+        message = (
+            f"the old value of {ref} cannot be read, so the new one is not protected; "
+            f"if the old one was, run `fw protect {format_reference(ref)}`"
+        )
+        warn_and_continue(UnreadableWarning(message))
 
 
 def decrypt_value(

@@ -31,8 +31,14 @@ def can_protect(store: str) -> bool:
     return store == "vault" or is_system_keyring(store)
 
 
-def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[dict[str, Secret]]:
-    """Return the stored forms of the protected entries among ``names``, or in the whole service."""
+def read_protected(
+    store: Store, terms: Terms, service: str, names: Sequence[str] | None, unreadable: list[str] | None = None
+) -> Flow[dict[str, Secret]]:
+    """Return the stored forms of the protected entries among ``names``, or in the whole service.
+
+    Args:
+        unreadable: gets the names of the entries that were skipped, because they cannot be read.
+    """
     found: dict[str, Secret] = {}
     if (names is None or len(names) > 1) and hasattr(store, "get_many"):
         found = yield from store.get_many(service, names, terms)
@@ -40,9 +46,12 @@ def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str
         if names is None:
             names = [info.name for info in (yield from list_entries(store, terms, service))]
         for name in names:
-            with suppress(*_UNREADABLE):
+            try:
                 if (value := (yield from store.get(Ref(service, name), terms))) is not None:
                     found[name] = value
+            except _UNREADABLE:
+                if unreadable is not None:
+                    unreadable.append(name)
     protected = {name: found.pop(name) for name in find_protected(found)}
     for value in found.values():
         value.wipe()
@@ -74,7 +83,12 @@ def encrypt_if_protected(
     if not can_protect(store.name):
         raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
     plain = [name for name in values if name not in already_encrypted]
-    existing = (yield from read_protected(store, terms, service, plain)) if plain else {}
+    unreadable: list[str] = []
+    existing = (yield from read_protected(store, terms, service, plain, unreadable)) if plain else {}
+    if unreadable and not operations.protection_override:
+        from ..protection.encryption import warn_of_lost_protection
+
+        yield from warn_of_lost_protection(store, terms, [Ref(service, name) for name in unreadable])
     names_to_encrypt = plain if operations.protection_override else existing
     to_encrypt = {name: values[name] for name in names_to_encrypt}
     if not to_encrypt:
