@@ -237,3 +237,16 @@ def test_what_a_new_password_would_change_besides(server: Database) -> None:
     with pytest.raises(ConflictError, match="'app'@'localhost' has no password"):
         run(mine.rotate(task))
     assert run(mine.journals()) == []
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("server", ["mysql_native_password"], indirect=True)
+def test_rotate_fails_only_if_the_socket_belongs_to_another_server(server: Database) -> None:
+    url, mine = server.renew(), rotations()
+    other = store("other", f"{url}?unix_socket={server.folder}/other")
+    with pytest.raises(ConflictError, match="names a socket"):
+        run(mine.rotate(RotationTask(other, "mariadb", server.options, overlap=0)))
+    assert server.accepts(url)
+
+    own = store("own", f"{url}?unix_socket={server.folder}/s")
+    assert run(mine.rotate(RotationTask(own, "mariadb", server.options, overlap=0))).stage is Stage.DONE

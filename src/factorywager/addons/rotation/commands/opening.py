@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
+from ....cli.project import current
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_variable
 from ....cli.secrets.team_changes import get_team_copy_updater
@@ -15,7 +16,7 @@ from ....cli.terminal.secret_input import read_secret
 from ....errors import FactoryWagerError
 from ....model import Ref
 from ....model.ref import escape_text
-from ..drivers import by_hand, make
+from ..drivers import ENGINES, by_hand, make
 from ..rotations import Rotations
 from .host_question import HostQuestion
 from .team_mirror import TeamMirror, TeamStores, is_team_selected
@@ -61,15 +62,26 @@ def open_team_rotations(
 
 def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:
     """A driver knows only the stored name, so the usual prompt gets the variable's here."""
+    if name in ENGINES and find_variable(session, means.ref) is not None:
+        settings = yield from _read_address_settings(session)
+        means = means._replace(environment={**settings, **means.environment})
     if ask is None:
-        return make(name, means)
+        return (yield from make(name, means))
 
     def ask_for_value(question: str) -> Secret:
         if name == "by-hand" and find_variable(session, means.ref) is not None:
             question = by_hand.format_question(escape_text(label_secret(session, means.ref)), means)
         return ask(means.ref, question)
 
-    return make(name, means._replace(ask=ask_for_value))
+    return (yield from make(name, means._replace(ask=ask_for_value)))
+
+
+def _read_address_settings(session: Session) -> Flow[dict[str, str]]:
+    """Return ``PGPORT`` and the like from the project's dotenv files: the app gets them, and so must a timer."""
+    from ..drivers.redirections import ADDRESS_VARIABLES
+
+    outcomes = yield from current.resolver(session).read_settings(ADDRESS_VARIABLES, unlock=False)
+    return {name: outcome.value.reveal() for name, outcome in outcomes.items() if outcome.value is not None}
 
 
 def _make_team_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:

@@ -15,6 +15,7 @@ from ....detection.login import Login
 from ....errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
 from ....flow import Flow
 from ....model import Secret
+from ....model.paths import identify_path
 from ....system.database_tls.policy import TlsMode
 from ...databases.mariadb import quote_string
 from ...databases.mariadb_plugins import NATIVE, PLUGINS
@@ -25,6 +26,7 @@ from .server import ServerDriver, mark_outcome_unknown
 
 # A proxy greets with a version of its own.
 _IS_MARIADB: Final = "select lower(version()) like '%mariadb%'"
+_SOCKET_OPTIONS: Final = ("socket", "unix_socket", "socketpath")  # Prisma and Rails, PyMySQL, Node
 _HOSTS: Final = "select host from mysql.user where user = {}"
 _AUTH_METHOD: Final = re.compile(r" (?:VIA|OR) (\w+)(?: USING '([^']*)')?")
 _NATIVE: Final = re.compile(r" IDENTIFIED BY PASSWORD '(\*[0-9A-F]{40})'")
@@ -198,6 +200,7 @@ class MariaDbDriver(ServerDriver):
                     "the server is read-only; it may be a replica",
                     hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
                 )
+            self._reject_other_socket(session, old)
             for account in self._accounts(session, old):
                 if not account.kept:
                     raise ConflictError(
@@ -206,6 +209,20 @@ class MariaDbDriver(ServerDriver):
                     )
                 if account.needs_cleartext:
                     self._verify_servers(old)
+
+    def _reject_other_socket(self, session: MariaDbSession, value: str) -> None:
+        """Fail if the app connects through the Unix socket of another server than the one at the value's address."""
+        options = self.read_options(value)
+        # Prisma allows parentheses around the path.
+        path = next((options[name].strip("()") for name in _SOCKET_OPTIONS if options.get(name)), None)
+        if path is None:
+            return
+        ((server_path,),) = session.query("select @@global.socket")
+        if identify_path(path) != identify_path(server_path or ""):
+            raise ConflictError(
+                "the connection string names a socket that does not belong to the server at its host and port",
+                hint="put the host and port of the socket's server into the connection string, or remove the socket",
+            )
 
     def _verify_servers(self, value: str) -> None:
         """Fail before the change if no login could follow it.  Until then, the server's cache hides the problem."""

@@ -26,6 +26,7 @@ from ..driver import Facts, Means
 from ..embedded_secret import MEMBER_OPTION, ambiguous_secret_error
 from . import ENGINES
 from .generated import Generated
+from .redirections import reject_redirection
 
 OPTIONS: Final = {
     "url": "server and user, if the secret does not contain them: SCHEME://USER@HOST:PORT/…",
@@ -190,8 +191,12 @@ class ServerDriver(Generated):
 
         Raises:
             AuthenticationError: the server refuses the login.
+            ArgumentValueError: the app may use another server.
         """
-        *others, last = self.server_urls(value)
+        urls = self.server_urls(value)
+        reject_redirection(self.protocol, urls, self.port, self.read_options(value), self._means.environment)
+
+        *others, last = urls
         for url in others:
             try:
                 session = self.connect(url, self.login(value))
@@ -293,6 +298,17 @@ class ServerDriver(Generated):
 
         # All candidates have the same user and password, so prefer one that also names the server.
         return next((access for access in candidates if access.hosts), candidates[0])
+
+    def read_options(self, value: str) -> dict[str, str]:
+        """Return the connection options beside a value's address, by their names in lower case."""
+        access = self.access(value)
+        if access is None or not access.hosts:
+            return {name.lower(): text for name, text in parse_qsl((self._url or "").partition("?")[2])}
+
+        # In a document, the options of `prod.password` are the other members of `prod`.
+        parent = access.name.rpartition(".")[0]
+        members = ((part.name.rpartition("."), part.text) for part in find_secret_parts(value, include_public=True))
+        return {name.lower(): text for (owner, _, name), text in members if owner == parent}
 
     def _list_logins(self, value: str) -> list[FoundLogin]:
         """Return the logins within a value, for any kind of server."""

@@ -1,0 +1,99 @@
+"""A rotation logs in nowhere if the app's client may be sent to another server than its URL names."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from addons.rotation.campaign import rotations, store
+from factorywager.addons.rotation.drivers.mariadb import MariaDbDriver
+from factorywager.addons.rotation.drivers.postgresql import PostgresDriver
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.errors import ArgumentValueError, UnavailableError
+from factorywager.flow.blocking import run
+from harness.in_process import run_in_process
+
+_POSTGRES = "postgresql://app:made-up-7Qx2@127.0.0.1"
+_MYSQL = "mysql://app:made-up-7Qx2@127.0.0.1"
+
+
+@pytest.fixture(autouse=True)
+def connect(monkeypatch: pytest.MonkeyPatch) -> Mock:
+    """Replace the connection, since a default port may belong to a server of the developer's."""
+    connect = Mock(side_effect=UnavailableError("no server"))
+    monkeypatch.setattr(PostgresDriver, "connect", connect)
+    monkeypatch.setattr(MariaDbDriver, "connect", connect)
+    return connect
+
+
+def _rotate(value: str, **options: str) -> None:
+    driver = "mariadb" if value.startswith("mysql") else "postgresql"
+    run(rotations().rotate(RotationTask(store("login", value), driver, options)))
+
+
+@pytest.mark.parametrize(
+    ("value", "variables", "cause"),
+    [
+        (f"{_POSTGRES}/shop", {"PGPORT": "5433"}, "PGPORT"),
+        (f"{_POSTGRES}:5433/shop", {"PGHOSTADDR": "127.0.0.2"}, "PGHOSTADDR"),
+        (f"{_POSTGRES}:5433/shop?hostaddr=127.0.0.2", {}, "hostaddr"),
+        ("host=127.0.0.1 hostaddr=127.0.0.2 user=app password=made-up-7Qx2", {}, "hostaddr"),
+        (f"{_MYSQL}/shop", {"MYSQL_TCP_PORT": "3307"}, "MYSQL_TCP_PORT"),
+    ],
+)
+def test_rotate_fails_if_a_setting_names_another_server(connect, monkeypatch, value, variables, cause):
+    for name, text in variables.items():
+        monkeypatch.setenv(name, text)
+    with pytest.raises(ArgumentValueError, match=cause):
+        _rotate(value)
+    connect.assert_not_called()
+
+
+def test_rotate_fails_if_the_url_option_has_another_hostaddr():
+    with pytest.raises(ArgumentValueError, match="hostaddr"):
+        _rotate("made-up-7Qx2", url="postgresql://app@127.0.0.1/shop?hostaddr=127.0.0.2")
+
+
+@pytest.mark.posix("the clients' files in HOME")
+@pytest.mark.parametrize(
+    ("value", "file", "group"),
+    [(f"{_POSTGRES}/shop?service=shop", ".pg_service.conf", "shop"), (f"{_MYSQL}/shop", ".my.cnf", "client")],
+)
+def test_rotate_fails_if_a_client_file_sets_another_port(value, file, group):
+    Path(os.environ["HOME"], file).write_text(f"[{group}]\nport=7000\n")
+    with pytest.raises(ArgumentValueError, match=file):
+        _rotate(value)
+
+
+@pytest.mark.parametrize(
+    ("value", "variables"),
+    [
+        (f"{_POSTGRES}:5432/shop", {"PGPORT": "5433"}),
+        (f"{_POSTGRES}/shop?port=5434", {"PGPORT": "5433"}),
+        (f"{_POSTGRES}/shop", {"PGPORT": "5432", "MYSQL_TCP_PORT": "3307"}),
+        (f"{_POSTGRES}/shop?hostaddr=127.0.0.1", {"PGHOSTADDR": "127.0.0.2"}),
+        ("postgresql://app:made-up-7Qx2@localhost/shop?hostaddr=127.0.0.1", {}),
+        (f"{_MYSQL}/shop", {"PGPORT": "5433"}),
+    ],
+)
+def test_rotate_connects_if_all_clients_reach_one_server(monkeypatch, value, variables):
+    for name, text in variables.items():
+        monkeypatch.setenv(name, text)
+    with pytest.raises(UnavailableError, match="no server"):
+        _rotate(value)
+
+
+def test_rotate_fails_if_the_dotenv_file_sets_another_port(connect, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    Path(".env").write_text(f"DATABASE_URL={_POSTGRES}/shop\nPGPORT=5433\n")
+    assert run_in_process(["import", "--yes"]).status == 0
+
+    done = run_in_process(["rotate", "DATABASE_URL", "--driver", "postgresql", "--yes"])
+
+    assert done.status == 2
+    assert "PGPORT" in done.err
+    connect.assert_not_called()
