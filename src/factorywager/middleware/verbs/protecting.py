@@ -83,12 +83,7 @@ def encrypt_if_protected(
     if not can_protect(store.name):
         raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
     plain = [name for name in values if name not in already_encrypted]
-    unreadable: list[str] = []
-    existing = (yield from read_protected(store, terms, service, plain, unreadable)) if plain else {}
-    if unreadable and not operations.protection_override:
-        from ..protection.encryption import warn_of_lost_protection
-
-        yield from warn_of_lost_protection(store, terms, [Ref(service, name) for name in unreadable])
+    existing = (yield from _read_replaced(operations, store, terms, service, plain)) if plain else {}
     names_to_encrypt = plain if operations.protection_override else existing
     to_encrypt = {name: values[name] for name in names_to_encrypt}
     if not to_encrypt:
@@ -99,6 +94,19 @@ def encrypt_if_protected(
     for name, stored in encrypted.items():
         operations.encrypted_hashes[Ref(service, name)] = (hash(stored), hash(to_encrypt[name]))
     return {**values, **encrypted}
+
+
+def _read_replaced(
+    operations: BaseOperations, store: Store, terms: Terms, service: str, names: Sequence[str]
+) -> Flow[dict[str, Secret]]:
+    """Like `read_protected`, for entries that are about to be written. Warn of those that cannot be read."""
+    unreadable: list[str] = []
+    protected = yield from read_protected(store, terms, service, names, unreadable)
+    if unreadable and not operations.protection_override:
+        from ..protection.encryption import warn_of_lost_protection
+
+        yield from warn_of_lost_protection(store, terms, [Ref(service, name) for name in unreadable])
+    return protected
 
 
 def check_restore(operations: BaseOperations, store: Store, terms: Terms, ref: Ref, number: int) -> Flow[None]:
