@@ -68,6 +68,11 @@ class LeaseManager:
         """Whether there is anything to revoke."""
         return bool(self._held or self._retired)
 
+    @property
+    def has_retired(self) -> bool:
+        """Whether a lease waits to be replaced."""
+        return bool(self._retired)
+
     def obtain(
         self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None = None
     ) -> Flow[Mapping[str, Secret]]:

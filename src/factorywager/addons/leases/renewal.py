@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
     from ...operations import Operations
 
-_SHUTDOWN_TIMEOUT: Final = 10.0  # seconds for a renewal that is under way
 _RETRY_DELAY: Final = 5.0  # seconds, when there is no new lease yet
 
 
@@ -24,14 +23,17 @@ class LeaseRenewal:
     """Renews leases on a background thread until `end` revokes them.
 
     Args:
-        refresh: gives the command the values of new leases, restarting it if necessary; ``None`` if that is impossible.
+        refresh: obtains new leases and passes them on to the command before it returns; ``None`` if that is impossible.
     """
 
     def __init__(self, leases: LeaseManager, refresh: Callable[[], object] | None = None) -> None:
         self.leases = leases
         self._refresh = refresh
         self._ended = threading.Event()
-        self._thread: threading.Thread | None = None
+        self._beginning = threading.Lock()
+        self._has_begun = False
+        self._stopped = threading.Event()  # `Thread.join` stops waiting for good once Ctrl-C has interrupted it
+        self._last_error = ""
 
     @classmethod
     def open(
@@ -41,40 +43,52 @@ class LeaseRenewal:
         return cls(LeaseManager(operations, os.environ, report), refresh)
 
     def begin(self) -> None:
-        """Renew the leases from now on: the command is about to start."""
-        self._thread = start_background_thread(self._renew, "leases")
+        """Renew the leases from now on, if there are any. Safe to call again, on any thread."""
+        with self._beginning:
+            if self.leases and not self._has_begun:
+                start_background_thread(self._renew_until_ended, "leases")
+                self._has_begun = True
 
     def end(self) -> None:
-        """Revoke the leases. Safe to call twice."""
+        """Revoke the leases, including one that is still being obtained. Safe to call twice."""
         self._ended.set()
-        if self._thread is not None:
-            self._thread.join(_SHUTDOWN_TIMEOUT)
-            self._thread = None
+        if self._has_begun:
+            self._stopped.wait()  # each of the thread's steps has a deadline
         run(self.leases.revoke_all())
 
-    def _renew(self) -> None:
-        while not self._ended.wait(self.leases.seconds_until_renewal()):
-            if self._refresh is None:
-                run(self.leases.renew())
-                continue
-            for source in run(self.leases.renew("requesting a new one for the command")):
-                self.leases.retire(source)
-                self._replace(self._refresh)
-                run(self.leases.revoke_retired())
+    def _renew_until_ended(self) -> None:
+        try:
+            while not self._ended.wait(self._compute_delay()):
+                self._renew()
+        finally:
+            self._stopped.set()
 
-    def _replace(self, again: Callable[[], object]) -> None:
-        """Give the command a new lease, retrying until one is available."""
-        last_message = ""
-        while True:
-            try:
-                again()
-                return
-            except FactoryWagerError as error:
-                if error.message != last_message:
-                    last_message = error.message
-                    hint = f"; {error.hint}" if error.hint else ""
-                    self.leases.report(
-                        f"cannot replace the lease, so the command keeps its current values: {last_message}{hint}"
-                    )
-            if self._ended.wait(_RETRY_DELAY):
-                return
+    def _renew(self) -> None:
+        if self._refresh is None:
+            run(self.leases.renew())
+            return
+        for source in run(self.leases.renew("requesting a new one for the command")):
+            self.leases.retire(source)
+        if self.leases.has_retired and not self._ended.is_set():
+            self._replace_retired(self._refresh)
+
+    def _compute_delay(self) -> float:
+        """Return the seconds until the next renewal, or the next attempt to replace a lease."""
+        delay = self.leases.seconds_until_renewal()
+        return min(delay, _RETRY_DELAY) if self.leases.has_retired else delay
+
+    def _replace_retired(self, refresh: Callable[[], object]) -> None:
+        """Give the command new leases, and only then revoke the old ones."""
+        try:
+            refresh()
+        except FactoryWagerError as error:
+            if error.message != self._last_error and not self._ended.is_set():
+                self._last_error = error.message
+                hint = f"; {error.hint}" if error.hint else ""
+                self.leases.report(
+                    f"cannot replace the lease, so the command keeps its current values: {error.message}{hint}"
+                )
+            return
+
+        self._last_error = ""
+        run(self.leases.revoke_retired())
