@@ -217,7 +217,9 @@ def start_background_thread(function: Callable[[], None], name: str) -> threadin
     if sys.platform == "win32":  # only the main thread gets any there
         thread.start()
         return thread
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+    from ..start import block_signals
+
+    mask = block_signals(signal.valid_signals())
     try:
         thread.start()
         return thread
