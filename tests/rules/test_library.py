@@ -13,6 +13,7 @@ import pytest
 from dotenv import dotenv_values
 
 from factorywager.model.settings import BROKER
+from harness.parts import require_package
 
 from .user import User, parse_environment
 
@@ -57,6 +58,7 @@ class Library:
 
 @pytest.fixture(scope="module")
 def library():
+    require_package("pydantic_settings")
     program = [sys.executable, "-P", Path(__file__).with_name("library_calls.py")]
     with subprocess.Popen(program, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         yield Library(process)
