@@ -26,6 +26,7 @@ from .change import (
     insert_below,
     setting_conflict_error,
 )
+from .files import read_text, tool_paths
 from .logins import StoredLogins
 
 PROGRAM: Final = "cargo-credential-factorywager"
@@ -115,6 +116,15 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         return bool(json.loads(output.splitlines()[-1])["Ok"]["token"] == login.value)
 
     return (LoginCall((program, "--cargo-plugin"), check_output, f"{json.dumps(request)}\n"),)
+
+
+def reads_token_variable(registry: str | None, environment: Mapping[str, str]) -> bool:
+    """Whether cargo asks its own provider too, for a registry or else for crates.io. A manual setup may omit it."""
+    path = tool_paths("cargo", environment)[0]
+    config = _read(read_text(path) or "", path)
+    general = config.get("registry", {})
+    table = general if registry is None else config.get("registries", {}).get(registry, {})
+    return _PROVIDER not in table and "cargo:token" in general.get(_KEY, ())
 
 
 def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:

@@ -1,0 +1,102 @@
+"""Which of several logins git and cargo get after a setup."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from factorywager.addons.integrations.helpers import cargo
+from factorywager.model.credential_request import CredentialRequest
+from harness.parts import require
+
+from .conftest import Helpers
+from .integrating import done_by, prepared
+from .programs import Place
+
+_STORE = "[credential]\n\thelper = store\n"
+_LOGINS = "https://ada:of-ada@a.example/a.git\nhttps://work:of-work@a.example/org/b.git\n"
+
+
+@pytest.fixture
+def place(helpers: Helpers, tmp_path: Path) -> Place:
+    require("git")
+    return prepared(helpers, tmp_path)
+
+
+def _fill(place: Place, path: str, *options: str) -> list[str]:
+    done = subprocess.run(
+        ["git", *options, "credential", "fill"],
+        input=f"url=https://a.example/{path}\n\n",
+        env={**place.helpers.env, "GIT_TERMINAL_PROMPT": "0"},
+        cwd=place.home,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    return re.findall(r"(?m)^(?:username|password)=(.*)", done.stdout)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "setting",
+    [
+        '[credential "https://a.example"]\n\tuseHttpPath = true\n',
+        '[credential "https://a.example/org"]\n\tuseHttpPath = true\n',
+        '[includeIf "gitdir:work/"]\n\tpath = included\n',
+    ],
+)
+def test_each_repository_keeps_its_account_if_git_asks_by_path(place: Place, setting: str) -> None:
+    subprocess.run(["git", "init", "-q", place.home], check=True)
+    place.write("included", "[credential]\n\tuseHttpPath = true\n")
+    config = place.write("gitconfig", _STORE + setting)
+    logins = place.write(f"{place.helpers.env['HOME']}/.git-credentials", _LOGINS)
+    assert _fill(place, "org/b.git") == ["work", "of-work"]
+
+    done_by(place, "git")
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+    assert _fill(place, "org/b.git") == ["work", "of-work"]
+
+    logins.write_text("\n")  # so that the undo cannot just rebuild the file
+    done_by(place, "git", "--undo")
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+    assert _fill(place, "org/b.git") == ["work", "of-work"]
+    assert config.read_text() == _STORE + setting
+
+
+@pytest.mark.external
+def test_the_advised_git_command_asks_the_old_helper_first(place: Place) -> None:
+    """Otherwise git sends the revoked login, and then erases the working one with it."""
+    old = place.helpers.path / "git-credential-old"
+    old.write_text("#!/bin/sh\necho username=ada; echo password=working\n")
+    old.chmod(0o755)
+    place.write("gitconfig", "[credential]\n\thelper = old\n")
+    place.write(f"{place.helpers.env['HOME']}/.git-credentials", "https://ada:revoked@a.example\n")
+    (options,) = re.findall(r"`git (-c [^`]*) push`", done_by(place, "git"))
+    assert _fill(place, "a.git", *shlex.split(options)) == ["ada", "working"]
+
+
+_BOTH = '[registry]\nglobal-credential-providers = ["cargo:token", "cargo-credential-factorywager"]\n'
+
+
+@pytest.mark.parametrize(
+    ("config", "registry", "variable", "asks_store"),
+    [
+        (_BOTH, "my-co", "CARGO_REGISTRIES_MY_CO_TOKEN", False),
+        (_BOTH, "crates-io", "CARGO_REGISTRY_TOKEN", False),
+        (_BOTH, "co", "CARGO_REGISTRY_TOKEN", True),
+        (_BOTH.replace('"cargo:token", ', ""), "co", "CARGO_REGISTRIES_CO_TOKEN", True),
+        (_BOTH + '[registries.co]\ncredential-provider = "ours"\n', "co", "CARGO_REGISTRIES_CO_TOKEN", True),
+    ],
+)
+def test_cargo_gets_no_stored_token_if_it_will_read_a_variable(
+    tmp_path: Path, config: str, registry: str, variable: str, asks_store: bool
+) -> None:
+    (tmp_path / "config.toml").write_text(config)
+    request = {"v": 1, "kind": "get", "registry": {"index-url": "sparse+https://a.example/", "name": registry}}
+    question = cargo.question([], json.dumps(request).encode(), {"CARGO_HOME": str(tmp_path), variable: "made-up"})
+    assert isinstance(question, CredentialRequest) == asks_store
