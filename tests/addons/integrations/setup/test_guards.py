@@ -191,7 +191,10 @@ def test_a_docker_login_replaces_only_that_of_its_registry(operations: Operation
 
 
 def test_different_places_do_not_share_a_credential() -> None:
-    assert len(_plan("pip", ["[global]\nurls = https://a:one@a.test/1 https://a:two@a.test/2", None]).passwords) == 2
+    assert (
+        len(_plan("pip", ["[global]\nextra-index-url = https://a:one@a.test/1 https://a:two@a.test/2", None]).passwords)
+        == 2
+    )
     assert registry.helper("docker").question(["get"], b"a.test", {}).places == ("a.test",)
     assert registry.helper("bazel").question(["get"], b'{"uri": "http://a.test"}', {}).places == ("http://a.test",)
 

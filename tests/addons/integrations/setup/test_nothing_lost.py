@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.setup import npm
 from factorywager.addons.integrations.setup.files import tool_paths
-from factorywager.addons.integrations.setup.integrations import Integrations
+from factorywager.addons.integrations.setup.storing import LoginWriter
 from factorywager.addons.integrations.setup.verification import LoginVerifier
 from factorywager.errors import PlatformError
 
@@ -92,7 +93,7 @@ def test_a_second_value_needs_a_history(place: Place, monkeypatch: pytest.Monkey
         yield from ()
         return False
 
-    monkeypatch.setattr(Integrations, "_keeps_history", keeps_history)
+    monkeypatch.setattr(LoginWriter, "_keeps_history", keeps_history)
     files = _write(place, "npm", _TWO_NPM_TOKENS)
     done = integrate(place, "npm")
     assert (done.status, _read(files)) == (12, files)
@@ -179,3 +180,148 @@ def test_two_logins_that_are_both_in_use_are_rejected(place: Place, tool: str, t
     assert (integrate(place, tool).status, _read(files)) == (12, files)
     _write(place, tool, [text.replace(OTHER, USED) for text in texts])
     done_by(place, tool)
+
+
+def test_a_replaced_value_that_the_history_would_drop_stays_stored(place: Place) -> None:
+    place.helpers.set("npm:a.test", OTHER)
+    files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(10))])
+    assert integrate(place, "npm").status == 12
+    assert _read(files) == files
+    assert place.helpers.get("npm:a.test") == OTHER
+
+
+@pytest.mark.parametrize("options", [(), ("--dry-run",)])
+@pytest.mark.parametrize(
+    ("tool", "texts", "line"),
+    [
+        ("aws", [None, _AWS.format(f"{USED} {OTHER}")], 3),
+        ("cargo", [None, f'[registry]\ntoken = "{USED}" # old token: {OTHER}\n'], 2),
+        ("docker", ['{"auths": {"a.test": {"password": "made-up-other", "password": "made-up-used"}}}'], 1),
+        ("kubectl", [f"users:\n- name: a\n  user:\n    token: {USED} # ghp_{'madeUp7Qb' * 4}\n"], 4),
+        ("npm", [None, _NPM.format(f"{USED} ; ghp_{'madeUp7Qb' * 4}")], 1),
+    ],
+)
+def test_a_setup_fails_if_its_undo_would_lose_a_value(
+    place: Place, tool: str, texts: list, line: int, options: tuple[str, ...]
+) -> None:
+    files = _write(place, tool, texts)
+    done = integrate(place, tool, *options)
+    assert done.status == 12
+    assert f":{line}: the setup would remove a value" in done.err
+    assert "made" not in done.err
+    assert _read(files) == files
+    assert place.helpers.names() == []
+
+
+def test_a_setup_fails_if_the_tool_s_parser_drops_a_part_of_a_value(
+    place: Place, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("factorywager.formats.tool_files.npmrc.parse_npmrc_value", lambda text: text[:-1])
+    files = _write(place, "npm", [None, _NPM.format(USED)])
+    assert integrate(place, "npm").status == 12
+    assert _read(files) == files
+
+
+@pytest.mark.parametrize(
+    ("tool", "texts"),
+    [
+        ("cargo", [None, f'[registry]\ntoken = "{USED}" # from https://crates.io/settings/tokens, until 2030-01-31\n']),
+        ("docker", _docker({"a.test": {"username": "ada", "password": "caf\u00e9/%41\\n"}})),
+        ("git", [None, f"https://ada:{USED}@a.test\nhttps://ada:x%2541y@a.test\n"]),
+        ("git", [None, f"https://ghp_{'madeUp7Qb' * 4}:x-oauth-basic@a.test\n"]),
+        ("git", [None, "".join(f"https://ghp_{'madeUp7Qb' * 4}{number}:@a.test\n" for number in (1, 2))]),
+    ],
+)
+def test_a_remark_or_another_spelling_does_not_stop_a_setup(place: Place, tool: str, texts: list) -> None:
+    _write(place, tool, texts)
+    done_by(place, tool)
+
+
+def test_a_commented_kubectl_token_stays_in_the_file(place: Place) -> None:
+    files = _write(place, "kubectl", [f"users:\n- name: a\n  user:\n    # {OTHER}\n    token: {USED}\n"])
+    assert "made-up" not in done_by(place, "kubectl")
+    assert OTHER in str(_read(files))
+    done_by(place, "kubectl", "--undo")
+    assert _read(files) == files
+
+
+def test_a_kubectl_token_that_is_a_yaml_alias_stays_in_the_file(place: Place) -> None:
+    users = f"- name: a\n  user:\n    token: &shared {USED}\n- name: b\n  user:\n    token: *shared\n"
+    files = _write(place, "kubectl", [f"users:\n{users}"])
+    assert integrate(place, "kubectl").status == 12
+    assert _read(files) == files
+
+
+@pytest.mark.parametrize("key", ["head,tail", "head;", "it's"])
+def test_an_aws_key_keeps_its_punctuation(place: Place, key: str) -> None:
+    files = _write(place, "aws", [None, _AWS.format(key)])
+    done_by(place, "aws")
+    assert json.loads(place.helpers.command("helper", "aws", "default").out)["SecretAccessKey"] == key
+    done_by(place, "aws", "--undo")
+    assert _read(files) == files
+
+
+def test_an_undo_restores_aws_keys_beside_a_new_session_token(place: Place) -> None:
+    (file,) = _write(place, "aws", [None, _AWS.format(USED) + f"aws_session_token = {OTHER}\n"])
+    done_by(place, "aws")
+    file.write_text("[default]\naws_session_token = \n")
+    done_by(place, "aws", "--undo")
+    assert file.read_text() == _AWS.format(USED) + "aws_session_token = \n"
+
+
+@pytest.mark.parametrize(
+    ("tool", "texts", "edit", "name"),
+    [
+        ("aws", [None, _AWS.format(USED)], "aws_access_key_id = B\n", "aws:default"),
+        ("npm", [None, _NPM.format(USED)], _NPM.format("${TOKEN}"), "npm:a.test"),
+        ("kubectl", [f"users:\n- name: a\n  user:\n    token: {USED}\n"], "    username: ada\n", "kubectl:a"),
+    ],
+)
+def test_an_undo_names_the_login_that_it_skips(place: Place, tool: str, texts: list, edit: str, name: str) -> None:
+    (file,) = _write(place, tool, texts)
+    done_by(place, tool)
+    assert "Not written back" not in done_by(place, tool, "--undo", "--dry-run")
+    file.write_text(file.read_text() + edit)
+    assert f"Not written back: {name}." in done_by(place, tool, "--undo")
+
+
+@pytest.mark.parametrize("tokens", [(USED, "${TOKEN}"), ("${TOKEN}", USED)])
+def test_npm_s_setup_fails_if_a_registry_also_has_a_variable(place: Place, tokens: tuple[str, str]) -> None:
+    files = _write(place, "npm", [None, "".join(map(_NPM.format, tokens))])
+    done = integrate(place, "npm")
+    assert done.status == 12
+    assert "environment variable" in done.err
+    assert _read(files) == files
+
+
+def test_npm_s_setup_fails_if_a_variable_hides_the_stored_token(place: Place) -> None:
+    place.helpers.set(f"npm:{npm.DEFAULT_REGISTRY}", USED)
+    _write(place, "npm", [None, f"//{npm.DEFAULT_REGISTRY}/:_authToken=${{TOKEN}}\n"])
+    assert integrate(place, "npm").status == 12
+
+
+def test_pnpm_gets_no_helper_for_a_registry_whose_token_is_a_variable(place: Place) -> None:
+    _write(place, "pnpm", [None, None, _NPM.format(USED) + "//b.test/:_authToken=${TOKEN}\n"])
+    assert "b.test/:tokenHelper" not in done_by(place, "pnpm")
+
+
+_HUB = "https://index.docker.io/v1/"
+_SESSION = {f"{_HUB}access-token": _login(OTHER), f"{_HUB}refresh-token": _login(USED)}
+
+
+def test_each_token_of_a_docker_hub_session_has_its_own_entry(place: Place) -> None:
+    files = _write(place, "docker", _docker({_HUB: _login("made-up-password"), **_SESSION}))
+    assert "warning" not in done_by(place, "docker")
+    for key, value in zip(_SESSION, (OTHER, USED), strict=True):
+        answer = place.helpers.command("helper", "docker", "get", stdin=key.encode())
+        assert json.loads(answer.out)["Secret"] == value
+    done_by(place, "docker", "--undo")
+    assert _read(files) == files
+
+
+def test_the_refresh_token_that_1_8_2_merged_returns_to_its_own_key(place: Place) -> None:
+    place.helpers.set("docker:ada@index.docker.io", USED)
+    config = {"auths": {key: {} for key in _SESSION}, "credHelpers": {"index.docker.io": "factorywager"}}
+    (file,) = _write(place, "docker", [json.dumps(config)])
+    done_by(place, "docker", "--undo")
+    assert json.loads(file.read_text()) == {"auths": _SESSION | {f"{_HUB}access-token": {}}}

@@ -6,11 +6,15 @@ A value is what ``aws configure export-credentials`` prints, or the lines of a p
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping, Sequence
+from typing import Final
 
 from ....errors import AuthenticationError, CorruptError, FactoryWagerError
 from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
 from ....stores.aws.stored_key import KEY_FORMAT_HINT, parse_credential_fields
+
+_SECRET_LINE: Final = re.compile(r"""^aws_secret_access_key[ \t]*[=:][ \t]*([^\s"']\S*)[ \t\r]*$""", re.MULTILINE)
 
 
 def reads(words: Sequence[str]) -> bool:
@@ -38,7 +42,11 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
 
 def parse_keys(text: str) -> dict[str, str]:
     """The credential that a value has, by the keys of the answer."""
-    return {name: value for name, value in parse_credential_fields(text).items() if name != "Region"}
+    fields = {name: value for name, value in parse_credential_fields(text).items() if name != "Region"}
+    # In a profile's lines, a comma or a quote belongs to the key. MinIO, for one, allows any password there.
+    if line := _SECRET_LINE.search(text):
+        fields["SecretAccessKey"] = line[1]
+    return fields
 
 
 def _is_past(text: str) -> bool:

@@ -22,6 +22,24 @@ SHARED_SCRIPT_HEADER: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"
 SCRIPT_HEADER: Final = "#!/bin/sh\n"
 
 
+class IndexLogin(NamedTuple):
+    """The login in the URL of a package index.
+
+    Attributes:
+        url: as the tool asks for it, without the login.
+        password: ``None`` if the URL has only a user.
+    """
+
+    url: str
+    host: str
+    user: str
+    password: str | None
+
+    @property
+    def account(self) -> tuple[str, str]:
+        return self.host, self.user
+
+
 class ToolChange(NamedTuple):
     """A planned change to a tool's files, and the values that move to the store.
 
@@ -29,7 +47,7 @@ class ToolChange(NamedTuple):
         texts: of the files, in the order of `Integrable.paths`; ``None`` for one that is not there and stays so.
         values: what leaves the files for the store, by the names of its entries.
         entry: the entry without which the tool fails from now on, if it is not among ``values``.
-        passwords: what leaves the files too, by service and user, for `integrations.passwords`.
+        index_logins: those in pip's or uv's URLs, whose passwords leave the files too.
         advice: a step for the user, because no file of the tool can set it.
         warnings: settings that override ours; shown even if no file changes.
         removed: entries and values that leave the files, which can have several values for one entry. Those that are
@@ -39,14 +57,37 @@ class ToolChange(NamedTuple):
     texts: Sequence[str | None]
     values: Mapping[str, str] = MappingProxyType({})
     entry: str | None = None
-    passwords: Mapping[tuple[str, str], str] = MappingProxyType({})
+    index_logins: Sequence[IndexLogin] = ()
     advice: str | None = None
     warnings: Sequence[str] = ()
     removed: Sequence[tuple[str, str]] = ()
 
+    @property
+    def passwords(self) -> dict[tuple[str, str], str]:
+        """The passwords of ``index_logins``, by service and user, for `integrations.passwords`."""
+        return name_passwords(self.index_logins)
+
     def list_surplus(self) -> list[tuple[str, str]]:
         """Return the entries and values that only a history will keep."""
         return [(name, value) for name, value in dict.fromkeys(self.removed) if value not in ("", self.values[name])]
+
+
+def name_passwords(
+    logins: Sequence[IndexLogin], by_url: Collection[tuple[str, str]] = ()
+) -> dict[tuple[str, str], str]:
+    """Return the passwords by service and user. The service is the host, unless its user has several passwords there.
+
+    Args:
+        by_url: further hosts and users that need an entry for each URL.
+    """
+    passwords = {}
+    for login in logins:
+        if login.password is None:
+            continue
+        of_account = {other.password for other in logins if other.account == login.account} - {None}
+        service = login.url if len(of_account) > 1 or login.account in by_url else login.host
+        passwords[service, login.user] = login.password
+    return passwords
 
 
 def expand_home(path: str, home: str) -> str:

@@ -7,9 +7,11 @@ import re
 from difflib import SequenceMatcher
 from typing import Final
 
+from ....formats.names import may_be_secret
 from ....formats.structured.json_editing import load_json
 
 _VALUE: Final = re.compile(r"([=:]\s*)\S.*")
+_URL_LOGIN: Final = re.compile(r'(?<=://)[^/\s"]+(?=@)')
 
 
 def format_diff(before: str, after: str, signs: str = "-+", *, punctuate: bool = False) -> list[str]:
@@ -56,7 +58,12 @@ def _list_bare_lines(text: str) -> list[str]:
 def _format_added_line(line: str, *, should_mask: bool, keeps_comma: bool) -> str:
     content = line.expandtabs(4).removesuffix(",")
     comma = "," if keeps_comma and line.endswith(",") else ""
-    return (_mask_value(content) if should_mask else content) + comma
+    return (_mask_value(content) if should_mask else _URL_LOGIN.sub(_mask_login, content)) + comma
+
+
+def _mask_login(login: re.Match[str]) -> str:
+    """Hide more than a username. A changed line can have a second URL, whose secret has not moved."""
+    return "…" if {":", "@"} & {*login[0]} or may_be_secret(login[0]) else login[0]
 
 
 def _has_words(line: str) -> bool:

@@ -34,6 +34,8 @@ _USER: Final = re.compile(
 )
 _CLUSTER_FIELD: Final = re.compile(r"\b(server|proxy-url|tls-server-name|certificate-authority(?:-data)?): +(\S+)")
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
+_COMMENT_LINE: Final = re.compile(r"^ *#.*", re.MULTILINE)
+_NO_SCALAR: Final = re.compile(r"^ *[\w-]+: +[&*!|>]", re.MULTILINE)  # an anchor, an alias, a tag or a block
 _EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
 _CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
 _EXEC: Final = re.compile(r"^( *)exec:\n(?:\1 .*(?:\n|\Z))*", re.MULTILINE)
@@ -92,7 +94,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         if not fields and not places:
             continue
         # The plug-in replaces the whole block, so another field, such as `as: ada`, would be lost.
-        if not fields.keys() <= set(_EMBEDDED_FIELDS):
+        if not fields.keys() <= set(_EMBEDDED_FIELDS) or _NO_SCALAR.search(block):
             if places:
                 problem = f"user {name} uses an unsupported kind of credentials"
                 raise setting_conflict_error(paths[file_number], problem)
@@ -133,7 +135,7 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     block = next(user[3] for user in users if user[2].strip("\"'") == name)
     match = _ARGUMENTS.search(block)
     words = [json.loads(word) if word[0] == '"' else word for word in _WORD.findall(match[1] if match else "")]
-    program = block.partition("command: ")[2].partition("\n")[0]
+    program = _COMMENT_LINE.sub("", block).partition("command: ")[2].partition("\n")[0]
 
     def check_output(output: str) -> bool:
         status = json.loads(output)["status"]
@@ -222,8 +224,10 @@ def _replace_with_plugin(text: str, user: re.Match[str], name: str) -> str:
     plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
     # A user without fields is written as `user: {}`.
     head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
+    # A comment may be the only copy of a spare token.
+    comments = "".join(f"{line}\n" for line in _COMMENT_LINE.findall(block))
     before, _, after = text.partition(user[0])
-    return f"{before}{head}\n{plugin}{after}"
+    return f"{before}{head}\n{comments}{plugin}{after}"
 
 
 def _index_users(paths: Sequence[str], texts: Sequence[str | None]) -> dict[str, tuple[int, re.Match[str]]]:

@@ -13,6 +13,7 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from ....errors import ConflictError
 from ....flow import Flow
 from ....model import Ref
 from ....model.credential_request import format_credential_name, parse_credential_name
@@ -49,9 +50,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             plaintext.append(found)
         elif not LEGACY_REFERENCE.fullmatch(value):
             if chosen:
-                raise setting_conflict_error(
-                    paths[1], f"the credentials for {place} already come from an environment variable"
-                )
+                raise _make_variable_error(paths[1], place)
             return found[0]
         seen[place, key] = True
         return f"; `fw run` has //{place}/:{key}"
@@ -117,7 +116,10 @@ def restore_tokens(
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     place, key = parse_credential_name("npm", login.entry) or ("", "")
     key = key or "_authToken"
-    reference = list_missing_variables(texts[0] or "", texts[1] or "")[f"npm_config_//{place}/:{key}"]
+    reference = list_missing_variables(texts[0] or "", texts[1] or "").get(f"npm_config_//{place}/:{key}")
+    # Only a line with a variable stays in the user's file, and npm would prefer it to the stored login.
+    if reference is None:
+        raise _make_variable_error(paths[1], place)
     check_output = expect_output(login.value)
     name = f"npm_config_{key}"  # a shell would drop one with slashes, and our program may be started by a script
     if sys.platform == "win32":  # it has no printenv
@@ -148,6 +150,10 @@ def _replace_placeholder(npmrc: str, reference: re.Match[str], line: str) -> str
     # A second token for the registry has left a comment too.
     rest = re.sub(rf"(?m)^{comment}$\n?", "", npmrc[placeholder.end() :])
     return f"{npmrc[: placeholder.start()]}{line}{rest}"
+
+
+def _make_variable_error(path: str, place: str) -> ConflictError:
+    return setting_conflict_error(path, f"the credentials for {place} already come from an environment variable")
 
 
 def _entry(place: str, key: str) -> str:

@@ -51,7 +51,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     pnpm_text, listed, shared = (text or "" for text in texts)
     chosen = [npm.normalize_registry(place) for place in places]
     existing = [
-        *(place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)),
+        # Our helper would override a token from a variable, and have none.
+        *(place for text in (pnpm_text, shared) for place, token in _TOKEN.findall(text) if "${" not in token),
         *npm.list_moved_registries(listed),
     ]
     helpers = dict(_HELPER.findall(pnpm_text))

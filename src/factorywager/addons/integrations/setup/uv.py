@@ -14,6 +14,7 @@ from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, expect_output, setting_conflict_error
+from .index_urls import strip_passwords
 from .keyring import MARK
 from .logins import StoredLogins
 
@@ -21,6 +22,7 @@ PROGRAM: Final = keyring.PROGRAM
 find_setting: Final = keyring.find_setting
 
 _KEY: Final = "keyring-provider"
+_INDEX_KEYS: Final = ("index", "url", "index-url", "extra-index-url", "find-links", "publish-url", "check-url")
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
@@ -38,7 +40,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "uv is set up for all indexes at once", hint="run `fw integrate uv` without further arguments"
         )
-    text, passwords = keyring.strip_passwords(paths[0], texts[0], str)
+    text, logins = strip_passwords(paths[0], texts[0] or "", _INDEX_KEYS, str)
     try:
         provider = tomllib.loads(text).get(_KEY)
     except tomllib.TOMLDecodeError:
@@ -47,7 +49,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise setting_conflict_error(paths[0], f"{_KEY} is already set to {provider}")
     if MARK not in text:
         text = f"{MARK}{'' if provider else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
-    return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
+    return ToolChange((text, keyring.command(paths[1], texts[1], program)), index_logins=logins)
 
 
 plan_change: Final = partial(keyring.plan_change, "uv", change)

@@ -139,7 +139,11 @@ class LoginVerifier:
 
 def describe_login(login: ToolLogin) -> str:
     """Describe credentials for a message."""
-    return f"{login.user} of {login.entry}" if login.user else login.entry
+    if not login.user:
+        return login.entry
+    # Up to 1.8.2, the end of a password with an @ was taken for a part of the host.
+    service = re.sub(r"(^|//)[^/]*@", r"\1", login.entry)
+    return f"{login.user} of {service}"
 
 
 def _describe_call(call: LoginCall) -> str:
