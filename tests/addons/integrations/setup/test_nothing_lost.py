@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from base64 import b64encode
 from pathlib import Path
 
@@ -269,10 +270,34 @@ def test_an_undo_restores_aws_keys_beside_a_new_session_token(place: Place) -> N
     assert file.read_text() == _AWS.format(USED) + "aws_session_token = \n"
 
 
+def test_an_undo_completes_a_new_aws_secret_key(place: Place) -> None:
+    (file,) = _write(place, "aws", [None, _AWS.format(OTHER)])
+    done_by(place, "aws")
+    file.write_text(f"[default]\naws_secret_access_key = {USED}\n")
+    done_by(place, "aws", "--undo")
+    assert file.read_text() == _AWS.format(USED)
+
+
+@pytest.mark.parametrize(
+    ("tool", "text"),
+    [
+        ("cargo", f'[registry]\ntoken = "{OTHER}"\n'),
+        (
+            "kubectl",
+            f"users:\n- name: a\n  user:\n    token: {USED}\n- name: b\n  user:\n    as: c\n    token: {OTHER}\n",
+        ),
+    ],
+)
+def test_a_setup_warns_of_a_token_that_stays_in_plaintext(place: Place, tool: str, text: str) -> None:
+    files = _write(place, tool, [text])
+    assert re.search(r"warning: .* stays? in plaintext", done_by(place, tool))
+    assert OTHER in str(_read(files))
+
+
 @pytest.mark.parametrize(
     ("tool", "texts", "edit", "name"),
     [
-        ("aws", [None, _AWS.format(USED)], "aws_access_key_id = B\n", "aws:default"),
+        ("aws", [None, _AWS.format(USED)], "role_arn = arn:aws:iam::1:role/a\n", "aws:default"),
         ("npm", [None, _NPM.format(USED)], _NPM.format("${TOKEN}"), "npm:a.test"),
         ("kubectl", [f"users:\n- name: a\n  user:\n    token: {USED}\n"], "    username: ada\n", "kubectl:a"),
     ],

@@ -54,12 +54,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     before = _read(text, paths[0])
     kept, values = _without_tokens(texts[1], paths[1], before)
     providers = before.get("registry", {}).get(_KEY)
-    tables = {"crates.io": before.get("registry", {}), **before.get("registries", {})}
-    warnings = [
-        f"cargo will not use the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
-        for name, table in tables.items()
-        if isinstance(table, dict) and _PROVIDER in table and PROGRAM not in str(table[_PROVIDER])
-    ]
+    warnings = _describe_exceptions(before, paths)
     if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
         if any(PROGRAM in str(each) for each in providers):
             return ToolChange((texts[0], kept), values, warnings=warnings)
@@ -125,6 +120,23 @@ def reads_token_variable(registry: str | None, environment: Mapping[str, str]) -
     general = config.get("registry", {})
     table = general if registry is None else config.get("registries", {}).get(registry, {})
     return _PROVIDER not in table and "cargo:token" in general.get(_KEY, ())
+
+
+def _describe_exceptions(config: dict[str, Any], paths: Sequence[str]) -> list[str]:
+    """Return a warning for each registry that has its own provider, or a token in the configuration itself."""
+    warnings = []
+    for name, table in {"crates.io": config.get("registry", {}), **config.get("registries", {})}.items():
+        if not isinstance(table, dict):
+            continue
+        if _PROVIDER in table and PROGRAM not in str(table[_PROVIDER]):
+            warnings.append(
+                f"cargo will not use the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
+            )
+        if "token" in table:
+            warnings.append(
+                f"{paths[0]}: the token for {name} stays in plaintext; move it to {paths[1]}, and repeat this command"
+            )
+    return warnings
 
 
 def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:

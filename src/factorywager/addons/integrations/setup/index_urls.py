@@ -32,13 +32,14 @@ _COMMENT: Final = re.compile(r"(?:^|\s)[#;].*", re.DOTALL)
 
 
 def strip_passwords(
-    path: str, text: str, keys: Collection[str], service_for: Callable[[str], str]
+    path: str, text: str, keys: Collection[str], service_for: Callable[[str], str], default_ports: Collection[str] = ()
 ) -> tuple[str, list[IndexLogin]]:
     """Return the text without the passwords that can move, and the login of each URL that then has only a user.
 
     Args:
         keys: the settings for whose URLs the tool asks ``keyring``. It does not for a proxy, for example.
         service_for: the form in which the tool asks for a URL.
+        default_ports: those that it omits when it asks, as in ``https:443``.
 
     Raises:
         ConflictError: `migrate` has put a reference in the place of a whole URL, which the tool cannot read; or
@@ -50,6 +51,9 @@ def strip_passwords(
         scheme, user, password, host, rest = url.groups()
         # The secret of `TOKEN:x-oauth-basic@host` is its user, which would become the name of an entry.
         if not normalize_account(user, password)[0]:
+            return url[0]
+        # The tool would ask for another spelling of the host.
+        if host != host.lower() or scheme.rstrip("/") + host.rpartition(":")[2] in default_ports:
             return url[0]
         logins.append(IndexLogin(service_for(f"{scheme}{host}{rest}"), host, unquote(user), unquote(password)))
         return f"{scheme}{user}@{host}{rest}"

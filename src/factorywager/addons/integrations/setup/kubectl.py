@@ -73,6 +73,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     written = list(texts)
     values: dict[str, str] = {}
     needed_entry = None
+    warnings = []
     for name in places or users:
         if name not in users:
             raise NotFoundError(
@@ -85,7 +86,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         fields = _parse_user_fields(block.replace(plugin, ""))
 
         # `kubectl config set-credentials` writes newer credentials beside our plug-in, and those move too.
-        has_newer = plugin_entry == name and ("token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]})
+        has_newer = plugin_entry == name and _is_complete(fields)
         if _OWN_COMMAND in block and not has_newer:
             # Our earlier versions wrote the protocol `v1`, which kubectl before 1.22 does not know.
             written[file_number] = text.replace(block, _V1_API.sub("v1beta1", block))
@@ -98,6 +99,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             if places:
                 problem = f"user {name} uses an unsupported kind of credentials"
                 raise setting_conflict_error(paths[file_number], problem)
+            if _is_complete(fields):
+                warnings.append(f"the credentials of user {name} stay in plaintext, because it has other settings too")
             continue
 
         if fields:
@@ -107,8 +110,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         written[file_number] = _replace_with_plugin(text, user, name)
 
     if written == list(texts) and not any(_OWN_COMMAND in (text or "") for text in texts):
-        raise setting_conflict_error(paths[0], "no user has an embedded token or key")
-    return ToolChange(written, values, needed_entry)
+        raise setting_conflict_error(paths[0], "no user has an embedded token or key without other settings")
+    return ToolChange(written, values, needed_entry, warnings=warnings)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -183,6 +186,11 @@ def _parse_user_fields(block: str) -> dict[str, str]:
             quoted = quote in ("'", '"') and quote in value[1:]
             fields[key] = value[1 : value.index(quote, 1)] if quoted else _COMMENT.sub("", value)
     return fields
+
+
+def _is_complete(fields: Mapping[str, str]) -> bool:
+    """Whether a user has an embedded token, or a certificate with its key."""
+    return "token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]}
 
 
 def _find_plugin(block: str) -> tuple[str, str]:

@@ -25,6 +25,7 @@ SETTING: Final = re.compile(r"^//\S+:tokenHelper\s*=.*factorywager", re.MULTILIN
 
 _TOKEN: Final = re.compile(r"^[ \t]*//(\S+?)/?:_authToken[ \t]*=[ \t]*(\S.*?)[ \t\r]*(?:\n|\Z)", re.MULTILINE)
 _HINT: Final = "update pnpm to 11.13 or later, or run `fw integrate npm` and start pnpm with `fw run pnpm …`"
+_ADVICE: Final = "pnpm prefers the stored token to one for the same registry in a project's .npmrc."
 _HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]*$", re.MULTILINE)
 
 
@@ -50,11 +51,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
     pnpm_text, listed, shared = (text or "" for text in texts)
     chosen = [npm.normalize_registry(place) for place in places]
-    existing = [
-        # Our helper would override a token from a variable, and have none.
-        *(place for text in (pnpm_text, shared) for place, token in _TOKEN.findall(text) if "${" not in token),
-        *npm.list_moved_registries(listed),
-    ]
+    # Our helper would override a token from a variable, and have none.
+    existing = [*_list_plaintext_registries(pnpm_text + "\n" + shared), *npm.list_moved_registries(listed)]
     helpers = dict(_HELPER.findall(pnpm_text))
     wanted = list(dict.fromkeys(chosen or existing or helpers or [npm.DEFAULT_REGISTRY]))
     removed: list[tuple[str, str]] = []
@@ -71,7 +69,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         if helpers.get(place, line) != line:
             raise setting_conflict_error(paths[0], f"{place} already uses the token helper {helpers[place]}")
         pnpm_text = append_block(pnpm_text, f"//{place}/:tokenHelper={line}\n")
-    kept = [place for place, value in _TOKEN.findall(shared) if place in wanted and "${" not in value]
+    kept = [place for place in _list_plaintext_registries(shared) if place in wanted]
     of_npm = texts[1:]
     if kept:
         change = npm.change(paths[1:], of_npm, kept, program)
@@ -79,7 +77,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         of_npm = change.texts
     values = dict(removed)
     entry = format_credential_name("npm", wanted[0])
-    return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry, removed=removed)
+    return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry, advice=_ADVICE, removed=removed)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -121,3 +119,7 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         LoginCall(words, expect_output(line), environment={"COREPACK_ENABLE_NETWORK": "0"}, hint=_HINT, checks=True),
         LoginCall(line.split(), expect_output(login.value)),
     )
+
+
+def _list_plaintext_registries(text: str) -> list[str]:
+    return [place for place, token in _TOKEN.findall(text) if "${" not in token]

@@ -40,7 +40,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "uv is set up for all indexes at once", hint="run `fw integrate uv` without further arguments"
         )
-    text, logins = strip_passwords(paths[0], texts[0] or "", _INDEX_KEYS, str)
+    text, logins = strip_passwords(paths[0], texts[0] or "", _INDEX_KEYS, str, ("https:443", "http:80"))
     try:
         provider = tomllib.loads(text).get(_KEY)
     except tomllib.TOMLDecodeError:
