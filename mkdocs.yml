@@ -78,6 +78,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Run: reference/run.md
           - Team files: reference/team.md
           - Coding agents: reference/agents.md
+          - Credential helpers: reference/integrate.md
           - Scanning: reference/scanning.md
           - Rotation: reference/rotation.md
           - Lease issuers: reference/leases.md

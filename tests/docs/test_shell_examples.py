@@ -58,7 +58,9 @@ _STATUSES: Final = {
 # Line, and why it is not typed here.
 _UNTYPED: Final = {
     "fw get smtp-password --copy": "needs a desktop; tests/cli/secrets has some",
-    "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
+    "git -c credential.helper= -c credential.helper=osxkeychain -c credential.helper=factorywager push": (
+        "needs macOS and a remote"
+    ),
     "fw import secrets.enc.yaml": "needs a sops file and its key; tests/migration/test_sops.py has both",
     "fw secret migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
     "aws iam put-role-policy": "needs an account at AWS",
