@@ -1,0 +1,64 @@
+"""Detect a command that starts Next.js's development server, and nothing else that could need a setting.
+
+The server follows the edits of ``.env``, but a variable that is set wins over the file. This module has no regular
+expression, because the daemon would compile it again for each start.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from itertools import dropwhile
+from typing import Final
+
+from .modes import add_lifecycle_scripts, find_scripts
+
+_LAUNCHER_WORDS: Final = ("npx", "bunx", "pnpm", "yarn", "exec", "cross-env")
+
+# Node, the package manager or Next.js reads these before the dotenv files are loaded.
+_EARLY_NAMES: Final = ("PORT", "HOSTNAME", "TZ", "LANG", "DEBUG", "CI", "NO_COLOR", "FORCE_COLOR")
+_EARLY_PREFIXES: Final = ("NODE_", "NEXT_", "__NEXT_", "TURBOPACK", "WATCHPACK_", "UV_", "LC_", "NPM_", "npm_")
+
+
+def is_read_early(name: str) -> bool:
+    """Whether a variable takes effect only if the server starts with it."""
+    if name.startswith("NEXT_PUBLIC_"):
+        return False
+    return name in _EARLY_NAMES or name.startswith(_EARLY_PREFIXES)
+
+
+def starts_only_next_dev(argv: Sequence[str], directory: str) -> bool:
+    """Whether a command is ``next dev`` for this folder, or runs just one package script that is."""
+    if _is_next_dev(argv):
+        return True
+    scripts = find_scripts(add_lifecycle_scripts(argv), directory)
+    if len(scripts) != 1:
+        return False
+
+    # The script gets the words after its name, as in `npm run dev -- --port 4000`.
+    _name, *arguments = (word for word in argv[1:] if word not in ("run", "--"))
+    return _is_next_dev([*scripts[0].split(), *arguments])
+
+
+def _is_next_dev(command: Sequence[str]) -> bool:
+    words = list(dropwhile(_is_prefix, command))
+    if not words or os.path.basename(words[0]) != "next":
+        return False
+    # `dev` is the default. Any other word may be a folder with a .env of its own, or a second command.
+    return all(word == "dev" or _is_option(word) or _is_address(word) for word in words[1:])
+
+
+def _is_prefix(word: str) -> bool:
+    """Whether a word can stand before the program without using a setting, as ``NODE_OPTIONS=--inspect`` does."""
+    return word in _LAUNCHER_WORDS or ("=" in word and "$" not in word)
+
+
+def _is_option(word: str) -> bool:
+    name, _, value = word.partition("=")
+    return name.startswith("-") and name.replace("-", "").isalnum() and (not value or _is_address(value))
+
+
+def _is_address(word: str) -> bool:
+    """Whether a word is a port or a host, such as ``4000``, ``${PORT:-3000}`` or ``0.0.0.0``."""
+    word = word.strip('"${}').removeprefix("PORT:-")
+    return word in ("PORT", "localhost") or word.replace(".", "").isdigit()
