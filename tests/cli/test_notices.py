@@ -46,6 +46,7 @@ FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += (
     "project/dotenv/delivery/other_profiles.py",
+    "project/dotenv/delivery/routing.py",
     "project/dotenv/delivery/stale.py",
     "project/dotenv/syntax/loaders.py",
     "project/team/copies.py",
