@@ -29,6 +29,7 @@ _LIKELY_NAME: Final = r"env|conf|setting|package\.json|compose"
 
 # A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
 _COMPUTED_NAME: Final = r"""\.env(?<![\w)\]]\.env)(?:\.?(?:[$#]?\{|\$[\w(]|%[sv(])|\.["'`]|["'`]\s*(?:\+|\.\s))"""
+_ANY_NAME: Final = r"(?<!\bprocess)(?<!\bimport\.meta)(?<!\bDeno)\.env\b"
 # Dependencies and options that choose a file by mode, where the loader's row in `LOADERS` does not show it.
 _FRAMEWORKS: Final = {
     "package.json": (
@@ -59,6 +60,11 @@ def is_mentioned(mode: str, mentions: str) -> bool:
     """Whether the result of `collect_mentions` names the files of a mode, or computes a name that may be theirs."""
     pattern = rf"\.env(?<![\w)\]]\.env)\.{re.escape(mode)}(?![\w-]|\.(?:example|sample|template))|{_COMPUTED_NAME}"
     return bool(mentions) and re.search(pattern, mentions) is not None
+
+
+def mentions_any_file(text: str) -> bool:
+    """Whether code or a command may name a dotenv file. ``process.env`` and ``os.environ`` name none."""
+    return ".env" in text and re.search(_ANY_NAME, text) is not None
 
 
 def _is_likely(path: str, directory: str) -> bool:

@@ -1,0 +1,30 @@
+"""A file such as ``prod.env`` takes no setting from an app without a loader, unless something may load it."""
+
+from __future__ import annotations
+
+import pytest
+
+from ..checkout import Checkout
+
+
+@pytest.mark.parametrize("path", ["prod.env", "deploy/prod.env", ".env-prod"])
+@pytest.mark.parametrize("code", ["process.env.PORT", "import.meta.env.PORT", "os.environ['PORT']"])
+def test_an_app_keeps_its_settings_beside_an_exported_file(shop: Checkout, path: str, code: str) -> None:
+    shop.add({".env": "PORT=3000", "app.js": code, path: "PORT=80"})
+    assert shop.deliver("node app.js").variables == {"PORT": "3000"}
+
+
+@pytest.mark.parametrize(
+    ("files", "command"),
+    [
+        ({}, "node --env-file=prod.env app.js"),
+        ({}, "sh -c . ./$1.env"),
+        ({}, "ENV_FILE=prod.env node app.js"),
+        ({"start.sh": "node --env-file=$1.env app.js"}, "sh start.sh prod"),
+    ],
+)
+def test_a_setting_is_left_unset_if_the_other_file_may_be_loaded(
+    shop: Checkout, files: dict[str, str], command: str
+) -> None:
+    shop.add({".env": "PORT=3000", "prod.env": "PORT=80", **files})
+    assert shop.deliver(command).variables == {}
