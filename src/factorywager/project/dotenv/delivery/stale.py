@@ -70,6 +70,25 @@ class StaleVariables:
                 fact = "not passed, as another value may be meant; add `--only NAME`"
                 request.warn_and_continue(state_fact(name, fact))
 
+    def warn_of_incomplete(self) -> None:
+        """Name the values that `replace` cannot repair. A quick check spares most runs the full one."""
+        request = self._request
+        command = " ".join(request.argv)
+        names = []
+        for file in self._layout.imported:
+            for name, line in file.lines.items():
+                if line.form != "value" or "$" not in line.text:
+                    continue
+                # However the line was expanded, the value starts with the text before its first variable.
+                start = line.text.partition("$")[0].lstrip("\"'")
+                if start in command or request.has_caller_value(self._layout, name):
+                    names.append(name)
+        if names:
+            from ..checks.incomplete import describe_incomplete_values
+
+            for warning in describe_incomplete_values(self._layout, request, names, self._values):
+                request.warn_and_continue(warning)
+
     def _list_inherited_names(self) -> set[str]:
         """Return the variables of the imported files that were set before `fw` started."""
         environment = self._request.environment

@@ -1,0 +1,67 @@
+"""Name a value such as ``URL=db://app:${PASSWORD}@host/${DB}`` that make or a script has built without the secret.
+
+It is not completed. A nested run would build it again from the files, and turn ``make DB=test`` into development's URL.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from ....model.plurals import join_first
+from ..grouping import state_fact
+from ..placeholders import list_emptied
+from ..values import DotenvExpander, collect_dependencies
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from ..layout import DotenvLayout
+    from ..request import DeliveryRequest
+
+
+def describe_incomplete_values(
+    layout: DotenvLayout, request: DeliveryRequest, names: Collection[str], secrets: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield a warning for each such value that reaches the program, in a variable or an argument.
+
+    Args:
+        names: the variables whose lines are built from others.
+        secrets: the values that `fw` has for the program.
+    """
+    base = layout.deselect_profiles()  # the files that were read
+    environment = request.environment
+    unread = {name for name, value in secrets.items() if value and not environment.get(name) and _is_moved(base, name)}
+    lacking_by_name = {name: collect_dependencies(base, [name]) & unread for name in names}
+
+    # The reader has used the caller's value of every other part, such as the DB of `make DB=test`.
+    parts = {name: value for name, value in environment.items() if not lacking_by_name.get(name)}
+    expander = DotenvExpander(base, {}, lambda _: None, is_final=True, known=parts | dict.fromkeys(unread, ""))
+
+    for name, lacking in lacking_by_name.items():
+        incomplete = expander.read(name) if lacking else None
+        if not incomplete:
+            continue
+        # A stale variable is built again, but its copy among the arguments is not.
+        is_kept = environment.get(name) == incomplete and request.has_caller_value(layout, name)
+        if not is_kept and not _is_among(incomplete, request.argv):
+            continue
+        if lost := sorted(lacking - _list_emptied_on_purpose(layout, environment)):
+            fact = f"built without {join_first(lost)}; start make or the script that reads the dotenv file with `fw run`"
+            yield state_fact(name, fact)
+
+
+def _is_moved(layout: DotenvLayout, name: str) -> bool:
+    line = layout.find_line(name)
+    return line is not None and line.refers_to_store
+
+
+def _is_among(value: str, argv: Sequence[str]) -> bool:
+    """Whether an argument has the value, and not just a longer one that starts or ends like it."""
+    return any(value in word and re.search(rf"(?<!\w){re.escape(value)}(?![\w-])", word) for word in argv)
+
+
+def _list_emptied_on_purpose(layout: DotenvLayout, environment: Mapping[str, str]) -> set[str]:
+    """Return the variables that a script empties, or make's command line, whose assignments are in MAKEFLAGS."""
+    words = environment.get("MAKEFLAGS", "").split()
+    return list_emptied(layout) | {word.rstrip(":=") for word in words if word.endswith("=")}
