@@ -1,0 +1,48 @@
+"""pydantic-settings ignores the case of names, so a warning says when `fw`'s ``api_key`` may beat ``API_KEY``."""
+
+from __future__ import annotations
+
+import os
+from unittest import mock
+
+import pytest
+from pydantic_settings import BaseSettings
+
+from ..checkout import PYTHON, Checkout
+
+_PYDANTIC = "pydantic-settings"
+
+
+class _Settings(BaseSettings):
+    api_key: str
+
+
+@pytest.mark.parametrize(
+    ("line", "name", "callers_name"),
+    [
+        ("api_key=dev # comment", "api_key", "API_KEY"),
+        ("API_KEY=dev # comment", "API_KEY", "api_key"),
+        ("api_key=dev", "api_key", "API_KEY"),
+    ],
+)
+@pytest.mark.posix("names that differ in case")
+def test_a_variable_that_competes_with_the_caller_s_gets_a_warning(
+    shop: Checkout, line: str, name: str, callers_name: str
+) -> None:
+    shop.add({".env": line}, _PYDANTIC)
+    delivered = shop.deliver(f"{callers_name}=mine python")
+    assert delivered.variables == {name: "dev"}
+    delivered.assert_messages(f"warning: pydantic-settings ignores case*your {callers_name}; set {name} instead")
+
+    as_advised = shop.deliver(f"{name}=mine python")
+    as_advised.assert_messages()
+    with mock.patch.dict(os.environ, as_advised.environment, clear=True):
+        assert _Settings().api_key == "mine"
+
+
+@pytest.mark.parametrize(
+    ("loader", "caller"), [(PYTHON, "API_KEY=mine"), (_PYDANTIC, "API_KEY=dev"), (_PYDANTIC, "API_KEY=a api_key=b")]
+)
+def test_a_variable_gets_no_warning_if_the_caller_s_value_is_safe(shop: Checkout, loader: str, caller: str) -> None:
+    shop.add({".env": "api_key=dev # comment"}, loader)
+    shop.deliver(f"{caller} python").assert_messages()
