@@ -1,0 +1,38 @@
+"""`fw run` warns if a package script selects a profile that nothing below it will load."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+from migration.importing.workshop import OTHER, SECRET, import_files, write
+
+pytestmark = pytest.mark.posix("a shell script in the place of npm")
+
+
+@pytest.mark.parametrize(
+    ("script", "options", "is_warned"),
+    [
+        ("FACTORYWAGER_PROFILE=production node app.js", [], True),
+        ("cross-env FACTORYWAGER_PROFILE='production' node app.js", [], True),
+        ("FACTORYWAGER_PROFILE=production node app.js", ["--profile", "production"], False),
+        ("FACTORYWAGER_PROFILE=production fw run -- node app.js", [], False),
+        ("node app.js", [], False),
+    ],
+)
+def test_run_warns_if_a_script_sets_another_profile_without_fw(
+    command: CommandLine, script: str, options: list[str], is_warned: bool
+) -> None:
+    files = {".env": f"API_TOKEN={SECRET}\n", ".env.production": f"API_TOKEN={OTHER}\n"}
+    import_files(command, files, *files)
+    scripts = {"live": script, "other": "FACTORYWAGER_PROFILE=staging node app.js"}
+    write(command, {"package.json": json.dumps({"scripts": scripts}), "bin/npm": "#!/bin/sh\necho $API_TOKEN\n"})
+    (command.directory / "bin/npm").chmod(0o755)
+
+    done = command("run", *options, "--", "npm", "run", "live", env={"PATH": str(command.directory / "bin")})
+    assert done.status == 0, done.err
+    assert done.out.decode().strip() == (OTHER if options else SECRET)
+    assert ("fw run --profile production" in done.err) == is_warned
+    assert bool(done.err) == is_warned
