@@ -11,7 +11,7 @@ from .local_team import IN_TEAM, OTHER, PRODUCTION, load_team
 
 pytestmark = [pytest.mark.external, pytest.mark.posix("printenv")]
 
-_REFERENCE = "fw://local.shop/production/api-key"
+_REFERENCE = "fw://local.shop%2Fproduction/api-key"
 
 
 @pytest.mark.parametrize("options", [["--env-file", "alias.vars"], []], ids=["file", "environment"])

@@ -6,15 +6,20 @@ import os
 from unittest import mock
 
 import pytest
-from pydantic_settings import BaseSettings
 
 from ..checkout import PYTHON, Checkout
 
 _PYDANTIC = "pydantic-settings"
 
 
-class _Settings(BaseSettings):
-    api_key: str
+def _read_with_pydantic(environment: dict[str, str]) -> str:
+    from pydantic_settings import BaseSettings
+
+    class Settings(BaseSettings):
+        api_key: str
+
+    with mock.patch.dict(os.environ, environment, clear=True):
+        return Settings().api_key
 
 
 @pytest.mark.parametrize(
@@ -25,6 +30,7 @@ class _Settings(BaseSettings):
         ("api_key=dev", "api_key", "API_KEY"),
     ],
 )
+@pytest.mark.external
 @pytest.mark.posix("names that differ in case")
 def test_a_variable_that_competes_with_the_caller_s_gets_a_warning(
     shop: Checkout, line: str, name: str, callers_name: str
@@ -36,8 +42,7 @@ def test_a_variable_that_competes_with_the_caller_s_gets_a_warning(
 
     as_advised = shop.deliver(f"{name}=mine python")
     as_advised.assert_messages()
-    with mock.patch.dict(os.environ, as_advised.environment, clear=True):
-        assert _Settings().api_key == "mine"
+    assert _read_with_pydantic(as_advised.environment) == "mine"
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ def _format_package(**scripts: str) -> dict[str, str]:
         ("next dev", "npm run dev"),
         ("next", "yarn dev"),
         ("next dev --turbopack -H localhost", "pnpm dev --port=4001"),
-        ("next dev -p ${PORT:-3000}", "npm run dev -- -H 0.0.0.0"),
+        ("next dev -p ${PORT}", "npm run dev -- -H 0.0.0.0"),
         ("cross-env NODE_OPTIONS=--inspect next dev", "npm run dev"),
         ("other", "npx next dev"),
         ("other", "pnpm exec next dev"),

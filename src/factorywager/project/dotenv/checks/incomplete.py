@@ -47,7 +47,9 @@ def describe_incomplete_values(
         if not is_kept and not _is_among(incomplete, request.argv):
             continue
         if lost := sorted(lacking - _list_emptied_on_purpose(layout, environment)):
-            fact = f"built without {join_first(lost)}; start make or the script that reads the dotenv file with `fw run`"
+            fact = (
+                f"built without {join_first(lost)}; start make or the script that reads the dotenv file with `fw run`"
+            )
             yield state_fact(name, fact)
 
 
