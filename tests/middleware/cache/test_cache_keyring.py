@@ -270,3 +270,35 @@ def test_a_forgotten_facade_leaves_no_thread_and_no_descriptor(raw: RawService, 
     gc.collect()
     eventually(lambda: _listeners() <= listening, "no listener of these facades is left")
     assert len(os.listdir("/proc/self/fd")) <= before
+
+
+@pytest.mark.parametrize("has_marker", [True, False], ids=["marker", "getpid"])
+def test_a_child_forked_in_c_sees_its_parents_later_change(raw: RawService, bus: Bus, has_marker: bool) -> None:
+    """uWSGI forks so. The child lacks the thread that hears of changes, and shares the page with the old value."""
+    raw.create(ENTRY, b"one")
+    out = run_python(
+        f"""
+        import ctypes, os
+        from factorywager import Secrets
+        from factorywager.middleware import cache
+        if not {has_marker}:
+            cache.make_fork_marker = lambda: bytes(1)
+        secrets = Secrets("secret-service", interactive=False, cache=60)
+        print(secrets.get("{SERVICE}", "token"), flush=True)
+        changed, announce = os.pipe()
+        children = []
+        get = lambda: secrets.get("{SERVICE}", "token")
+        get_many = lambda: secrets.get_many("{SERVICE}", ["token"])["token"]
+        for read in (get, get_many):
+            children.append(ctypes.PyDLL(None).fork())
+            if children[-1] == 0:
+                os.read(changed, 1)
+                os.write(1, read().encode() + b"\\n")
+                os._exit(0)
+        secrets.set("{SERVICE}", "token", "two")
+        os.write(announce, b"..")
+        assert [os.waitpid(child, 0)[1] for child in children] == [0, 0]
+        """,
+        {**bus.env},
+    )
+    assert out.splitlines() == ["one", "two", "two"]
