@@ -1,0 +1,65 @@
+"""A push names the inherited lines that are new to the host, if only this computer has them."""
+
+from __future__ import annotations
+
+import subprocess
+
+import pytest
+
+from .project import MAIL, NEW, SESSION, TEST, VERCEL
+
+pytestmark = pytest.mark.external
+
+SETTINGS = "DB_HOST=db.example.test\nDATABASE_URL=postgres://app:${DB_PASSWORD}@${DB_HOST}/shop\n"
+
+
+@pytest.fixture
+def imported(empty):
+    (empty.root / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (empty.root / ".env").write_text(f"DB_PASSWORD={SESSION}\n{SETTINGS}")
+    (empty.root / ".env.production").write_text(f"DB_PASSWORD={MAIL}\n")
+    empty.fw("import .env .env.production")
+    return empty
+
+
+def unwrap(output):
+    return " ".join(output.split())
+
+
+def test_the_laptops_host_is_named_in_the_advice_and_in_the_push(imported):
+    imported.fw(f"push {VERCEL}")
+    (imported.root / ".env.local").write_text(f"DB_HOST=localhost\nSTRIPE_KEY={TEST}\n")
+
+    for command in ("import .env.local", "status"):
+        output = unwrap(imported.fw(command))
+        assert "built from your DB_HOST in .env.local" in output
+        assert "old value" not in output
+    assert "built from your DB_HOST in .env.local" in unwrap(imported.fw("push --yes"))
+
+    with (imported.root / ".env.production").open("a") as file:
+        file.write("DB_HOST=db.example.test\n")
+    assert "built from your" not in unwrap(imported.fw("push --yes"))
+    assert imported.values["DATABASE_URL"] == f"postgres://app:{MAIL}@db.example.test/shop"
+
+
+@pytest.mark.long
+def test_an_edit_of_the_urls_own_line_is_named(imported):
+    imported.fw(f"push {VERCEL}")
+    dotenv = imported.root / ".env"
+    dotenv.write_text(dotenv.read_text().replace("${DB_HOST}", "localhost"))
+    assert "built from your DATABASE_URL in .env" in unwrap(imported.fw("push --yes"))
+
+
+@pytest.mark.long
+def test_a_new_password_alone_names_no_line(imported):
+    imported.fw(f"push {VERCEL}")
+    output = imported.fw("set DB_PASSWORD --profile production", stdin=NEW) + imported.fw("push --yes")
+    assert "old value" in unwrap(output)
+    assert "built from your" not in unwrap(output)
+    assert imported.values["DATABASE_URL"] == f"postgres://app:{NEW}@db.example.test/shop"
+
+
+@pytest.mark.long
+def test_a_line_that_git_tracks_is_not_named(imported):
+    subprocess.run("git init -q && git add .env", shell=True, cwd=imported.root, check=True)
+    assert "built from your" not in unwrap(imported.fw(f"push {VERCEL}"))
