@@ -6,7 +6,7 @@ import os
 import sys
 from collections.abc import Collection, Mapping, MutableMapping, Sequence
 
-from ..errors import BestPracticeWarning, FallbackWarning, warn
+from ..errors import FallbackWarning, warn
 from ..flow import Flow
 from ..model import Secret
 from ..model.reference import is_reference
@@ -29,8 +29,8 @@ def set_variables(
     imported: Collection[str] = ()
     warnings: list[str] = []
     if resolver.manifest.dotenvs:
-        from .dotenv.delivery.loading import begin_delivery, load_variables
-        from .dotenv.grouping import group_warnings
+        from .dotenv.delivery.loading import begin_delivery, load_variables, show_warnings
+        from .dotenv.delivery.unread_lines import describe_unread_lines
 
         delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
         imported = resolver.dotenv.layout_by_variable
@@ -50,8 +50,8 @@ def set_variables(
         if delivery is not None:
             variables = yield from load_variables(resolver, delivery, variables, caller_environment, override=override)
             modes, unset = delivery.modes, delivery.unset
-            for warning in group_warnings(warnings):
-                warn(warning, BestPracticeWarning)
+            callers = () if override else caller_environment.keys() - unset
+            show_warnings(warnings, describe_unread_lines(resolver, delivery.router, variables, callers))
         for name, outcome in files.items():
             variables |= _write_file(name, outcome)
         record = build_record_variables(variables, resolver, resolver.list_settings(), modes)

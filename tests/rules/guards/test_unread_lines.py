@@ -1,0 +1,95 @@
+"""Where `load` has replaced python-dotenv, the program gets that loader's value, or a warning says what it got."""
+
+from __future__ import annotations
+
+import io
+import os
+import warnings
+from unittest.mock import patch
+
+import pytest
+from dotenv import dotenv_values, load_dotenv
+
+import factorywager
+
+BASE = "STRIPE_KEY=sk_test_Example8Hq2Zx9L\nPORT=3000\n"
+TESTS = "STRIPE_KEY=sk_test_Tests77Hq2Zx9L\nPORT=4000\n"
+LOCAL = "STRIPE_KEY=sk_test_Mine77Hq2Zx9L\n"
+
+
+@pytest.fixture
+def app(ada):
+    """The folder of an app that calls python-dotenv until its import."""
+    ada.directory = ada.home / "shop"
+    (ada.directory / "app.py").write_text("from dotenv import load_dotenv\nload_dotenv()\n")
+    (ada.directory / ".env").write_text(BASE)
+    return ada.directory
+
+
+def read_plaintext(text):
+    return dotenv_values(stream=io.StringIO(text))
+
+
+def call_load(*, then=lambda: None, **callers):
+    """Return the two variables after `load`, which runs under pytest, and its warnings."""
+    with patch.dict(os.environ, callers), warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        factorywager.load(directory=".")
+        then()
+        values = {name: os.environ.get(name) for name in ("STRIPE_KEY", "PORT")}
+    return values, [str(warning.message) for warning in caught]
+
+
+def test_tests_get_the_values_of_an_imported_test_file(ada, app):
+    (app / ".env.test").write_text(TESTS)
+    ada.do("import --yes .env .env.test")
+    assert call_load() == (read_plaintext(TESTS), [])
+
+
+def test_the_callers_variable_wins_over_the_test_file(ada, app):
+    (app / ".env.test").write_text(TESTS)
+    ada.do("import --yes .env .env.test")
+    values, _ = call_load(STRIPE_KEY="mine", PORT="1")
+    assert values == {"STRIPE_KEY": "mine", "PORT": "1"}
+
+
+def test_load_warns_of_a_test_file_that_nothing_loads(ada, app):
+    (app / ".env.test").write_text(TESTS)
+    ada.do("import --yes .env")
+    values, (warning,) = call_load()
+    assert values == {"STRIPE_KEY": None, "PORT": None}
+    assert "STRIPE_KEY, PORT are set in .env.test, which load() does not read, so it sets no value" in warning
+
+    (app / "conftest.py").write_text("load_dotenv('.env.test')\n")
+    assert call_load(then=lambda: load_dotenv(".env.test")) == (read_plaintext(TESTS), [])
+
+
+def test_load_says_that_it_sets_no_value_beside_an_unimported_local_file(ada, app):
+    ada.do("import --yes .env")
+    (app / ".env.local").write_text(LOCAL)
+    values, (warning,) = call_load()
+    assert values["STRIPE_KEY"] is None
+    assert "so it sets no value; store that value with `fw import .env.local`" in warning
+
+    ada.do("import --yes .env.local")
+    assert call_load() == (read_plaintext(BASE + LOCAL), [])
+
+
+def test_load_says_that_it_sets_the_stored_value_beside_a_reference(ada, app):
+    ada.do("import --yes .env")
+    (app / ".env.local").write_text(LOCAL)
+    ada.do("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
+    values, (warning,) = call_load()
+    assert values == read_plaintext(BASE)
+    assert "so it sets the stored value; store that value with `fw set`" in warning
+
+    ada.do("set STRIPE_KEY", stdin=read_plaintext(LOCAL)["STRIPE_KEY"])
+    assert call_load() == (read_plaintext(BASE + LOCAL), [])
+
+
+def test_the_warning_does_not_stop_a_program_whose_warnings_are_errors(ada, app):
+    ada.do("import --yes .env")
+    (app / ".env.local").write_text(LOCAL)
+    with patch.dict(os.environ), warnings.catch_warnings(record=True):
+        warnings.simplefilter("error")
+        assert factorywager.load(directory=".")
