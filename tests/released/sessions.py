@@ -22,7 +22,18 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
-RELEASES: Final = ("6cf2ae4", "a3c7766", "5e5f8d5", "3ef5fb5", "0e615b9", "a41e125", "3d2db7e", "fea9af8", "27adeb3")
+RELEASES: Final = (
+    "6cf2ae4",
+    "a3c7766",
+    "5e5f8d5",
+    "3ef5fb5",
+    "0e615b9",
+    "a41e125",
+    "3d2db7e",
+    "fea9af8",
+    "27adeb3",
+    "c83e471",
+)
 PLACES: Final = ("outside a project", "inside a project")
 
 # Runs a command or `python -c`: its words, its standard input, and its directory; returns status and output.

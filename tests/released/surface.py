@@ -94,6 +94,7 @@ DOCUMENTED["a41e125"] = DOCUMENTED["0e615b9"]
 DOCUMENTED["3d2db7e"] = DOCUMENTED["a41e125"]
 DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
 DOCUMENTED["27adeb3"] = DOCUMENTED["fea9af8"]
+DOCUMENTED["c83e471"] = DOCUMENTED["27adeb3"]
 
 _PLAIN = (type(None), bool, int, float, str)
 

@@ -33,6 +33,7 @@ GONE: dict[str, set[str]] = {
     "3d2db7e": set(),
     "fea9af8": set(),
     "27adeb3": set(),
+    "c83e471": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -71,6 +72,7 @@ WIDER: dict[str, set[str]] = {
     "3d2db7e": set(),
     "fea9af8": set(),
     "27adeb3": set(),
+    "c83e471": set(),
 }
 
 

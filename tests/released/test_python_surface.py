@@ -39,6 +39,7 @@ CORRECTED = {
     "3d2db7e": set(),
     "fea9af8": set(),
     "27adeb3": set(),
+    "c83e471": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.
