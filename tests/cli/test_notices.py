@@ -15,6 +15,10 @@ from factorywager.cli import registry
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import HINT_OPTIONS, rewrite_as_options
 from factorywager.errors import FallbackWarning
+from factorywager.model.settings import Settings
+from factorywager.stores import container_volumes
+from factorywager.stores.default_store import describe_fallback
+from factorywager.stores.host_environment import match_host_environments
 from harness.command_line import CommandLine
 from harness.sources import trees
 
@@ -196,3 +200,29 @@ def test_doctor_spells_its_advice_as_the_command_line(store: str, command: Comma
     said = command("doctor", "--all", "--store", store, env=nowhere).out.decode()
     assert "(FACTORYWAGER_STORE" not in said
     assert "(--store vault)" in said
+
+
+@pytest.mark.linux("containers")
+@pytest.mark.parametrize(
+    ("variables", "mounts", "is_at_risk"),
+    [
+        ({}, "", False),
+        ({"WSL_DISTRO_NAME": "Debian", "SSH_TTY": "/dev/pts/0"}, "", False),
+        ({"container": "podman"}, "", True),
+        ({"container": "podman"}, "b /data ext4 rw\n", False),
+    ],
+    ids=["laptop", "wsl", "container", "volume"],
+)
+def test_the_fallback_warning_is_short_and_names_a_volume_only_if_the_vault_needs_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variables: dict[str, str], mounts: str, is_at_risk: bool
+) -> None:
+    hosts = match_host_environments(variables, lambda path: None)
+    monkeypatch.setattr(container_volumes, "detect_host_environments", lambda: hosts)
+    (tmp_path / "mounts").write_text(f"a / overlay rw\n{mounts}")
+    monkeypatch.setattr(container_volumes, "_MOUNTS", tmp_path / "mounts")
+
+    text = describe_fallback("no D-Bus session bus found", Settings({"flag": {"home": "/data/vault"}}))
+    assert "/data/vault" in text
+    assert "FACTORYWAGER_STORE=vault" in text
+    assert ("container" in text) == is_at_risk
+    assert len(text.split()) <= 30

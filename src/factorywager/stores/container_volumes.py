@@ -13,9 +13,14 @@ from .host_environment import detect_host_environments
 _MOUNTS: Final = "/proc/self/mounts"  # see fstab(5); `os.path.ismount` misses a bind mount from the same device
 
 
+def is_lost_with_container(path: str) -> bool:
+    """Whether this process is in a container, and the path is deleted with it."""
+    return _is_in_container() and not is_on_container_volume(path)
+
+
 def is_on_container_volume(path: str) -> bool:
     """Whether this process is in a container, and the path is on a volume or in a folder of the host."""
-    if all(host.name != "container" for host in detect_host_environments()):
+    if not _is_in_container():
         return False
     real_path = os.fsencode(identify_path(path)) + b"/"
     kinds = {}  # of the mounts that contain the path, other than the root
@@ -26,3 +31,7 @@ def is_on_container_volume(path: str) -> bool:
             if real_path.startswith(folder + b"/"):
                 kinds[folder] = kind
     return bool(kinds) and kinds[max(kinds, key=len)] not in (b"tmpfs", b"ramfs")
+
+
+def _is_in_container() -> bool:
+    return any(host.name == "container" for host in detect_host_environments())

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
 from ..flow import Flow, Lock, blocking, forks
-from ..model.home import default_vault_directory, vault_directory_without_env
+from ..model.home import default_vault_directory, shorten_path, vault_directory_without_env
 from ..model.named_tuple import NamedTuple
 from ..model.settings import Settings
 from .provider import find_keyring_name, is_system_keyring
@@ -171,19 +171,17 @@ def format_default_command(store: str, settings: Settings) -> str:
 
 
 def describe_fallback(reason: str, settings: Settings) -> str:
-    """Return the warning that the vault is used because there is no keyring."""
-    from .host_environment import detect_host_environments
+    """Return the warning that the vault is used because there is no keyring. `fw doctor` has advice for each host."""
+    from .container_volumes import is_lost_with_container
 
+    directory = default_vault_directory(settings)
     text = (
-        f"no system keyring is available ({reason}); using the encrypted vault in {default_vault_directory(settings)}. "
-        "Set FACTORYWAGER_STORE=vault to hide this warning."
+        f"no system keyring is available ({reason}); using the encrypted vault in {shorten_path(directory)}. "
+        "FACTORYWAGER_STORE=vault hides this warning."
     )
-    environment = next(iter(detect_host_environments()), None)
-    return (
-        f"{text} When running {environment.where}, {environment.advice}."
-        if environment is not None and environment.advice
-        else text
-    )
+    if is_lost_with_container(directory):
+        text += " In a container, keep that folder on a volume."
+    return text
 
 
 def _make_unreachable_error(error: UnavailableError, settings: Settings) -> UnavailableError:

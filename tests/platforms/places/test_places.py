@@ -142,7 +142,6 @@ def test_doctor_and_auto_know_a_container_and_say_what_to_do(box: Path) -> None:
         "warning: no system keyring is available (no D-Bus session bus found); using the encrypted vault in"
         in stored.err
     )
-    assert "point FACTORYWAGER_HOME at a volume" in stored.err
     assert doctor.status == 0
     assert b"detected from $container" in doctor.out
     assert b"point FACTORYWAGER_HOME at a volume" in doctor.out
