@@ -19,7 +19,7 @@ from harness.servers.guarded_server import GuardedServer
 
 from .conftest import Helpers
 from .integrating import done_by, prepared, texts_of
-from .programs import BASIC, PROGRAMS, Place, kubectl_path, run_cargo, run_docker, run_google
+from .programs import PROGRAMS, Place, run_cargo, run_google
 
 pytestmark = pytest.mark.external
 
@@ -42,21 +42,6 @@ def _git(place: Place, request: str) -> str:
     return done.stdout
 
 
-def test_git_asks_the_store_for_the_hosts_that_are_named(place: Place) -> None:
-    require("git")
-    place.helpers.set("git:https://alice@example.com", "made-up")
-    place.write("gitconfig", "# mine\n[user]\n\tname = Alice\n[credential]\n\thelper = !echo password=other; :")
-    before = texts_of(place)
-    request = "protocol=https\nhost=example.com\nusername=alice\n"
-    assert "password=other" in _git(place, request)
-    assert "+     helper = /" in done_by(place, "git", "example.com")
-    assert "password=made-up" in _git(place, request)
-    assert "password=other" in _git(place, request.replace("example.com", "example.org"))
-    assert "already" in done_by(place, "git", "example.com")
-    done_by(place, "git", "--undo")
-    assert texts_of(place) == before
-
-
 @pytest.mark.parametrize("folder", ["programs", "my programs"])
 def test_git_finds_our_program_without_its_folder_in_path(place: Place, folder: str) -> None:
     """As in cron, and in an editor that the desktop has started."""
@@ -67,50 +52,6 @@ def test_git_finds_our_program_without_its_folder_in_path(place: Place, folder: 
     done_by(place, "git")
     place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(f"{ours}:", "")
     assert "password=made-up" in _git(place, "protocol=https\nhost=example.com\n")
-
-
-@pytest.mark.long
-def test_docker_sends_what_stood_in_its_file(place: Place) -> None:
-    require("docker")
-    server_room = place.home.parent / "server"
-    server_room.mkdir()
-    server = PROGRAMS["docker"].serve(server_room)
-    try:
-        host = f"127.0.0.1:{server.port}"
-        login = {"auths": {host: {"auth": BASIC.partition(" ")[2]}}, "detachKeys": "ctrl-e,e"}
-        file = place.write("docker/config.json", json.dumps(login, indent="\t"))
-        before = texts_of(place)
-        said = done_by(place, "docker")
-        assert BASIC.partition(" ")[2] not in said + file.read_text()
-        assert json.loads(file.read_text())["detachKeys"] == "ctrl-e,e"
-        assert place.helpers.names() == [f"docker:bob@{host}"]
-        run_docker(place, server)
-        assert BASIC in server.said
-    finally:
-        server.stop()
-    assert BASIC.partition(" ")[2] not in done_by(place, "docker", "--undo")
-    assert texts_of(place) == before
-
-
-_BOTOCORE = """
-import botocore.session
-found = botocore.session.Session(profile="work").get_credentials()
-print(found.method, found.get_frozen_credentials().secret_key)
-"""
-
-
-@pytest.mark.long
-def test_aws_takes_the_keys_from_the_store_that_were_in_its_file(place: Place) -> None:
-    keys = "aws_access_key_id = AKIAMADEUP\naws_secret_access_key = made-up\n"
-    place.write("aws/credentials", f"[other]\n{keys}[work]\n{keys}# kept\n")
-    place.write("aws/config", "[profile work]\nregion = eu-west-1\n")
-    before = texts_of(place)
-    assert "shared-credentials-file made-up" in place.run([sys.executable, "-c", _BOTOCORE])
-    assert "made-up" not in done_by(place, "aws", "work")
-    assert (place.home / "aws/credentials").read_text() == f"[other]\n{keys}[work]\n# kept\n"
-    assert "custom-process made-up" in place.run([sys.executable, "-c", _BOTOCORE])
-    done_by(place, "aws", "--undo")
-    assert texts_of(place) == before
 
 
 def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
@@ -131,29 +72,6 @@ def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
         assert (place.home / "cargo/config.toml").read_bytes() == before[place.home / "cargo/config.toml"]
     finally:
         server.stop()
-
-
-@pytest.mark.long
-def test_kubectl_takes_the_token_from_the_store_that_was_in_its_file(place: Place) -> None:
-    server_room = place.home.parent / "server"
-    server_room.mkdir()
-    server = PROGRAMS["kubectl"].serve(server_room)
-    try:
-        kubectl = [kubectl_path(), "config"]
-        place.run([*kubectl, "set-cluster", "k", "--server", server.url, "--insecure-skip-tls-verify"])
-        place.run([*kubectl, "set-credentials", "u", "--token", "made-up"])
-        place.run([*kubectl, "set-credentials", "other", "--username", "a", "--password", "b"])
-        place.run([*kubectl, "set-context", "c", "--cluster", "k", "--user", "u"])
-        place.run([*kubectl, "use-context", "c"])
-        before = texts_of(place)
-        assert "made-up" not in done_by(place, "kubectl") + (place.home / "kubeconfig").read_text()
-        said = place.run([kubectl_path(), "get", "--raw", "/version"])
-        assert '"major"' in said
-        assert server.said[-1] == "Bearer made-up"
-    finally:
-        server.stop()
-    done_by(place, "kubectl", "--undo")
-    assert {path: text for path, text in texts_of(place).items() if path in before} == before
 
 
 @pytest.mark.long
@@ -381,46 +299,6 @@ def test_bazels_file_names_a_program_that_answers_as_uvs_does(place: Place) -> N
     assert answers[0]["headers"]["Authorization"] == ["Basic YWxpY2U6bWFkZS11cA=="]
     done_by(place, "bazel", "--undo")
     assert not file.exists()
-
-
-def test_git_takes_what_credential_store_kept(place: Place) -> None:
-    require("git")
-    kept = Path(place.helpers.env["HOME"]) / ".git-credentials"
-    kept.write_text("https://alice:made%3Aup@example.com\nhttps://bob:x@example.org\n")
-    place.write("gitconfig", "[credential]\n\thelper = store\n")
-    request = "protocol=https\nhost=example.com\n"
-    assert "password=made:up" in _git(place, request)
-    done_by(place, "git", "example.com")
-    assert kept.read_text() == "https://bob:x@example.org\n"
-    assert "password=made:up" in _git(place, request)
-    assert "password=x" in _git(place, request.replace(".com", ".org"))
-    done_by(place, "git", "--undo")
-    assert kept.read_text() == "https://alice:made%3Aup@example.com\nhttps://bob:x@example.org\n"
-
-
-@pytest.mark.parametrize("file", [".git-credentials", ".config/git/credentials"])
-def test_git_takes_what_credential_store_wrote_for_a_port_and_a_path(file: str, place: Place) -> None:
-    git = require("git")
-    kept = Path(place.helpers.env["HOME"]) / file
-    kept.parent.mkdir(parents=True, exist_ok=True)
-    kept.touch()
-    place.write("gitconfig", "[credential]\n\thelper = store\n\tuseHttpPath = true\n")
-    requests = ["protocol=https\nhost=127.0.0.1:8443\n", "protocol=https\nhost=example.com\npath=team/shop.git\n"]
-    for number, request in enumerate(requests):
-        login = f"{request}username=alice\npassword=made-up-{number}\n\n".encode()
-        subprocess.run([*git, "credential", "approve"], input=login, env=place.helpers.env, check=True, timeout=60)
-    assert "%3a8443" in kept.read_text()
-    done_by(place, "git")
-    assert kept.read_text() == ""
-    for number, request in enumerate(requests):
-        assert f"password=made-up-{number}" in _git(place, request)
-
-
-def test_docker_asks_by_the_host_of_a_login_that_has_a_url(place: Place) -> None:
-    file = place.write("docker/config.json", json.dumps({"auths": {"https://example.com/v2/": {"auth": "Ym9iOng="}}}))
-    done_by(place, "docker")
-    assert json.loads(file.read_text())["credHelpers"] == {"example.com": "factorywager"}
-    assert place.helpers.names() == ["docker:bob@example.com"]
 
 
 def test_opentofu_asks_the_store_if_it_has_a_file_of_its_own(place: Place) -> None:

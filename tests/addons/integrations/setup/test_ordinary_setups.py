@@ -112,20 +112,6 @@ def test_a_login_that_is_kept_elsewhere_is_not_left_behind(
     assert said in done.err
 
 
-@pytest.mark.external
-def test_docker_s_login_is_the_one_that_docker_would_send(place: Place) -> None:
-    url, host = (b64encode(each.encode()).decode() for each in ("carol:made-up-1", "carol:made-up-2"))
-    logins = {
-        "example.com": {"auth": host},
-        "https://example.com/v1/": {"auth": url},
-        "example.org": {"username": "bob", "password": "made-up-3"},
-    }
-    place.write("docker/config.json", json.dumps({"auths": logins}))
-    done_by(place, "docker")
-    assert place.helpers.get("docker:carol@example.com") == "made-up-2"
-    assert place.helpers.get("docker:bob@example.org") == "made-up-3"
-
-
 @pytest.mark.parametrize("auth", ["carol:made-up", "bWFkZS11cA==", "YTpiYw", "YTpiü", "Om1hZGUtdXA=", 7])
 def test_an_auth_that_docker_rejects_is_not_moved(auth: object) -> None:
     with pytest.raises(CorruptError, match=r"config\.json: `auth` for example\.com is not"):

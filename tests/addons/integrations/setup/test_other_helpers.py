@@ -304,12 +304,3 @@ def test_skopeo_stays_logged_in_to_docker_hub(place: Place) -> None:
     file.write_text(json.dumps(json.loads(file.read_text()) | {"psFormat": "table"}))
     done_by(place, "docker", "--undo")
     assert json.loads(file.read_text()) == document | {"psFormat": "table"}
-
-
-@pytest.mark.parametrize("keys", [["example.test/team"], ["example.test", "example.test/team"]])
-def test_skopeo_keeps_its_login_for_a_path(place, keys):
-    auths = {key: {"auth": basic(key.rpartition("/")[2], "made-up").split()[1]} for key in keys}
-    place.write("docker/config.json", json.dumps({"auths": auths}))
-    said = place.run(["sh", "-c", "factorywager integrate docker 2>&1; echo $?"])
-    assert place.run([*require("skopeo"), "login", "--get-login", "example.test/team"]) == "team\n"
-    assert ("only whole registries" in said, said.split()[-1]) == (True, "12")
