@@ -25,12 +25,12 @@ SERVICE = "com.example.sealed"
 
 PAGE = Path(__file__).parents[3] / "docs/stores/command.md"
 
-# The messages are those of Bitwarden's CLI 2026.9.0.
+# The messages are those of Bitwarden's CLI 2026.9.0. It finds every item whose name contains the text.
 _BW = """\
 #!/bin/sh
 case "$BW_SESSION $*" in
-    "unlocked get password"*" token") printf made-up; exit ;;
-    unlocked*) printf 'Not found.' >&2 ;;
+    "unlocked get password"*) printf other; exit ;;
+    "unlocked list items"*) cat items.json; exit ;;
     *--nointeraction*) printf 'Vault is locked.' >&2 ;;
     *) touch prompted ;;
 esac
@@ -138,7 +138,11 @@ def test_a_keepass_file() -> None:
         assert secrets.get_many(SERVICE) == {"token": "made-up"}
 
 
-def test_bitwarden_tells_a_missing_item_from_a_locked_vault(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bitwarden_matches_the_whole_name_and_fails_if_locked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    require("jq")
+    passwords = [("test-token", "other"), ("token", "made-up"), ("test-none", "other"), ("twice", "a"), ("twice", "b")]
+    items = [{"name": name, "login": {"password": password}} for name, password in passwords]
+    (Path.home() / "items.json").write_text(json.dumps([*items, {"name": "note"}]))
     (tmp_path / "bw").write_text(_BW)
     (tmp_path / "bw").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
@@ -146,10 +150,23 @@ def test_bitwarden_tells_a_missing_item_from_a_locked_vault(tmp_path: Path, monk
     _write_recipes()
     with Secrets("bitwarden", timeout=60, interactive=False) as secrets:
         assert secrets.get_many(SERVICE, ["token", "none"]) == {"token": "made-up"}
+        for name in ("twice", "note"):
+            with pytest.raises(PlatformError):
+                secrets.get(SERVICE, name)
         monkeypatch.delenv("BW_SESSION")
-        with pytest.raises(PlatformError, match="bw exited with status 1"):
+        with pytest.raises(PlatformError, match="exited with status 1"):
             secrets.get(SERVICE, "token")
     assert not (Path.home() / "prompted").exists()
+
+
+def test_the_pass_recipe_lists_without_gnu_find(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "find").symlink_to(require("busybox")[0])
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    (Path.home() / ".password-store" / SERVICE).mkdir(parents=True)
+    (Path.home() / ".password-store" / SERVICE / "token.gpg").touch()
+    _write_recipes()
+    with Secrets("pass", timeout=60, interactive=False) as secrets:
+        assert [info.name for info in secrets.list(SERVICE)] == ["token"]
 
 
 def test_a_sops_file(monkeypatch: pytest.MonkeyPatch) -> None:

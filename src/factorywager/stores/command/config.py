@@ -7,8 +7,8 @@ Each table in ``stores.toml`` defines a store of that name::
     set = ["pass", "insert", "--multiline", "--force", "{entry}"]
     delete = ["pass", "rm", "--force", "{entry}"]
     missing = "is not in the password store"
-    list = ["find", ".password-store", "-name", "*.gpg", "-printf", "%P\\n"]
-    line = "{service}/{name}.gpg"
+    list = ["find", ".password-store", "-name", "*.gpg"]
+    line = ".password-store/{service}/{name}.gpg"
 
 ``{entry}`` is the program's name for an entry: ``entry = "{service}/{name}"`` unless the table sets another form.
 """
