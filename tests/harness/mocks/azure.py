@@ -73,12 +73,14 @@ class KeyVault(Entra):
         live, deleted: each secret's description with its value, by name in small letters.
         versions: all descriptions of each, the oldest first.
         faults: answers in place of the next ones; ``None`` does what was asked, and ends the connection.
+        deleting: for how many more requests a deletion is under way, so that it can be neither recovered nor purged.
         resource: another one than the public cloud's is named when a request is refused.
     """
 
     def __init__(self) -> None:
         self.live: dict[str, dict[str, Any]] = {}
         self.deleted: dict[str, dict[str, Any]] = {}
+        self.deleting = 0
         self.versions: dict[str, list[dict[str, Any]]] = {}
         self.faults: list[tuple[int, dict[str, Any]] | None] = []
         super().__init__()
@@ -103,6 +105,9 @@ class KeyVault(Entra):
             return refusal(400, "BadParameter")
         room, name, rest = found[1], found[2].lower(), found[3]
         if room == "deletedsecrets":
+            if self.deleting:
+                self.deleting -= 1
+                return refusal(409, "Conflict", "ObjectIsBeingDeleted")
             if name not in self.deleted:
                 return refusal(404, "SecretNotFound")
             if method == "DELETE":

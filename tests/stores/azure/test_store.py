@@ -191,3 +191,11 @@ def test_a_secret_that_is_tagged_with_another_name_is_not_returned(secrets: Secr
     with pytest.raises(ConflictError, match="already used for a different name"):
         secrets.get("taken")
     assert server.live.pop(name)["value"] == "made-up-theirs"
+
+
+def test_set_succeeds_while_the_secret_is_still_being_deleted(secrets: Secrets, server: KeyVault) -> None:
+    secrets.set("again", "old")
+    secrets.delete("again")
+    server.deleting = 3
+    secrets.set("again", "new")
+    assert secrets.get("again") == "new"
