@@ -64,6 +64,7 @@ class FactoryWagerError(Exception):
     is_protected = False  # see `LockedError`; also true if the prompt for a protected secret failed
     is_about_project = False  # whether it concerns the whole project, so that no store or secret is added to its text
     needs_trust = False  # whether its hint is to run `fw allow`, to which a command adds its profile and folder
+    is_undecryptable = False  # whether a server has the secret and cannot use its key, so that it is not missing
     lacks_team = False  # whether this machine has no team key at all, or no team file, as a server may not
     variable: str | None = None  # a name that this folder's project lacks, and that an app below it may have
 

@@ -53,8 +53,8 @@ def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
     """Whether an entry exists under its variable's name.  A policy or a store need not allow that name."""
     try:
         return (yield from operations.exists(ref))
-    except (AccessDeniedError, ArgumentValueError, ConflictError):
-        return False
+    except (AccessDeniedError, ArgumentValueError, ConflictError) as error:
+        return error.is_undecryptable
 
 
 def prefers_variable_names(operations: Operations, service: str) -> Flow[bool]:

@@ -9,11 +9,15 @@ from pathlib import Path
 from typing import Any
 
 import boto3
+import botocore.session
 from botocore.config import Config
 
 from ..process import Process, eventually
 
 REGION = "eu-central-1"
+
+# It ignores AWS_PROFILE, which a test may have set for the program.
+_SESSION = boto3.Session(botocore_session=botocore.session.Session({"profile": (None, None, None, None)}))
 
 
 class Moto:
@@ -45,6 +49,7 @@ class Moto:
             "AWS_REGION": REGION,
             "AWS_DEFAULT_REGION": REGION,
             "AWS_ENDPOINT_URL": self.url,
+            "AWS_EC2_METADATA_DISABLED": "true",
         }
 
     @property
@@ -54,7 +59,7 @@ class Moto:
 
     def client(self, service: str, key: str = "made-up", secret: str = "made-up-too") -> Any:
         """Boto3's, for one of AWS's services."""
-        return boto3.client(
+        return _SESSION.client(
             service,
             endpoint_url=self.url,
             region_name=REGION,
@@ -62,6 +67,16 @@ class Moto:
             aws_secret_access_key=secret,
             config=Config(retries={"max_attempts": 0}),
         )
+
+    def log_in(self, account: str) -> dict[str, str]:
+        """Return the variables of a new session in an account."""
+        role = f"arn:aws:iam::{account}:role/developer"
+        session = self.client("sts").assume_role(RoleArn=role, RoleSessionName="test")["Credentials"]
+        return {
+            "AWS_ACCESS_KEY_ID": session["AccessKeyId"],
+            "AWS_SECRET_ACCESS_KEY": session["SecretAccessKey"],
+            "AWS_SESSION_TOKEN": session["SessionToken"],
+        }
 
     def stop(self) -> None:
         self.process.stop()

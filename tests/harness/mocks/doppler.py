@@ -22,6 +22,7 @@ class DopplerApi(WebServer):
     """
     Attributes:
         secrets: as they were written.
+        config: the name of the config that the token is for.
         restricted: names of those that this token may not read.
         before_write: is called once, before the next change.
         faults: answers in place of the next ones; ``None`` does what was asked, and ends the connection.
@@ -29,6 +30,7 @@ class DopplerApi(WebServer):
 
     def __init__(self) -> None:
         self.secrets: dict[str, str] = {}
+        self.config = "dev"
         self.restricted: set[str] = set()
         self.before_write: Callable[[], object] | None = None
         self.faults: list[tuple[int, dict[str, Any]] | None] = []
@@ -56,7 +58,7 @@ class DopplerApi(WebServer):
     def _answer(self, method: str, target: str, body: Any) -> tuple[int, dict[str, Any]]:
         url = urlsplit(target)
         query = {key: values[0] for key, values in parse_qs(url.query).items()}
-        if query.get("project", "made-up") != "made-up" or query.get("config", "dev") != "dev":
+        if query.get("project", "made-up") != "made-up" or query.get("config", self.config) != self.config:
             return refusal(404)
         if url.path == "/v3/configs/config/secrets/names":
             return 200, {"names": sorted(self.secrets | MANAGED), "success": True}
@@ -94,7 +96,7 @@ class DopplerApi(WebServer):
         return 200, {"secrets": {name: self._one(name) for name in names if name in there}, "success": True}
 
     def _one(self, name: str) -> dict[str, str | None]:
-        there = self.secrets | MANAGED
+        there = self.secrets | MANAGED | {"DOPPLER_CONFIG": self.config}
         if name in self.restricted:
             return {"raw": None, "computed": None, "rawVisibility": "restricted", "note": ""}
         computed = _REFERENCE.sub(lambda found: there.get(found[1], found[0]), there[name])

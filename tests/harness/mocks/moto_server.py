@@ -9,6 +9,10 @@ file ``behind`` in the home of the server, each list stays what it was when it w
 `PutParameter` without a key takes the account's default one, and without a tier the standard one, also for a parameter
 that has others; and it refuses ``{{…}}`` (its description in botocore).
 
+A value under a customer managed key also needs ``kms:Decrypt``, or fails with ``DecryptionFailure`` or ``InvalidKeyId``
+if the key cannot be used (botocore's models).  Here, ``alias/denied`` and ``alias/disabled`` are such keys.  The texts
+are those of users' reports.
+
 Moto runs no function that rotates a secret.  `rotated` does the four steps of one, after it has answered, as AWS does;
 what the function would change is the file ``accepted/SECRET`` in the home of the server.
 """
@@ -24,11 +28,12 @@ from inspect import signature
 from pathlib import Path
 from typing import Any
 
+from moto.core.exceptions import JsonRESTError
 from moto.secretsmanager.exceptions import InvalidParameterException, InvalidRequestException
 from moto.secretsmanager.models import SecretsManagerBackend
 from moto.server import main
 from moto.ssm.exceptions import ValidationException
-from moto.ssm.models import SimpleSystemManagerBackend
+from moto.ssm.models import Parameter, SimpleSystemManagerBackend
 
 LONGEST = 65_536  # bytes
 
@@ -73,6 +78,40 @@ def put(*arguments: Any, **more: Any) -> Any:
     return _put(**named | {"tier": named["tier"] or "Standard"})
 
 
+class KeyDenied(InvalidRequestException):
+    """Moto reports an error of this class for one secret of a batch."""
+
+    code = "AccessDeniedException"
+
+
+class KeyDisabled(InvalidRequestException):
+    code = "DecryptionFailure"
+
+
+_get = SecretsManagerBackend.get_secret_value
+
+
+def decrypt_secret(self: SecretsManagerBackend, secret_id: str, *arguments: Any, **named: Any) -> Any:
+    result = _get(self, secret_id, *arguments, **named)
+    key = self.secrets[secret_id].kms_key_id
+    if key == "alias/denied":
+        raise KeyDenied("Access to KMS is not allowed")
+    if key == "alias/disabled":
+        raise KeyDisabled("Secrets Manager can't decrypt the secret value: the key is disabled.")
+    return result
+
+
+_describe = Parameter.response_object
+
+
+def decrypt_parameter(self: Parameter, decrypt: bool = False, region: str | None = None) -> Any:
+    if decrypt and self.keyid == "alias/denied":
+        raise JsonRESTError("AccessDeniedException", "User: made-up is not authorized to perform: kms:Decrypt")
+    if decrypt and self.keyid == "alias/disabled":
+        raise JsonRESTError("InvalidKeyId", "The key is disabled.")
+    return _describe(self, decrypt, region)
+
+
 _list = SecretsManagerBackend.list_secrets
 _seen: dict[str, Any] = {}
 
@@ -111,6 +150,8 @@ def _finish(self: SecretsManagerBackend, secret_id: str, text: str, token: str) 
 
 
 SimpleSystemManagerBackend.put_parameter = put
+Parameter.response_object = decrypt_parameter
+SecretsManagerBackend.get_secret_value = decrypt_secret
 SecretsManagerBackend.rotate_secret = rotated
 SecretsManagerBackend.list_secrets = listed
 SecretsManagerBackend.update_secret_version_stage = moved

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.blocking import Secrets
-from factorywager.errors import ArgumentValueError, StoreError, TooLongError
+from factorywager.errors import ArgumentValueError, BestPracticeWarning, StoreError, TooLongError
 from factorywager.model import Ref
 from factorywager.stores.aws import parameter_names as parameters
 from factorywager.stores.aws.parameters import ParameterStore
@@ -111,3 +111,16 @@ def test_a_rejected_overwrite_is_not_a_success(store: ParameterStore, monkeypatc
         with pytest.raises(StoreError):
             secrets.set("token", "made-up-new")
         assert secrets.get("token") == "made-up-old"
+
+
+def test_a_service_with_outer_slashes_warns_where_it_is_stored(store: ParameterStore) -> None:
+    expected = "for /shop/prod, use the service shop/prod"
+    with Secrets(store, service="/shop/prod", timeout=60) as secrets:
+        with pytest.warns(BestPracticeWarning, match=expected):
+            assert secrets.list("/shop/prod") == []
+        with pytest.warns(BestPracticeWarning, match=expected):
+            assert secrets.get("DB_PASSWORD") is None
+        with pytest.warns(BestPracticeWarning, match=expected):
+            secrets.set("DB_PASSWORD", "made-up")
+        with pytest.warns(BestPracticeWarning, match=expected):
+            assert secrets.delete("DB_PASSWORD")

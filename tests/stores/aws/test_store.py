@@ -6,6 +6,7 @@ import json
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
@@ -344,3 +345,17 @@ def test_a_rejected_write_is_an_error(store, secrets):
     secrets.delete(*ref)
     with expect_failed_write(store._session, "PutSecretValue", "ResourceNotFoundException"):
         run(store.create(ref, Secret("ours"), TERMS, PLAIN))
+
+
+def test_aws_login_names_the_package_that_it_lacks(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    config = Path.home() / "aws-config"
+    config.write_text("[profile work]\nlogin_session = arn:aws:iam::123456789012:user/made-up\n")
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+    monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
+    monkeypatch.setenv("AWS_PROFILE", "work")
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    monkeypatch.setattr("botocore.credentials.EC", None)
+    with pytest.raises(AuthenticationError, match="requires the awscrt package") as caught:
+        secrets.get("anything")
+    assert "botocore[crt]" in str(caught.value.hint)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,7 +10,14 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.errors import AccessDeniedError, AuthenticationError, PlatformError, StoreError, TooLongError
+from factorywager.errors import (
+    AccessDeniedError,
+    AuthenticationError,
+    PlatformError,
+    StoreError,
+    TooLongError,
+    UnavailableError,
+)
 from factorywager.flow import Deadline, blocking
 from factorywager.stores.google.store import GoogleStore
 from factorywager.stores.store import Terms
@@ -158,3 +166,60 @@ def test_a_conditional_write_keeps_a_newer_value(store):
 def test_a_rejected_write_is_an_error(store):
     with expect_failed_write(store._api, "POST", "NOT_FOUND"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
+
+
+def test_a_secret_with_an_unusable_key_is_not_missing(secrets: Secrets, server: SecretManager) -> None:
+    server.versions[f"{PARENT}/sealed"] = [b"made-up"]
+    server.undecryptable.add(f"{PARENT}/sealed")
+    with pytest.raises(AccessDeniedError, match="KMS key"):
+        secrets.get("/", "sealed")
+    with pytest.raises(AccessDeniedError, match="KMS key"):
+        secrets.set("/", "sealed", "new")
+
+
+def test_an_unknown_failed_precondition_is_not_missing(secrets: Secrets, server: SecretManager) -> None:
+    server.faults.append(refusal(400, "FAILED_PRECONDITION"))
+    with pytest.raises(PlatformError):
+        secrets.get("anything")
+
+
+def test_the_error_says_so_if_the_api_is_not_enabled(secrets: Secrets, server: SecretManager) -> None:
+    server.faults.append(refusal(403, "PERMISSION_DENIED", "SERVICE_DISABLED", consumer="projects/123"))
+    with pytest.raises(AccessDeniedError, match="API is not enabled") as caught:
+        secrets.get("anything")
+    assert caught.value.hint == "run `gcloud services enable secretmanager.googleapis.com --project=123`"
+
+
+@pytest.fixture
+def without_requests(server: SecretManager, store: GoogleStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    """No token, no `requests`, and no look-up of a metadata server."""
+    monkeypatch.delenv("CLOUDSDK_AUTH_ACCESS_TOKEN")
+    monkeypatch.setenv("NO_GCE_CHECK", "true")
+    for variable in ("GCE_METADATA_HOST", "GCE_METADATA_IP"):
+        monkeypatch.setenv(variable, server.url.removeprefix("http://"))
+    for module in ("requests", "google.auth.transport.requests"):
+        monkeypatch.setitem(sys.modules, module, None)
+
+
+@pytest.mark.usefixtures("without_requests")
+def test_federation_names_the_package_that_it_lacks(
+    secrets: Secrets, server: SecretManager, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    account = {
+        "type": "external_account",
+        "audience": "made-up",
+        "subject_token_type": "urn:ietf:params:oauth:token-type:jwt",
+        "token_url": f"{server.url}/token",
+        "credential_source": {"file": str(tmp_path / "token")},
+    }
+    (tmp_path / "account.json").write_text(json.dumps(account))
+    monkeypatch.setenv("GOOGLE_APPLICATION_CREDENTIALS", str(tmp_path / "account.json"))
+    with pytest.raises(UnavailableError, match="require the requests package"):
+        secrets.get("anything")
+
+
+@pytest.mark.usefixtures("without_requests")
+def test_missing_credentials_name_the_package_for_an_attached_account(secrets: Secrets) -> None:
+    with pytest.raises(AuthenticationError) as caught:
+        secrets.get("anything")
+    assert str(caught.value.hint).endswith(" requests")

@@ -404,8 +404,8 @@ def find_first_existing(session: Session, candidates: Iterable[Ref]) -> Ref | No
         try:
             if session.run(session.operations.exists(ref)):
                 return ref
-        except (AccessDeniedError, ArgumentValueError, ConflictError):
-            if ref.name == variable_to_entry_name(ref.name):
+        except (AccessDeniedError, ArgumentValueError, ConflictError) as error:
+            if error.is_undecryptable or ref.name == variable_to_entry_name(ref.name):
                 raise
     return None
 

@@ -18,6 +18,7 @@ from ...errors import (
 )
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
+from ...model.partial_values import PartialValues
 from ...model.reference import is_reference, parse
 from ...operations import Operations
 from ...operations.follow import read, reject_reserved_service
@@ -180,10 +181,9 @@ class StoreSource:
             answered = found.keys() | found.unreadable.keys()
             missing = self._find_other_spellings([each for each in wanted if names[each.variable] not in answered])
             if missing and not is_bulk:
-                with suppress(AccessDeniedError):  # a policy may allow only the usual names
-                    more = yield from operations.get_readable(service, list(dict.fromkeys(missing.values())))
-                    found.update(more)
-                    found.unreadable.update(more.unreadable)
+                more = yield from _read_other_spellings(operations, service, list(dict.fromkeys(missing.values())))
+                found.update(more)
+                found.unreadable.update(more.unreadable)
         except BaseException:
             for value in found.values():
                 value.wipe()
@@ -238,3 +238,13 @@ def _warn_of_duplicate_spelling(used: Ref, variable: str) -> None:
         f"{variable}. Store the right value in {variable} and delete {used.name}, both with `--service {used.service}`",
         BestPracticeWarning,
     )
+
+
+def _read_other_spellings(operations: Operations, service: str, names: Sequence[str]) -> Flow[PartialValues[Secret]]:
+    """Read entries under their variables' names. A policy may allow only the usual names."""
+    try:
+        return (yield from operations.get_readable(service, names))
+    except AccessDeniedError as error:
+        if error.is_undecryptable:
+            raise
+        return PartialValues()

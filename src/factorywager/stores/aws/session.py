@@ -59,6 +59,13 @@ class AwsSession:
             return retried._replace(maybe_applied=retried.maybe_applied or response.maybe_applied)
         return response
 
+    def locate_account(self, arn: str | None, terms: Terms) -> Flow[list[str]]:
+        """Return the result of `remote.Locates` for a resource: its region and account, at this endpoint."""
+        if not arn:
+            return []
+        access = yield from self.identity.access(terms)
+        return [" ".join((access.url, *arn.split(":")[3:5]))]
+
     def error(self, response: RestResponse, action: str) -> StoreError:
         """Return the error for a failed response."""
         error = translate(response, f"{self._service.name}:{action}")

@@ -22,6 +22,7 @@ from .names import decode_ref, encode_secret_name
 from .translate import STORE, parse_response, translate
 
 _NO_DYNAMIC_SECRETS: Final = {"include_dynamic_secrets": "false"}  # reading a dynamic secret would create it
+_CONFIG_NAMES: Final = ("DOPPLER_PROJECT", "DOPPLER_CONFIG")
 
 
 class DopplerStore(RestStore, BatchWriteMixin):
@@ -39,6 +40,13 @@ class DopplerStore(RestStore, BatchWriteMixin):
     def __init__(self, address: str = "") -> None:
         self._identity = DopplerIdentity(address)
         self._api = RestClient(self._identity, parse_response, translate)
+
+    def locate(self, service: str, terms: Terms) -> Flow[builtins.list[str]]:
+        """See `remote.Locates`. A service token selects the config, whose names Doppler adds to its secrets."""
+        entries = yield from self._values(terms, {"secrets": ",".join(_CONFIG_NAMES)})
+        names = [entries.get(secret, {}).get("computed") or "" for secret in _CONFIG_NAMES]
+        access = yield from self._identity.access(terms)
+        return [" ".join((access.url, *names))] if all(names) else []
 
     # --- one entry ----------------------------------------------------------------------------
 

@@ -45,6 +45,10 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
         self._api = RestClient(self._identity, parse_response, translate)
         self._vault = CachedLogin("the 1Password vault lookup", _VAULT_ID_TTL, self._find_vault)
 
+    def locate(self, service: str, terms: Terms) -> Flow[builtins.list[str]]:
+        """See `remote.Locates`: the vault's identifier."""
+        return [(yield from self._vault.get(terms))]
+
     def close(self) -> None:
         super().close()
         self._vault.forget()

@@ -55,6 +55,13 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
         access = self._session.access
         return " ".join([*sorted(access.location.nodes), access.location.mount, access.namespace or ""])
 
+    def locate(self, service: str, terms: Terms) -> Flow[builtins.list[str]]:
+        """See `remote.Locates`. A cluster has several addresses, and a tunnel's may lead to several clusters."""
+        # One try, because a proxy may pass on only the engine's paths.
+        status = yield from self._session.send("GET", "sys/seal-status", terms, token=None)
+        cluster, access = status.body.get("cluster_id"), self._session.access
+        return [f"{cluster} {access.location.mount} {(access.namespace or '').strip('/')}"] if cluster else []
+
     def close(self) -> None:
         self._session.close()
 

@@ -1,0 +1,99 @@
+"""A secret whose KMS key cannot be used is an error. Taken for missing, it would be replaced by another value."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+
+import pytest
+
+from factorywager.blocking import Secrets
+from factorywager.errors import AccessDeniedError
+from harness.in_process import run_in_process
+from harness.mocks.aws import Moto
+
+pytestmark = pytest.mark.external
+
+_DENIED = AccessDeniedError.exit_status
+_KEYS = ["alias/denied", "alias/disabled"]
+
+
+@pytest.fixture(autouse=True)
+def _use_mock(own_environment: None, server: Moto, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, value in server.environment.items():
+        if name.startswith("AWS_"):
+            monkeypatch.setenv(name, value)
+
+
+@pytest.fixture
+def service(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    monkeypatch.chdir(tmp_path)
+    return f"com.example.{os.urandom(4).hex()}"
+
+
+def _declare_chain(kind: str, service: str) -> None:
+    """A project that asks AWS first, and then the laptop, which has a password too."""
+    Path("factorywager.toml").write_text(
+        f'[project]\nname = "shop"\n[secrets.DB_PASSWORD]\n[defaults]\nchain = ["cloud", "store"]\n'
+        f'[sources.cloud]\nkind = "{kind}"\nservice = "{service}"\n'
+    )
+    allowed = run_in_process(["allow"])
+    assert allowed.status == 0, allowed.err
+    with Secrets() as secrets:
+        secrets.set("shop", "db-password", "laptop")
+
+
+@pytest.mark.parametrize("key", _KEYS)
+def test_the_fields_of_an_undecryptable_secret_are_not_missing(server: Moto, service: str, key: str) -> None:
+    aws = server.client("secretsmanager")
+    aws.create_secret(Name=service, SecretString=json.dumps({"DB_PASSWORD": "cloud"}), KmsKeyId=key)
+    _declare_chain("aws", service)
+    there = ["--store", "aws", "--service", service]
+    for words in (["export"], ["list", *there], ["get", "DB_PASSWORD", *there], ["set", "DB_PASSWORD", *there]):
+        done = run_in_process(words, "new")
+        assert done.status == _DENIED, words
+        assert "KMS key" in done.err
+    assert len(aws.list_secrets(Filters=[{"Key": "name", "Values": [service]}])["SecretList"]) == 1
+
+
+@pytest.mark.parametrize(("kind", "key"), [("aws", _KEYS[0]), ("ssm", _KEYS[0]), ("ssm", _KEYS[1])])
+def test_an_undecryptable_secret_under_its_variable_name_is_not_missing(
+    server: Moto, service: str, kind: str, key: str
+) -> None:
+    name = f"{service}/DB_PASSWORD"
+    if kind == "aws":
+        server.client("secretsmanager").create_secret(Name=name, SecretString="cloud", KmsKeyId=key)
+    else:
+        server.client("ssm").put_parameter(Name=f"/{name}", Value="cloud", Type="SecureString", KeyId=key)
+    _declare_chain(kind, service)
+    assert run_in_process(["export"]).status == _DENIED
+
+    Path("factorywager.toml").write_text(f'[project]\nname = "web"\nservice = "{service}"\n[secrets.DB_PASSWORD]\n')
+    assert run_in_process(["allow"]).status == 0
+    assert run_in_process(["get", "DB_PASSWORD", "--store", kind]).status == _DENIED
+    assert run_in_process(["set", "DB_PASSWORD", "--store", kind], "new").status in (0, _DENIED)
+    with Secrets(kind) as secrets:
+        assert [info.name for info in secrets.list(service)] == ["DB_PASSWORD"]
+
+
+def test_a_field_does_not_replace_the_undecryptable_secret_that_hides_it(server: Moto, service: str) -> None:
+    aws = server.client("secretsmanager")
+    aws.create_secret(Name=service, SecretString=json.dumps({"token": "outdated"}))
+    aws.create_secret(Name=f"{service}/token", SecretString="current", KmsKeyId=_KEYS[0])
+    with Secrets("aws", service=service) as secrets:
+        with pytest.raises(AccessDeniedError, match="KMS key"):
+            secrets.get("token")
+        with pytest.raises(AccessDeniedError, match="KMS key"):
+            secrets.get_many(service, ["token"])
+
+
+def test_a_separate_secret_below_an_undecryptable_one_stays_usable(server: Moto, service: str) -> None:
+    aws = server.client("secretsmanager")
+    aws.create_secret(Name=service, SecretString="another team's", KmsKeyId=_KEYS[0])
+    aws.create_secret(Name=f"{service}/token", SecretString="old")
+    with Secrets("aws", service=service) as secrets:
+        assert secrets.exists("token")
+        secrets.set("token", "new")
+        assert secrets.get("token") == "new"
+        assert secrets.delete("token")
