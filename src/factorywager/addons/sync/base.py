@@ -36,7 +36,7 @@ class SyncBase:
         return {name: SyncedState(*loads(value.reveal())) for name, value in stored.items()}
 
     def place(self) -> Flow[str | None]:
-        """Where the remote's entries were at the last sync; ``None`` if unknown."""
+        """Where the remote's entries were at the last sync, as `SyncPlace.format` has it; ``None`` if unknown."""
         found = yield from self.records.vault.get(self._place, self.records.terms())
         return None if found is None else found.reveal()
 
