@@ -25,6 +25,9 @@ USED, OTHER = "made-up-used", "made-up-other"
 _NPM = "//a.test/:_authToken={}\n"
 _TWO_NPM_TOKENS = [None, _NPM.format(OTHER) + _NPM.format(USED)]
 _AWS = "[default]\naws_access_key_id = A\naws_secret_access_key = {}\n"
+_PEM = b"-----BEGIN %s-----\nbWFkZSB1cA==\n-----END X-----\n"
+_BAG, _KEY = b"Bag Attributes\n  friendlyName: Zo\xeb\n", _PEM % b"PRIVATE KEY"
+_KUBE_KEY = "users:\n- name: a\n  user:\n    client-certificate-data: {}\n    client-key-data: {}\n"
 _TERRAFORM = 'credentials "a.test" {{\n  token = "{}"\n}}\n'
 
 
@@ -228,6 +231,7 @@ def test_a_setup_fails_if_the_tool_s_parser_drops_a_part_of_a_value(
     [
         ("cargo", [None, f'[registry]\ntoken = "{USED}" # from https://crates.io/settings/tokens, until 2030-01-31\n']),
         ("docker", _docker({"a.test": {"username": "ada", "password": "caf\u00e9/%41\\n"}})),
+        ("kubectl", [_KUBE_KEY.format(b64encode(_PEM % b"CERTIFICATE").decode(), b64encode(_BAG + _KEY).decode())]),
         ("git", [None, f"https://ada:{USED}@a.test\nhttps://ada:x%2541y@a.test\n"]),
         ("git", [None, f"https://ghp_{'madeUp7Qb' * 4}:x-oauth-basic@a.test\n"]),
         ("git", [None, "".join(f"https://ghp_{'madeUp7Qb' * 4}{number}:@a.test\n" for number in (1, 2))]),
