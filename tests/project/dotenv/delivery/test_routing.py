@@ -95,6 +95,12 @@ def test_other_commands_get_the_secret_and_hear_of_the_other_value(
     delivered.assert_messages(message)
 
 
+def test_the_advice_names_the_profile_if_a_stored_value_overrides_the_only_imported_file(shop: Checkout) -> None:
+    shop.add({".env.development.local": "KEY=dev # reference"}, NEXT)
+    shop.store("shop/key", "second")
+    shop.deliver("next dev").assert_messages("advice: *`fw delete NAME` and `fw set NAME --profile development`")
+
+
 @pytest.mark.parametrize(
     ("files", "hidden"), [(COMMENT, ".env.test"), (REFERENCE, ".env.test"), (COMMENT, ".env.local")]
 )
