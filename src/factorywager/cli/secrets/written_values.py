@@ -173,7 +173,15 @@ def _find_loader_problem(resolver: Resolver, name: str) -> str | None:
 
 def _find_overridden_profiles(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
     """Warn if a variable that only profiles need now has one value for all their modes."""
-    paths = [format_path(file.path) for file in layout.list_overridden_files(name) if file.lines[name].refers_to_store]
+    files = layout.list_overridden_files(name)
+    # Without a line of its own, as in a project with only .env.development, it is set directly, except for tests.
+    if layout.find_base_file(name) is None:
+        from ...project.dotenv.usage.modes import TEST, is_loaded_in
+
+        rivals = layout.find_rivals(name, None)
+        files = [file for file in rivals if not is_loaded_in(file.path, layout.table.directory, {TEST})]
+
+    paths = [format_path(file.path) for file in files if file.lines[name].refers_to_store]
     if not paths or resolver.manifest.declarations[name].required:
         return None
     command = format_project_command(resolver, "delete", name)

@@ -1,0 +1,56 @@
+"""A project whose only dotenv file is a profile's, such as ``.env.development.local``."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from harness.command_line import CommandLine
+
+from .in_process import Shop
+from .workshop import NEXT, OTHER, SECRET, import_files, run_env
+
+LOADS_SECRETS = {"app.py": "from dotenv import load_dotenv\nload_dotenv('.env.secrets')\n"}
+LAYOUTS = [(NEXT, ".env.development.local"), (NEXT, ".env.development"), (LOADS_SECRETS, ".env.secrets")]
+
+
+@pytest.mark.parametrize(("code", "file"), LAYOUTS)
+def test_get_advises_the_profile_that_has_the_secret(shop: Shop, code: dict[str, str], file: str) -> None:
+    shop.import_files({**code, file: f"API_KEY={SECRET}\n"}, f"import {file}")
+    output = shop.fw("get API_KEY", 3)
+    assert "fw set" not in output
+    assert shop.fw(re.findall("`fw ([^`]*)`", output)[0]) == SECRET
+
+
+def test_get_advises_set_if_another_profile_is_selected(shop: Shop) -> None:
+    files = {**NEXT, ".env.development": f"API_KEY={SECRET}\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n"}
+    shop.import_files(files, "import .env.development .env.staging")
+    assert "`fw set API_KEY --profile staging`" in shop.fw("get API_KEY --profile staging", 3)
+
+
+def test_list_calls_only_the_default_profile_empty(shop: Shop) -> None:
+    shop.import_files({**NEXT, ".env.development": f"API_KEY={SECRET}\n"}, "import .env.development")
+    output = shop.fw("list")
+    assert "No secrets in the profile default" in output
+    assert "the secrets of the profile development" in output
+
+
+@pytest.mark.parametrize(("code", "file"), [LAYOUTS[0], LAYOUTS[2]])
+def test_set_without_the_profile_says_how_to_take_it_back(
+    command: CommandLine, code: dict[str, str], file: str
+) -> None:
+    import_files(command, {**code, file: f"API_KEY={SECRET}\n"}, file)
+    done = command("set", "API_KEY", stdin=OTHER.encode())
+    assert done.status == 0
+    assert f"overrides that of {file}; run `fw delete API_KEY`" in done.err
+
+    assert command("delete", "API_KEY", "--yes").status == 0
+    assert list(run_env(command).values()) == [SECRET]
+
+
+def test_set_advises_no_deletion_if_only_tests_have_another_value(command: CommandLine) -> None:
+    import_files(command, {**NEXT, ".env.test": f"API_KEY={SECRET}\n"}, ".env.test")
+    done = command("set", "API_KEY", stdin=OTHER.encode())
+    assert done.status == 0
+    assert "overrides that of" not in done.err
