@@ -1,0 +1,39 @@
+"""What `setup` says about a ``.env`` that the user has filled in by hand."""
+
+from __future__ import annotations
+
+from .in_process import Shop
+from .workshop import OTHER, SECRET, write
+
+MANIFEST = """
+[project]
+name = "shop"
+service = "local.shop"
+
+[dotenv]
+files = [".env"]
+loaders = ["python-dotenv"]
+
+[secrets]
+API_KEY = {}
+MAIL_TOKEN = {}
+DB_PASSWORD = {}
+"""
+LINES = f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\n"
+
+
+def test_setup_counts_a_password_with_a_dollar_sign(shop: Shop) -> None:
+    write(shop, {"factorywager.toml": MANIFEST, ".env": f"{LINES}DB_PASSWORD=Zq8$Lp2Rt7Hs5\n"})
+    assert "All 3 secrets have a value." in shop.fw("setup")
+
+
+def test_setup_does_not_count_a_line_that_is_built_from_a_secret(shop: Shop) -> None:
+    write(shop, {"factorywager.toml": MANIFEST, ".env": f"{LINES}DB_PASSWORD=${{API_KEY}}\n"})
+    assert "All 2 secrets have a value." in shop.fw("setup")
+
+
+def test_setup_names_plaintext_secrets_without_a_team_or_a_terminal(shop: Shop) -> None:
+    write(shop, {"factorywager.toml": MANIFEST, ".env": f"{LINES}DB_PASSWORD=Zq8$Lp2Rt7Hs5\n"})
+    assert ".env has API_KEY, MAIL_TOKEN, DB_PASSWORD in plaintext; run `fw import .env`" in shop.fw("setup")
+    shop.fw("import .env")
+    assert "plaintext" not in shop.fw("setup")
