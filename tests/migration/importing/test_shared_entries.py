@@ -1,0 +1,39 @@
+"""Files such as ``dev.env`` and ``prod.env``, which belong to no profile and so share their entries."""
+
+from __future__ import annotations
+
+from .in_process import Shop
+from .workshop import OTHER, SECRET, write
+
+FILES = {"dev.env": f"API_KEY={SECRET}\n", "prod.env": f"API_KEY={OTHER}\n"}
+
+
+def test_import_of_a_second_file_advises_a_profile(shop: Shop) -> None:
+    shop.import_files(FILES, "import dev.env")
+    output = shop.fw("import prod.env", 12)
+    assert "hint: to keep both values, rename prod.env to .env.PROFILE and import that" in output
+    assert "(--force) changes dev.env too" in output
+    assert "factorywager.local.toml" not in output
+
+    (shop.directory / "prod.env").rename(shop.directory / ".env.production")
+    shop.fw("import .env.production")
+    assert shop.read_store() == {"api-key": SECRET, "production/api-key": OTHER}
+
+
+def test_forced_import_of_a_second_file_names_the_first(shop: Shop) -> None:
+    shop.import_files(FILES, "import dev.env")
+    assert "warning: an app that loads dev.env uses the stored API_KEY" in shop.fw("import prod.env --force")
+
+
+def test_conflict_advises_overwriting_if_the_shared_values_are_equal(shop: Shop) -> None:
+    shop.import_files({**FILES, "prod.env": f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\n"}, "import dev.env")
+    shop.store("mail-token", SECRET)
+    output = shop.fw("import prod.env", 12)
+    assert "hint: overwrite the stored values" in output
+    assert "dev.env" not in output
+
+
+def test_import_of_a_local_twin_gives_no_warning(shop: Shop) -> None:
+    shop.import_files({".env": f"API_KEY={SECRET}\n"})
+    write(shop, {".env.local": f"API_KEY={OTHER}\n"})
+    assert "uses the stored" not in shop.fw("import")
