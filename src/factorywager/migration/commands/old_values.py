@@ -1,4 +1,4 @@
-"""Warn before an import or its undo brings back a value that the team has replaced, or that is exposed."""
+"""Warn if an import or its undo brings back a value that the team has replaced, or that is exposed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...cli.session import Session
-    from ..plan import MigrationStep
+    from ..plan import MigrationPlan, MigrationStep
     from ..write_back import FileWithPlaceholders
 
 
@@ -34,6 +34,26 @@ def warn_of_old_values(session: Session, conflicts: Mapping[str, Sequence[Migrat
         for step in steps
     }
     _warn_of_values(session, values, "the imported value of", "")
+
+
+def describe_switched_values(session: Session, plans: Iterable[MigrationPlan]) -> str | None:
+    """Return a warning if the app follows the team after these migrations, because their values are outdated copies."""
+    from ...cli.secrets.team_changes import find_outdated_copies
+
+    labels = {}
+    for plan in plans:
+        for step in plan.steps:
+            # A dry run can judge only a value that the store has already.
+            if step.state == "unchanged" or (step.needs_write and not session.dry_run):
+                labels[Ref(plan.service, step.name)] = label_step(plan.service, step)
+
+    # This records which of the written values are outdated.
+    session.finish_changes()
+    outdated = find_outdated_copies(session, labels)
+    names = [label for ref, label in labels.items() if ref in outdated]
+    if not names:
+        return None
+    return f"your app will get the team's value of {join_names(names)}, not the older one that was imported"
 
 
 def warn_of_old_lines(session: Session, files: Iterable[FileWithPlaceholders]) -> None:
