@@ -193,7 +193,8 @@ def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(l
         laptop.expect_first_sync()
 
 
-def test_another_google_project_gets_a_first_sync_if_only_the_login_selects_it(laptop, tmp_path):
+@pytest.mark.parametrize("is_upgrade", [False, True])
+def test_another_google_project_gets_a_first_sync_if_only_the_login_selects_it(laptop, tmp_path, is_upgrade):
     with ExitStack() as stack:
         server = google.SecretManager()
         stack.callback(server.stop)
@@ -205,7 +206,7 @@ def test_another_google_project_gets_a_first_sync_if_only_the_login_selects_it(l
         laptop.export({"CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER": server.url, "NO_GCE_CHECK": "true"})
         laptop.export({"GOOGLE_APPLICATION_CREDENTIALS": str(account)})
         laptop.declare("gcp")
-        laptop("store sync")
+        _sync_as_version_1_8_2(laptop) if is_upgrade else laptop("store sync")
         laptop("set API_KEY", "experiment")
         account.write_text(json.dumps(json.loads(account.read_text()) | {"project_id": "production"}))
         laptop.expect_first_sync()

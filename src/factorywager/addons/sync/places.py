@@ -43,14 +43,34 @@ class SyncPlace(NamedTuple):
         """Return the text for the records. Earlier versions only compare it with their own."""
         return "\n".join((self.settings, *self.locations))
 
-    def can_compare_locations(self, other: SyncPlace) -> bool:
-        return bool(self.locations and other.locations)
-
     def matches(self, other: SyncPlace) -> bool:
         """Whether both are the same place: by what the servers report, or else by their settings."""
-        if self.can_compare_locations(other):
+        if self.locations and other.locations:
             return not {*self.locations}.isdisjoint(other.locations)
         return _AWS_KEY_ID.sub(r"\1", self.settings) == _AWS_KEY_ID.sub(r"\1", other.settings)
+
+    def is_certain_match(self, other: SyncPlace) -> bool:
+        """Like `matches`, but vague settings do not count, because two logins may lead to different accounts."""
+        return self.matches(other) and (bool(self.locations and other.locations) or not self.is_vague)
+
+
+def is_same_remote(
+    store: str, place: SyncPlace, recorded: SyncPlace, known: Mapping[str, SyncedState], states: Mapping[str, SideState]
+) -> bool:
+    """Whether the remote is the one of the last sync, so that its differences from ``known`` are changes."""
+    if has_synced_write(store, known, states):
+        return True
+    if not place.matches(recorded):
+        return False
+    if place.is_certain_match(recorded):
+        return True
+
+    # Neither says which account it was. A synced value with another revision is probably a copy in another one.
+    return not any(
+        states[name].fingerprint == synced.fingerprint and states[name].revision != synced.there
+        for name, synced in known.items()
+        if name in states
+    )
 
 
 def has_synced_write(store: str, known: Mapping[str, SyncedState], states: Mapping[str, SideState]) -> bool:

@@ -37,12 +37,7 @@ def was_synced_with(rival: SyncBase, store: str, place: SyncPlace, remote: Mappi
     known, recorded = (yield from rival.read()), (yield from rival.place())
     if not known or recorded is None:
         return False
-    if has_synced_write(store, known, remote):
-        return True
-
-    # Each profile may have a login to its own account, with settings that are the same.
-    rival_place = SyncPlace.parse(recorded)
-    return place.matches(rival_place) and (place.can_compare_locations(rival_place) or not place.is_vague)
+    return has_synced_write(store, known, remote) or place.is_certain_match(SyncPlace.parse(recorded))
 
 
 def has_values_of(rival: SyncSide, own: Mapping[str, SideState], remote: Mapping[str, SideState]) -> Flow[bool]:
@@ -64,7 +59,7 @@ def has_values_of(rival: SyncSide, own: Mapping[str, SideState], remote: Mapping
 def make_rival_error(remote: SyncRemote, profile: str) -> ConflictError:
     return ConflictError(
         f"sync.{remote.name} has the secrets of the profile {profile}, and syncing another profile would mix the two",
-        hint=f"add `--profile {profile}`, or declare a second remote with another `service` for this profile",
+        hint=f"use `--profile {profile}`, or declare a second remote with another `service` for this profile",
     )
 
 
