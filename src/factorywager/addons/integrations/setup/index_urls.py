@@ -142,11 +142,11 @@ def describe_netrc_logins(tool: str, logins: Sequence[IndexLogin], environment: 
         if machine is None or login.password is None:
             continue
         user, _, password = machine
-        # pip takes any user's login, and uv only that of the URL's user.
+        # pip, in some versions, takes any user's login, and uv only that of the URL's user.
         if (user, password) != (login.user, login.password) and (tool == "pip" or user == login.user):
             hosts.append(login.host)
     return [
-        f"{path} has another login for {host}, which {tool} prefers to the stored one; "
+        f"{path} has another login for {host}, which {tool} may prefer to the stored one; "
         f"remove it there, or run `fw integrate {tool} --undo`"
         for host in dict.fromkeys(hosts)
     ]
