@@ -71,7 +71,8 @@ def test_behind_the_broker_a_reference_has_the_placeholder(both: str, command: C
     assert command("allow").status == 0
     got = run_env(command, "--broker", env={"API_KEY": f"mine{OTHER}"})
     assert got[find_reference(command, ".env", "API_KEY")] == got["API_KEY"] != ""
-    assert got[both] == got[find_reference(command, ".env.production", "API_KEY")] == ""
+    assert got[find_reference(command, ".env.production", "API_KEY")] == got["API_KEY"]
+    assert got[both] == ""
     assert SECRET not in str(got)
     assert OTHER not in str(got)
 

@@ -18,7 +18,6 @@ _WARNING = "warning: KEY is not set for this command line*`--only NAME`"
         "sh -c echo ${KEY}",
         "cmd /c echo %KEY%",
         "pwsh -c echo $env:KEY",
-        "printenv HOME KEY",
         "docker run -e KEY image",
         "podman build --build-arg=KEY .",
         "docker build --secret id=key,env=KEY .",

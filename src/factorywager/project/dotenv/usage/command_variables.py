@@ -6,7 +6,6 @@ import re
 from typing import Final
 
 _EXPANDED: Final = r"(?:\$env:|\$\{?|%(?=\w+%))(\w+)\b(?!:?[-+?=])"  # ${NAME:-default} expects that it may be unset
-_PRINTED: Final = r"\bprintenv ([\w ]+)"
 _COPIED_TO_CONTAINER: Final = r"(?: -e | --env[ =]| --build-arg[ =]|,env=)(\w+)"
 _STARTS_CONTAINER: Final = r"\b(?:docker|podman)\b(?![ -]compose)"
 _MAY_LOAD_FILE: Final = r"\.env\b|dotenv|env-cmd|\b(?:source|eval|bun)\b|(?:^|[\s;&])\. "
@@ -19,6 +18,5 @@ def list_command_variables(text: str) -> list[str]:
         names += re.findall(_COPIED_TO_CONTAINER, text)
     if not re.search(_MAY_LOAD_FILE, text):
         names += re.findall(_EXPANDED, text)
-        names += " ".join(re.findall(_PRINTED, text)).split()
     assigned = re.findall(r"(\w+)=", text)
     return [name for name in dict.fromkeys(names) if name not in assigned]
