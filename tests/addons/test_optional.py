@@ -66,7 +66,7 @@ def core(request: pytest.FixtureRequest, tmp_path: Path) -> Core:
     return core
 
 
-def test_single_secrets_need_no_add_on(core: Core) -> None:
+def test_secret_commands_work_without_add_ons(core: Core) -> None:
     service = ("--service", "com.example.optional")
     core.fw("set", *service, "token", typed=VALUE)
     assert core.fw("get", *service, "token").strip() == VALUE
@@ -78,7 +78,7 @@ def test_single_secrets_need_no_add_on(core: Core) -> None:
     assert core.fw("list", *service, "--names") == ""
 
 
-def test_a_project_needs_no_add_on(core: Core) -> None:
+def test_project_commands_work_without_add_ons(core: Core) -> None:
     dotenv = core.project / ".env"
     dotenv.write_text(DOTENV)
     (core.project / "package.json").write_text(PACKAGE)

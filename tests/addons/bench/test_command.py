@@ -28,7 +28,9 @@ def _left_over(keyring: GnomeKeyring) -> list[str]:
 
 
 @pytest.mark.long
-def test_measures_everything_that_is_installed_and_leaves_nothing(shared_keyring: GnomeKeyring, tmp_path: Path) -> None:
+def test_bench_measures_all_installed_tools_and_cleans_up_the_keyring(
+    shared_keyring: GnomeKeyring, tmp_path: Path
+) -> None:
     require("bun", "secret-tool")
     picture = tmp_path / "picture.svg"
     done = subprocess.run(
@@ -54,7 +56,7 @@ def test_measures_everything_that_is_installed_and_leaves_nothing(shared_keyring
 
 
 @pytest.mark.long
-def test_deletes_what_it_wrote_after_ctrl_c(shared_keyring: GnomeKeyring) -> None:
+def test_bench_deletes_its_secrets_after_ctrl_c(shared_keyring: GnomeKeyring) -> None:
     process = Process([*_BENCH, "--rounds", "10000", "--json"], env=_unbuffered(shared_keyring))
     try:
         _wait_for_error_line(process, "Measuring")
@@ -92,7 +94,7 @@ def test_a_picture_that_cannot_be_written_is_an_error(tmp_path: Path) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("rounds", ["0", "-1", "many", "10001"])
-def test_rounds_that_cannot_be(rounds: str) -> None:
+def test_bench_rejects_an_invalid_number_of_rounds(rounds: str) -> None:
     done = subprocess.run([*_BENCH, "--rounds", rounds], capture_output=True, text=True, timeout=60)
     assert done.returncode == 2
     assert "expected a number of rounds from 1 to 10000" in done.stderr
@@ -118,7 +120,7 @@ def test_every_worker_can_be_imported(name: str) -> None:
 @pytest.mark.long
 @pytest.mark.release
 @pytest.mark.timeout(900)  # `pass` alone starts a thousand times
-def test_the_projects_benchmarks_measure_or_name_everything(tmp_path: Path) -> None:
+def test_benchmark_suite_measures_every_goal_except_optional_peers(tmp_path: Path) -> None:
     require("dbus-daemon", "gnome-keyring-daemon", "bun", "secret-tool")
     report = tmp_path / "report.json"
     done = subprocess.run(

@@ -1,4 +1,4 @@
-"""Turns, samples and statistics.  The clock is made up, so no test depends on the machine's speed."""
+"""Turns, samples and statistics. The clock is a mock, so no test depends on the machine's speed."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _case(clock: Clock, key: str, seconds: float, turns: list[str] | None = None
     return Case(key, "group", key, take)
 
 
-def test_every_case_has_its_turn_in_every_round(clock: Clock) -> None:
+def test_every_case_is_measured_once_per_round(clock: Clock) -> None:
     turns: list[str] = []
     cases = [_case(clock, key, 0.0625, turns) for key in ("a", "b", "c")]
     reports: list[Progress] = []
@@ -76,14 +76,14 @@ def test_measuring_does_not_block_the_loop(clock: Clock) -> None:
     assert len(result.samples) == 5 * 2
 
 
-def test_a_turn_holds_as_many_samples_as_fit(clock: Clock) -> None:
+def test_case_is_sampled_as_often_as_fits_into_its_time_slice(clock: Clock) -> None:
     results, _ = blocking.run(
         measure([_case(clock, "fast", 0.0078125), _case(clock, "slow", 0.0625 + 0.03125)], Rounds(5, 0.125))
     )
     assert [len(result.samples) for result in results] == [5 * 16, 5 * 1]
 
 
-def test_a_slow_case_has_fewer_turns_spread_over_the_run(clock: Clock) -> None:
+def test_slow_case_is_measured_in_fewer_evenly_spread_rounds(clock: Clock) -> None:
     turns: list[str] = []
     cases = [_case(clock, "slow", 0.5, turns), _case(clock, "fast", 0.125, turns)]
     results, _ = blocking.run(measure(cases, Rounds(20, 0.125)))
@@ -93,7 +93,7 @@ def test_a_slow_case_has_fewer_turns_spread_over_the_run(clock: Clock) -> None:
     assert all(later - earlier >= 4 for earlier, later in pairwise(at))
 
 
-def test_of_an_endless_case_the_first_sample_is_all(clock: Clock) -> None:
+def test_very_slow_case_is_sampled_only_once(clock: Clock) -> None:
     turns: list[str] = []
     (result,), _ = blocking.run(measure([_case(clock, "endless", 60, turns)], Rounds(5, 0.125)))
     assert turns == ["endless"]
@@ -101,7 +101,7 @@ def test_of_an_endless_case_the_first_sample_is_all(clock: Clock) -> None:
     assert result.spread == (60e9, 60e9)
 
 
-def test_a_case_that_fails_is_left_out_by_name(clock: Clock) -> None:
+def test_failing_case_is_skipped_and_reported_with_its_reason(clock: Clock) -> None:
     calls = 0
 
     def fail_later(count: int) -> list[float]:
@@ -131,6 +131,6 @@ def test_median_and_spread_ignore_one_odd_sample() -> None:
     assert result.spread == (11, 91)
 
 
-def test_times_are_of_each_call(clock: Clock) -> None:
+def test_timing_helpers_return_nanoseconds_per_call(clock: Clock) -> None:
     assert time_calls(lambda: clock.pass_by(0.5), 3) == [0.5e9] * 3
     assert time_per_read(lambda: clock.pass_by(5), 50) == 0.1e9

@@ -49,15 +49,17 @@ _RESULTS = {
         (Goal("", "", "no.such", None, 1.0, "ns"), None, None),
     ],
 )
-def test_goal(goal: Goal, value: float | None, reached: bool | None) -> None:
-    """By the first decile, which other load changes least."""
+def test_judge_computes_a_goals_value_and_whether_it_is_reached(
+    goal: Goal, value: float | None, reached: bool | None
+) -> None:
+    """Goals are judged by the first decile, which other load changes least."""
     (outcome,) = judge([goal], _RESULTS)
     assert outcome.value == (None if value is None else pytest.approx(value))
     assert outcome.reached is reached
     assert described(outcome)["reached"] is reached
 
 
-def test_the_table_compares_with_the_first_of_ours() -> None:
+def test_table_shows_ratios_relative_to_the_first_library_result() -> None:
     results = [_result("library.get", 300.0), _result("library.async_get", 330.0), _result("bun.get", 900.0)]
     rows = report.build_rows(results)
     assert [row[1] for row in rows] == ["library.get", "library.async_get", "bun.get"]
@@ -80,20 +82,20 @@ def test_the_table_compares_with_the_first_of_ours() -> None:
         (123_456e9, "123,456 s"),
     ],
 )
-def test_quantity(nanoseconds: float, text: str) -> None:
+def test_format_quantity_picks_the_time_unit_and_precision(nanoseconds: float, text: str) -> None:
     assert report.format_quantity(nanoseconds) == text
 
 
-def test_quantity_of_memory() -> None:
+def test_format_quantity_shows_memory_in_mib() -> None:
     assert report.format_quantity(20 * 1024 * 1024, "bytes") == "20.0 MiB"
 
 
-def test_a_goal_that_could_not_be_judged_is_left_out() -> None:
+def test_goal_without_a_measurement_is_marked_as_left_out() -> None:
     goals = [Goal("one", "Bun", "library.get", "bun.get", 0.35), Goal("two", "x", "library.get", "no.such", 1.0)]
     assert [row[-1] for row in goal_rows(judge(goals, _RESULTS))] == ["reached", "left out"]
 
 
-def test_a_goal_with_several_bounds_is_named_once() -> None:
+def test_goal_with_several_bounds_shows_its_title_only_once() -> None:
     goals = [Goal("one", against, "library.get", "bun.get", 0.35) for against in ("Bun", "Bun, again")]
     assert [row[:2] for row in goal_rows(judge(goals, _RESULTS))] == [["one", "Bun"], ["", "Bun, again"]]
 
@@ -114,7 +116,7 @@ def test_svg_is_well_formed_and_draws_every_result() -> None:
     assert "5.00 ms" in texts
 
 
-def test_longer_takes_a_longer_bar_on_one_scale() -> None:
+def test_svg_bars_share_one_logarithmic_scale() -> None:
     results = [_result(f"library.{median:g}", median) for median in (50.0, 5e3, 5e5, 5e7, 5e9)]
     root = ET.fromstring(chart.render_svg("t", "n", results))
     widths = [float(bar.get("width", "0")) for bar in _bars(root)]
@@ -128,7 +130,7 @@ def test_svg_has_colours_for_dark_pages() -> None:
     assert "@media(prefers-color-scheme:dark)" in chart.render_svg("t", "n", list(_RESULTS.values()))
 
 
-def test_bars_in_a_terminal() -> None:
+def test_text_chart_draws_longer_bars_for_slower_results() -> None:
     lines = chart.render_text_bars([_result("library.get", 3e5), _result("bun.get", 9e5)])
     assert lines[0] == "one secret"
     ours, bun = (line.count("█") for line in lines[1:3])
@@ -137,7 +139,7 @@ def test_bars_in_a_terminal() -> None:
     assert lines[-1].split() == ["100", "µs", "1", "ms", "(logarithmic)"]
 
 
-def test_the_analysis_says_what_was_measured() -> None:
+def test_analysis_text_includes_the_measured_times_and_ratios() -> None:
     said = " ".join(analyze_results("secret-service", _RESULTS))
     for part in (
         "0.4 - 1.2 µs",

@@ -45,7 +45,7 @@ def started() -> Iterator[Callable[..., JsonLineProcess]]:
         child.stop()
 
 
-def test_a_worker_tells_what_it_has_and_measures_it(started: Callable[..., Worker]) -> None:
+def test_worker_lists_its_cases_and_returns_measurements_or_errors(started: Callable[..., Worker]) -> None:
     worker = started(Worker, [sys.executable, "-c", _WORKER], os.environ)
     cases = {case.key: case for case in worker.cases}
     assert list(cases) == ["three", "fail", "leak", "die"]
@@ -61,7 +61,7 @@ def test_a_worker_tells_what_it_has_and_measures_it(started: Callable[..., Worke
         cases["die"].measure(1)
 
 
-def test_a_worker_that_does_not_start() -> None:
+def test_worker_that_fails_to_start_raises_case_error() -> None:
     with pytest.raises(CaseError, match="exited with status 7"):
         Worker([sys.executable, "-c", "raise SystemExit(7)"], os.environ)
     with pytest.raises(CaseError, match="cannot run program: no such file"):
@@ -78,14 +78,14 @@ def test_a_launcher_measures_time_and_memory(started: Callable[..., Launcher]) -
     assert 64 * 1024 * 1024 < held < 128 * 1024 * 1024
 
 
-def test_a_program_that_fails_is_no_measurement(started: Callable[..., Launcher]) -> None:
+def test_measuring_a_failing_program_raises_case_error(started: Callable[..., Launcher]) -> None:
     launcher = started(Launcher, os.environ)
     case = launcher.time("k", "g", "w", [sys.executable, "-c", "raise SystemExit(5)"])
     with pytest.raises(CaseError, match="exited with status 5"):
         case.measure(1)
 
 
-def test_peers_that_are_not_installed_are_left_out_by_name(
+def test_peer_that_is_not_installed_is_skipped_with_a_package_hint(
     monkeypatch: pytest.MonkeyPatch, started: Callable[..., Launcher]
 ) -> None:
     launcher = started(Launcher, os.environ)
@@ -98,14 +98,14 @@ def test_peers_that_are_not_installed_are_left_out_by_name(
         assert "package" in absent.reason
 
 
-def test_a_peer_that_does_not_start_is_left_out_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_peer_that_fails_to_start_is_skipped_with_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers, "find_bun", lambda: "/bin/false")
     assert peers.start_bun_worker("s", 1, ("get",), os.environ) == SkippedCase(
         "Bun.secrets", "failed: exited with status 1"
     )
 
 
-def test_no_peer_runs_what_lies_in_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bun_worker_ignores_bunfig_in_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Bun loads what a `bunfig.toml` names before anything else."""
     require("bun")
     ran = tmp_path / "ran"

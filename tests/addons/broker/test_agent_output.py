@@ -33,12 +33,12 @@ def _read(*pieces: bytes) -> str:
     ],
     ids=["plain", "base64", "hex", "utf-16", "coloured", "nul", "controls", "invisible"],
 )
-def test_a_value_becomes_its_name_however_it_is_written(written: bytes) -> None:
+def test_secret_in_output_is_masked_in_any_encoding(written: bytes) -> None:
     assert _read(b"it is " + written + b" here") == f"it is {MASK} here"
     assert _read(b"it is ", *(written[at : at + 1] for at in range(len(written))), b" here") == f"it is {MASK} here"
 
 
-def test_text_stays_as_it_is_without_control_characters() -> None:
+def test_output_keeps_its_text_and_loses_control_characters() -> None:
     assert _read("Grüße\t✓\r\n".encode(), b"\x1b]0;title\x07\x1b[2Jnext\xff") == "Grüße\t✓\n]0;titlenext\ufffd"
     assert _read("é".encode()[:1], "é".encode()[1:], b"\x1b", b"[3", b"1mred", b"\x1b[") == "éred["
 

@@ -34,18 +34,20 @@ def pack_query(name: str, kind: int = 1) -> bytes:
     return b"id\1\0\0\1" + bytes(6) + labels + b"\0" + struct.pack(">HH", kind, 1)
 
 
-def test_a_blocked_client_gets_the_remedy_inside_tls(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_blocked_host_gets_a_403_inside_tls_with_the_command_to_allow_it(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     answer = started(policy=Closed()).ask("POST", "/", body=b"made-up", host=OTHER)
     assert (answer.status, answer.headers["Connection"], upstream.connections) == (403, "close", 0)
     assert answer.reason.endswith(f"is not an allowed host; to allow it, run: {format_host_command(OTHER)}")
 
 
-def test_a_placeholder_for_a_blocked_host_is_told_the_rule(started: Callable[..., Running]) -> None:
+def test_placeholder_sent_to_a_blocked_host_gets_a_rule_suggestion(started: Callable[..., Running]) -> None:
     answer = started(credential(API), policy=Closed()).ask("GET", "/user", {"Authorization": MARK}, host=OTHER)
     assert answer.reason.endswith(format_rule_command("API_TOKEN", f"GET {OTHER}/user"))
 
 
-def test_a_host_with_a_rule_is_listed_only_for_plain_http(command: CommandLine) -> None:
+def test_host_with_a_rule_is_listed_as_blocked_only_for_plain_http(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(f'{_PROJECT}[secrets.KEY]\nrequests = ["a.test"]\n')
     blocked = BlockedHosts(str(command.directory), None, lambda host, port: port == 443)
     assert [blocked.record("a.test", port, ()) for port in (443, 80)] == ["a.test", "a.test:80"]
@@ -77,7 +79,7 @@ def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: 
     ]
 
 
-def test_names_get_stand_in_addresses_and_no_other_records() -> None:
+def test_name_server_returns_only_synthetic_ipv4_addresses() -> None:
     names = NameServer()
     first, other, again = (names.answer_query(pack_query(each))[-4:] for each in ("A.test", "b.test", "a.test"))
     assert first == again != other

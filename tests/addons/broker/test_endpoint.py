@@ -1,4 +1,4 @@
-"""The beginning of the broker's process, for which the command of `run` waits."""
+"""The startup of the broker's process, which the command of `run` waits for."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ print(*sys.modules)
 
 @pytest.mark.external
 @pytest.mark.unmeasured
-def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment: None, tmp_path: Path) -> None:
+def test_proxy_modules_are_not_imported_before_the_command_starts(own_environment: None, tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM, str(tmp_path)],
         env={"PATH": os.environ["PATH"], "PYTHONPATH": os.pathsep.join(sys.path)},
@@ -44,15 +44,15 @@ def test_what_serves_the_command_is_not_loaded_before_it_starts(own_environment:
     assert LATER & {*done.stdout.decode().split()} == set()
 
 
-def test_a_missing_package_is_told_before_the_command_starts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_endpoint_fails_if_the_broker_extra_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(endpoint, "find_spec", lambda name: None)
     with pytest.raises(UnavailableError, match="requires the `broker` extra") as raised:
         endpoint.BrokerEndpoint(None, None)
     assert "broker" in raised.value.hint
 
 
-def test_authorities_in_a_directory_of_the_caller_are_trusted(tmp_path: Path) -> None:
-    """As OpenSSL reads it: beside the file, and with colons between several."""
+def test_ca_bundle_includes_certificates_from_ssl_cert_dir(tmp_path: Path) -> None:
+    """As in OpenSSL, the directories add to the CA file and are separated by colons."""
     made = CertificateAuthority().pem.encode()
     (tmp_path / "company.pem").write_bytes(b"a company's\n" + made)
     of_system = collect_ca_bundle({}).pem
@@ -60,7 +60,7 @@ def test_authorities_in_a_directory_of_the_caller_are_trusted(tmp_path: Path) ->
     assert (found.pem, found.warnings) == (of_system + made, [])
 
 
-def test_a_faulty_certificate_of_the_caller_is_named_in_each_answer(upstream: Upstream) -> None:
+def test_invalid_certificate_in_the_ca_bundle_is_reported_on_each_connection(upstream: Upstream) -> None:
     faulty = "-----BEGIN CERTIFICATE-----\nbm9uZQ==\n-----END CERTIFICATE-----\n"
     routes = Connector({(API, 443): upstream.port}, faulty, None, "")
     routes.prepare()

@@ -53,7 +53,7 @@ def test_a_saved_login_is_read_but_not_replaced_or_erased(tmp_path, setup, broke
 
 
 @pytest.mark.parametrize("setting", ["credential.helper=", "credential.useHttpPath=true", "credential.username=bob"])
-def test_settings_that_withhold_a_login_still_do(tmp_path, setting):
+def test_git_settings_that_withhold_credentials_still_apply_under_the_broker(tmp_path, setting):
     said = ask(prepare(tmp_path, *SETUPS["global"]), "fill", "", "-c", setting)
     assert said.count("terminal prompts disabled") == 1
 

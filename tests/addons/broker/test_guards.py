@@ -57,7 +57,7 @@ def test_a_secret_that_resembles_a_public_part_is_not_in_the_placeholder(value: 
     assert "madeup" not in make_placeholder("A", value=value).lower()
 
 
-def test_a_part_of_a_url_belongs_to_one_parameter_of_one_server() -> None:
+def test_url_user_is_allowed_only_as_sentry_key_on_its_own_host() -> None:
     _, user = list_substitutions(f"https://{MARK}@{API}/1")
     places = [(API, "sentry_key"), (API, "other"), ("other.test", "sentry_key")]
     assert [user.is_own_parameter(host, 443, "/", name) for host, name in places] == [True, False, False]
@@ -79,7 +79,7 @@ def test_http2_data_is_masked_to_its_end_and_blanked_afterwards() -> None:
         assert forwarder._client._ready.endswith(expected)
 
 
-def test_adding_a_host_allows_no_other_change(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_adding_a_host_trusts_no_other_manifest_change(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for written in (b'"a.test"]', b'"a.test", "b.test"]', b'"a.test"]\ngive = ["TOKEN"]'):
         rule = plan_host(allow_manifest(MANIFEST), "a.test")
@@ -87,7 +87,9 @@ def test_adding_a_host_allows_no_other_change(tmp_path: Path, monkeypatch: pytes
         assert rule._replace(change=change).write([]) is (change == rule.change)
 
 
-def test_a_deleted_value_and_a_removed_rule_stay_away(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reload_restores_neither_a_deleted_value_nor_a_removed_rule(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("sys.argv", ["fw"])
     allow_manifest(MANIFEST.replace(API, "removed.test"))
@@ -132,11 +134,13 @@ def test_mcp_options_must_be_those_of_the_broker(option: str, tmp_path: Path) ->
         AgentProject(None, SimpleNamespace(**options))._check_options(status)
 
 
-def test_an_internal_mcp_error_has_no_text() -> None:
+def test_internal_mcp_error_omits_the_exception_message() -> None:
     assert VALUE not in build_server(None, None, print, debug=False)._describe_error(ValueError(VALUE))
 
 
-def test_an_mcp_request_needs_a_rule_and_a_whole_response(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_mcp_request_fails_without_a_rule_or_on_a_truncated_response(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     monkeypatch.chdir(tmp_path)
     manifest = allow_manifest(f'{MANIFEST}[secrets.OTHER]\n[agents]\ngive = ["TOKEN"]\n').manifest
     snapshot = SecretsSnapshot(manifest, {"TOKEN": True, "OTHER": True}, {}, {}, "set")

@@ -1,4 +1,4 @@
-"""The broker's own name, under which helpers hand over the logins of tools."""
+"""The broker's internal host name, to which credential helpers send the credentials of tools."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def hand_over(running: Running, **said: str) -> Answer:
     return running.ask("POST", "/", body=body, host=BROKER_HOST)
 
 
-def test_a_login_counts_at_its_server_alone(running: Running, upstream: Upstream) -> None:
+def test_helper_credentials_are_sent_only_to_their_own_server(running: Running, upstream: Upstream) -> None:
     mark = hand_over(running).body.decode()
     assert VALUE not in mark
     answer = running.ask("GET", "/r.git", {"Authorization": basic("ada", mark)}, host=OTHER)
@@ -58,7 +58,9 @@ def test_a_new_value_of_a_login_has_the_same_placeholder(running: Running, upstr
     assert upstream.seen[0].headers["x-api-key"] == "made-up-and-rotated"
 
 
-def test_only_the_run_s_own_broker_gets_a_value(started: Callable[..., Running], tmp_path: Path) -> None:
+def test_request_placeholder_needs_the_runs_own_broker_and_its_password(
+    started: Callable[..., Running], tmp_path: Path
+) -> None:
     own, stranger = started(credential(API)), started(credential(API))
     file = tmp_path / "authorities.pem"
     file.write_text(own.broker.authority)
@@ -76,13 +78,15 @@ def test_only_the_run_s_own_broker_gets_a_value(started: Callable[..., Running],
 
 
 @pytest.mark.parametrize("server", ["", "a b", "other.example.test/path"])
-def test_what_is_no_login_is_refused(server: str, running: Running) -> None:
+def test_helper_credentials_with_an_invalid_server_get_400(server: str, running: Running) -> None:
     answer = hand_over(running, server=server)
     assert answer.status == 400
     assert answer.body.startswith(b"factorywager: invalid credentials from the credential helper: ")
 
 
-def test_a_tool_that_waits_for_its_login_connects_anew(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_new_helper_credentials_close_idle_tunnels_but_not_busy_ones(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     running = started(credential(API))
     begun, release = threading.Event(), threading.Event()
 

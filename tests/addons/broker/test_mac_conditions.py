@@ -55,7 +55,7 @@ print(len(connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0])
     assert done.stdout == "150 256\n", done.stderr
 
 
-def test_a_swept_bundle_is_written_again(
+def test_deleted_ca_bundle_is_written_again(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from factorywager.system.supervision.files import FolderFiles

@@ -49,13 +49,13 @@ def test_settings_are_restored_and_store_tokens_stay_private(own_environment: No
     assert build_environment(read_own_environment(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
 
 
-def test_a_caller_with_another_home_gets_nothing_restored(own_environment: None) -> None:
+def test_variables_are_not_restored_for_a_caller_with_another_home(own_environment: None) -> None:
     agent_variables.restore_variables({"HOME": "/home/somebody-else", "FACTORYWAGER_PROFILE": "staging"})
     assert "FACTORYWAGER_PROFILE" not in os.environ
 
 
 @pytest.mark.parametrize(("listed", "is_warned"), [("FACTORYWAGER_STORE", True), ("FACTORYWAGER_BROKER_ENV", False)])
-def test_an_older_codex_entry_is_reported_where_nothing_is_restored(
+def test_outdated_codex_entry_gets_a_warning_if_variables_are_not_restored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, listed: str, is_warned: bool
 ) -> None:
     (tmp_path / ".codex").mkdir()
@@ -72,7 +72,7 @@ def test_an_older_codex_entry_is_reported_where_nothing_is_restored(
     build_server(None, None, sent.put, debug=False, is_restored=False).serve(send())
 
 
-def test_given_values_are_not_packed_and_their_loss_is_reported(own_environment: None) -> None:
+def test_packed_environment_omits_real_values_and_reports_lost_variables(own_environment: None) -> None:
     packed = agent_variables.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
     assert agent_variables.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
     assert (os.environ["MARK"], os.environ["GIVEN"]) == ("placeholder", "made-up")

@@ -56,7 +56,7 @@ def _open_websocket(running: Running, path: str) -> ssl.SSLSocket:
     return client
 
 
-def test_a_websocket_ends_with_its_rule_but_not_with_its_value(started: Start, upstream: Upstream) -> None:
+def test_websocket_closes_if_its_rule_is_removed_but_not_if_its_value_is(started: Start, upstream: Upstream) -> None:
     upstream.scripts = dict.fromkeys(("/kept", "/removed"), _switch_to_echo)
     running = started(credential(f"{API}/kept", f"{API}/removed"))
     with _open_websocket(running, "/kept") as kept, _open_websocket(running, "/removed") as removed:
@@ -66,7 +66,7 @@ def test_a_websocket_ends_with_its_rule_but_not_with_its_value(started: Start, u
         assert kept.recv(4) == b"ping"
 
 
-def test_a_tunnel_ends_with_its_host(started: Start) -> None:
+def test_tunnel_closes_if_its_host_is_no_longer_allowed(started: Start) -> None:
     hosts = Hosts(API, OTHER)
     running = started(policy=hosts)
     with closing(running.client(API)) as kept, closing(running.client(OTHER)) as removed:
@@ -105,7 +105,7 @@ def database() -> Iterator[socket.socket]:
     ],
     ids=["redis", "postgresql"],
 )
-def test_a_database_session_ends_with_its_rule(
+def test_database_session_closes_if_its_rule_is_removed(
     started: Start, database: socket.socket, url: str, login: bytes, welcome: bytes
 ) -> None:
     running = started(credential("db.test:99", value=url), places={("db.test", 99): database.getsockname()[1]})
@@ -146,7 +146,7 @@ def test_curl_fails_when_the_server_goes_silent(
 
 
 @pytest.mark.parametrize("idle", ["TCP_KEEPIDLE", "TCP_KEEPALIVE"], ids=["Linux and Windows", "macOS"])
-def test_keepalive_uses_the_names_that_the_system_has(monkeypatch: pytest.MonkeyPatch, idle: str) -> None:
+def test_keepalive_uses_the_platforms_socket_options(monkeypatch: pytest.MonkeyPatch, idle: str) -> None:
     names = ("SOL_SOCKET", "SO_KEEPALIVE", "IPPROTO_TCP", idle, "TCP_KEEPINTVL", "TCP_KEEPCNT")
     monkeypatch.setattr(routes, "socket", SimpleNamespace(**{name: name for name in names}))
     connection = Mock(**{"setsockopt.side_effect": OSError})  # an option that fails does not stop the others

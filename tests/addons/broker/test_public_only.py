@@ -131,7 +131,7 @@ def test_a_local_server_is_reached_only_if_it_is_listed(started: Callable[..., R
 
 
 @linux
-def test_the_address_that_was_checked_is_used(
+def test_broker_connects_to_the_checked_address_without_resolving_again(
     started: Callable[..., Running], web: Web, names, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(addresses, "is_public", lambda address, own: address == "127.0.0.1")

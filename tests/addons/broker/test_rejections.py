@@ -1,4 +1,4 @@
-"""The words and the form of each refusal, and that what was missing works once it is there."""
+"""The text and format of each rejection, and that a request works once the missing rule or value is added."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ TWO_WAYS = "the URL path is ambiguous, so it cannot be checked against the rules
         pytest.param([API], f"GET /?X-Amz-Credential={MARK}%2F2026&X-Amz-Signature=0", {}, AWS, None, id="AWS's URL"),
     ],
 )  # fmt: skip
-def test_a_refusal_says_why_and_what_allows_the_request(
+def test_rejection_gives_the_reason_and_the_rule_to_add(
     rules: list[str],
     request_: str,
     headers: dict[str, str],
@@ -91,7 +91,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
     assert not upstream.seen
 
 
-def test_a_client_that_takes_json_gets_the_sentence_where_it_looks(started: Callable[..., Running]) -> None:
+def test_rejection_is_json_if_the_client_accepts_json(started: Callable[..., Running]) -> None:
     answer = started(credential(API, value=None)).ask("GET", "/", {**KEY, "Accept": "application/vnd.github+json"})
     text = adapt_advice("factorywager: API_TOKEN is not stored yet; run: fw set API_TOKEN")
     assert json.loads(answer.body) == {"message": text, "error": {"message": text}}
@@ -101,19 +101,21 @@ def test_a_client_that_takes_json_gets_the_sentence_where_it_looks(started: Call
 @pytest.mark.parametrize(
     "before", [credential(API, value=None), credential("POST api.example.test")], ids=["value", "rule"]
 )
-def test_a_request_works_as_soon_as_what_was_missing_is_there(before: object, started: Callable[..., Running]) -> None:
+def test_request_succeeds_once_the_missing_rule_or_value_is_added(
+    before: object, started: Callable[..., Running]
+) -> None:
     running = started(before)
     assert running.ask("GET", "/user", KEY).status == 403
     running.known.after = [credential(API)]
     assert running.ask("GET", "/user", KEY).status == 200
 
 
-def test_a_path_that_can_be_read_in_two_ways_needs_a_rule_without_a_path(running: Running) -> None:
+def test_rule_without_a_path_allows_a_path_with_an_encoded_slash(running: Running) -> None:
     assert running.ask("GET", "/projects/acme%2Fapp", KEY).status == 200
 
 
 @pytest.mark.parametrize("host", [OTHER, f"{API}:444", f"{API}."])
-def test_a_request_for_another_host_is_misdirected(host: str, running: Running) -> None:
+def test_mismatched_host_header_gets_421(host: str, running: Running) -> None:
     answer = running.ask("GET", "/user", {**KEY, "Host": host})
     assert (answer.status, answer.reason) == (
         421,
@@ -132,7 +134,7 @@ def closed_port() -> Iterator[int]:
         yield port
 
 
-def test_a_server_that_cannot_be_reached_is_named_with_the_reason(
+def test_unreachable_server_gives_502_with_the_host_and_reason(
     started: Callable[..., Running], closed_port: int
 ) -> None:
     running = started(credential(API), places={(API, 443): closed_port, (OTHER, 443): closed_port})
@@ -154,7 +156,7 @@ def test_a_server_that_cannot_be_reached_is_named_with_the_reason(
         pytest.param(HANDSHAKE_FAILURE, f"TLS connection to {API} failed: ", id="handshake_failure"),
     ],
 )
-def test_an_ended_handshake_is_told_from_a_refused_one(
+def test_tls_error_distinguishes_a_closed_connection_from_a_failed_handshake(
     started: Callable[..., Running], last: bytes, words: str
 ) -> None:
     with ending(last) as port:
@@ -171,7 +173,7 @@ def test_a_certificate_is_always_verified(started: Callable[..., Running], upstr
     assert "is not trusted: hostname mismatch" in wrong.ask("GET", "/", KEY, host="wrong.example.test").reason
 
 
-def test_a_server_that_wants_a_client_certificate_is_named(started: Callable[..., Running]) -> None:
+def test_error_reports_that_the_server_requires_a_client_certificate(started: Callable[..., Running]) -> None:
     authority = CertificateAuthority()
     context = authority.context(API)
     context.load_verify_locations(cadata=authority.pem)
@@ -184,7 +186,7 @@ def test_a_server_that_wants_a_client_certificate_is_named(started: Callable[...
         upstream.stop()
 
 
-def test_who_does_not_know_the_password_gets_nothing_and_may_ask_again(running: Running, upstream: Upstream) -> None:
+def test_wrong_proxy_password_gets_407_and_can_be_retried(running: Running, upstream: Upstream) -> None:
     client = running.client()
     client.set_tunnel(API, 443, {"Proxy-Authorization": "Basic Znc6d3Jvbmc="})
     with pytest.raises(OSError, match="407"):

@@ -159,7 +159,9 @@ def test_files_in_a_project_cannot_share_private_ones(home: Path, project: str, 
     assert [path for path in search.paths if "/private" in path] == []
 
 
-def test_a_program_that_another_would_replace_is_reported(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sandbox_warns_if_a_hidden_program_is_replaced_by_another_on_path(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     create_files(home, [f"bin/node*#!/bin/sh\nNPM_TOKEN={SECRET} exec /usr/bin/node", "more/node*"])
     monkeypatch.setenv("PATH", f"{home}/bin:{home}/more")
     (warning,) = ToolView(Mounts(), f"{home}/shop", ["true"], ["~/.cache"]).warnings
@@ -208,7 +210,7 @@ def test_a_program_that_another_would_replace_is_reported(home: Path, monkeypatc
         (".tool-versions", "nodejs 24.1.0\n", "nodejs 24.1.0\n"),
     ],
 )
-def test_settings_lose_their_credentials(name: str, text: str, kept: str) -> None:
+def test_redact_settings_removes_credentials(name: str, text: str, kept: str) -> None:
     assert redact_settings(name, text.replace("SECRET", SECRET)) == kept
 
 

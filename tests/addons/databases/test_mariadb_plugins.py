@@ -1,7 +1,4 @@
-"""The logins of MariaDB and MySQL, held against what their servers keep of passwords, and against a double of MySQL.
-
-`tests/addons/rotation/test_mariadb.py` logs in at the real servers.
-"""
+"""The authentication plugins of MariaDB and MySQL, tested against their servers' password hashes and a MySQL mock."""
 
 from __future__ import annotations
 
@@ -38,7 +35,7 @@ KEPT = {
 
 @pytest.mark.external
 @pytest.mark.parametrize("name", KEPT)
-def test_what_a_server_keeps_is_known_again(name: str) -> None:
+def test_plugin_verifies_a_password_against_the_servers_hash(name: str) -> None:
     password, kept = KEPT[name]
     assert PLUGINS[name].keeps(password, kept)
     assert not PLUGINS[name].keeps(f"{password}.", kept)
@@ -47,7 +44,7 @@ def test_what_a_server_keeps_is_known_again(name: str) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("name", KEPT)
-def test_a_new_password_gets_a_salt_of_its_own_at_the_same_cost(name: str) -> None:
+def test_new_password_hash_has_a_fresh_salt_and_the_same_cost(name: str) -> None:
     _, present = KEPT[name]
     plugin = PLUGINS[name]
     made = plugin.make("made-up", present)
@@ -57,7 +54,7 @@ def test_a_new_password_gets_a_salt_of_its_own_at_the_same_cost(name: str) -> No
     assert plugin.keeps("made-up", plugin.make("made-up", ""))
 
 
-def test_without_its_extra_a_password_of_ed25519_names_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ed25519_without_pynacl_fails_and_suggests_the_mariadb_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "nacl", None)
     with pytest.raises(UnavailableError, match="requires the PyNaCl package") as raised:
         PLUGINS["ed25519"].make("made-up", "")

@@ -22,7 +22,7 @@ def begin_scram() -> tuple[PasswordProof, bytes]:
 
 @pytest.mark.parametrize("challenged", [False, True])
 @pytest.mark.parametrize("signature", [b"v=", b"v=AAAA", b"\xff"])
-def test_a_wrong_signature(signature: bytes, challenged: bool) -> None:
+def test_login_fails_if_the_server_signature_is_wrong(signature: bytes, challenged: bool) -> None:
     proof, nonce = begin_scram()
     if challenged:
         proof.answer(messages.AUTH_SASL_CONTINUE.to_bytes(4) + b"r=%sx,s=%s,i=4096" % (nonce, SALT))
@@ -32,7 +32,7 @@ def test_a_wrong_signature(signature: bytes, challenged: bool) -> None:
 
 
 @pytest.mark.parametrize("demand", [messages.AUTH_OK, messages.AUTH_PASSWORD, messages.AUTH_MD5])
-def test_a_server_that_abandons_scram(demand: int) -> None:
+def test_login_fails_if_the_server_abandons_scram(demand: int) -> None:
     with pytest.raises(PlatformError, match="abandoned SCRAM"):
         begin_scram()[0].answer(demand.to_bytes(4))
 
@@ -40,7 +40,7 @@ def test_a_server_that_abandons_scram(demand: int) -> None:
 @pytest.mark.parametrize(
     "challenge", [b"", b"r=other,s=SALT,i=4096", b"r=NONCEx,s=SALT,i=9999999", b"r=NONCEx,s=?,i=4096"]
 )
-def test_a_malformed_challenge(challenge: bytes) -> None:
+def test_login_fails_if_the_challenge_is_malformed(challenge: bytes) -> None:
     proof, nonce = begin_scram()
     with pytest.raises(PlatformError, match="SCRAM"):
         proof.answer(
@@ -58,7 +58,7 @@ def test_a_weaker_method_than_the_url_requires_gets_no_password(demand: int, opt
     assert not proof.is_given
 
 
-def test_a_second_request_gets_no_password() -> None:
+def test_login_fails_if_the_server_asks_for_the_password_twice() -> None:
     proof = PasswordProof(Login("app", "made-up"), "db:5432", TlsPolicy(TlsMode.VERIFY_FULL), None, in_clear=True)
     proof.answer(messages.AUTH_MD5.to_bytes(4) + b"salt")
     with pytest.raises(PlatformError, match="a second time"):

@@ -65,7 +65,7 @@ def test_a_container_reads_through_the_mounted_directory(machines: Machines, pat
     assert list(path.parent.iterdir()) == []
 
 
-def test_without_a_command_it_serves_until_ctrl_c(machines: Machines, path: Path) -> None:
+def test_forward_without_a_command_runs_until_ctrl_c(machines: Machines, path: Path) -> None:
     path.parent.mkdir(0o700)
     with socket.socket(socket.AF_UNIX) as stale:
         stale.bind(str(path))
@@ -77,7 +77,7 @@ def test_without_a_command_it_serves_until_ctrl_c(machines: Machines, path: Path
     assert (process.wait(), path.exists()) == (0, False)
 
 
-def test_mistakes_are_reported_before_anything_runs(machines: Machines, path: Path) -> None:
+def test_forward_reports_invalid_arguments_before_running_the_command(machines: Machines, path: Path) -> None:
     for options, status in ((("--only", "NOPE"), 2), (("--secret", "nope"), 3), (("--json",), 2)):
         assert machines.here("forward", *options, str(path.parent), "echo", "ran").status == status
     assert machines.here("forward", str(path.parent), "no-such-command").status == 127
@@ -87,7 +87,7 @@ def test_mistakes_are_reported_before_anything_runs(machines: Machines, path: Pa
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_only_the_chosen_secrets_are_served(machines: Machines, serve: Serve) -> None:
+def test_only_the_selected_secrets_are_forwarded(machines: Machines, serve: Serve) -> None:
     machines.store("com.factorywager.cli", {"shared": LOGIN, "private": PASSWORD})
     there = serve("--only", "API_TOKEN", "--secret", "shared")
     assert there("run", "--only", "API_TOKEN", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
@@ -118,7 +118,7 @@ def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) 
     assert machines.list_leaks() == []
 
 
-def test_values_from_every_kind_of_source_arrive(machines: Machines, serve: Serve) -> None:
+def test_values_from_every_kind_of_source_are_forwarded(machines: Machines, serve: Serve) -> None:
     machines.write_manifest(
         MANIFEST
         + """
@@ -148,7 +148,7 @@ def test_values_from_every_kind_of_source_arrive(machines: Machines, serve: Serv
 
 
 @pytest.mark.long
-def test_an_imported_project_works_under_another_name(machines: Machines, serve: Serve) -> None:
+def test_imported_project_works_in_a_remote_folder_with_another_name(machines: Machines, serve: Serve) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
     (here / ".env").write_text(f"PORT=3000\nSTRIPE_SECRET_KEY={TOKEN}\n")
@@ -295,7 +295,7 @@ def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines
     assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2
 
 
-def test_a_project_takes_one_request(
+def test_export_fetches_all_forwarded_secrets_over_one_connection(
     machines: Machines, serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     serve()
@@ -343,7 +343,9 @@ def test_bad_clients_neither_crash_nor_block_the_server(serve: Serve, path: Path
         assert there("get", "API_TOKEN").out.decode() == f"{TOKEN}\n"
 
 
-def test_the_library_tells_missing_from_refused(serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_library_distinguishes_missing_secrets_from_ones_not_forwarded(
+    serve: Serve, path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     serve("--except", "DB_PASSWORD")
     monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
     with Secrets() as secrets:
@@ -373,7 +375,7 @@ def test_a_silent_or_stale_socket_is_an_error(path: Path, monkeypatch: pytest.Mo
         (b'{"version": 1, "val', UnavailableError, "has ended"),
     ],
 )
-def test_a_bad_response_is_never_a_value(
+def test_get_raises_on_an_invalid_socket_response(
     response: bytes, error: type[Exception], text: str, path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def respond() -> None:

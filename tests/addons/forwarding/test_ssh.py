@@ -77,7 +77,7 @@ def box(machines: Machines, server: Server) -> Box:
     return Box(machines, server)
 
 
-def test_the_guide_s_example(box: Box, machines: Machines) -> None:
+def test_ssh_example_in_the_guide_matches_the_real_output(box: Box, machines: Machines) -> None:
     machines.write_manifest('[project]\nservice = "com.example.shop"\n[secrets]\nDATABASE_URL = {}\nSTRIPE_KEY = {}\n')
     machines.store("com.example.shop", {"database-url": PASSWORD, "stripe-key": "sk_test_example"})
     (machines.checkout / "shop").symlink_to(".")
@@ -156,7 +156,7 @@ def test_options_without_a_usable_session_are_rejected(words: list[str], box: Bo
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
-def test_access_ends_with_fw(number: signal.Signals, box: Box, machines: Machines) -> None:
+def test_remote_access_ends_when_fw_is_killed(number: signal.Signals, box: Box, machines: Machines) -> None:
     process, remote, local = box.connect()
     assert local.stat().st_mode & 0o777 == 0o700
     process.send(number)
@@ -184,7 +184,7 @@ def test_the_profile_is_passed_on(box: Box, machines: Machines) -> None:
     assert (done.status, done.out.decode()) == (4, f"{LOGIN}\n"), done.err
 
 
-def test_protected_values_take_one_prompt(box: Box, machines: Machines) -> None:
+def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Machines) -> None:
     vault = VaultStore()
     protect(vault, "com.example.shop", "api-token", TOKEN)
     protect(vault, HELPERS_SERVICE, "git:https://git.example", LOGIN)

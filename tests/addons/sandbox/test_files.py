@@ -93,7 +93,7 @@ def test_links_that_the_command_left_are_not_followed(home: Path) -> None:
 
 
 @pytest.mark.parametrize("is_killed", [False, True])
-def test_a_shared_file_loses_neither_sides_change(home: Path, is_killed: bool) -> None:
+def test_shared_file_keeps_changes_from_inside_and_outside_the_sandbox(home: Path, is_killed: bool) -> None:
     write_files(home, {"inside": "old", "both": "old", "neither": "old"})
     (home / "inside").chmod(0o600)
     storage = SandboxStorage(f"{home}/shop", "contain")
@@ -117,7 +117,7 @@ def test_a_shared_file_loses_neither_sides_change(home: Path, is_killed: bool) -
 
 
 @pytest.mark.external
-def test_a_git_file_counts_only_if_its_repository_points_back(home: Path) -> None:
+def test_find_repository_ignores_a_git_file_whose_repository_does_not_point_back(home: Path) -> None:
     shell("git init -q ~; git init -q ~/other")
     git = GitRunner(*require("git"))
     assert find_repository(git, f"{home}/shop", str(home)) is None

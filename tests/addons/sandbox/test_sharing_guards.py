@@ -39,7 +39,7 @@ PROJECT_INDEX = {"shop/.cargo/config.toml": 'registries.a.index = "https://a.tes
         (PROJECT_INDEX | CARGO_HELPER | GIT_HELPER, []),
     ],
 )
-def test_the_store_is_read_only_where_the_users_tool_would_ask_it(
+def test_sandbox_reads_stored_credentials_only_if_a_helper_would_be_asked(
     home: Path, settings: dict[str, str], expected: list[str]
 ) -> None:
     sandbox, visible = prepare(home, settings)
@@ -56,7 +56,9 @@ def test_the_target_of_a_dotenv_link_is_emptied(home: Path, target: str, is_empt
 
 @pytest.mark.parametrize("text", ["no program", "#!/bin/sh\nexport API_TOKEN=made-up-7Qb2Xd93kQz4\n"])
 @pytest.mark.parametrize("is_chosen", [False, True])
-def test_a_doubtful_program_is_shared_only_if_the_user_runs_it(home: Path, text: str, is_chosen: bool) -> None:
+def test_non_program_or_script_with_a_secret_is_shared_only_if_it_is_the_command(
+    home: Path, text: str, is_chosen: bool
+) -> None:
     program = home / "deploy"
     program.write_text(text)
     program.chmod(0o755)

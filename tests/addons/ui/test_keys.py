@@ -156,7 +156,7 @@ def test_ctrl_c_first_stops_a_running_command(monkeypatch: pytest.MonkeyPatch) -
 
 
 @pytest.mark.long
-def test_the_filter_takes_letters_and_arrows_move() -> None:
+def test_filter_takes_letters_as_text_while_arrows_move_the_selection() -> None:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
@@ -196,7 +196,7 @@ def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> N
     assert _PROJECT in "".join(line[2:23].strip() for line in _render(build_service_rows(found, 29), 29))
 
 
-def test_only_a_suggested_command_is_a_fix() -> None:
+def test_split_fix_ignores_commands_that_are_only_quoted_in_the_detail() -> None:
     ref = Ref(SHOP, "token")
     leak = "leaked on 2026-11-29 (`fw delete x`)"
     assert split_fix(

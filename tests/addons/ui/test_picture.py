@@ -1,4 +1,4 @@
-"""docs/screen.svg is what the screen shows of made-up data; `--write-pages` draws it."""
+"""docs/screen.svg shows the terminal UI with example data; `--write-pages` draws it."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _texts(picture: str) -> list[str]:
     return re.findall(r"[\w.:/-]+", unescape(" ".join(re.findall(r"<text[^>]*>([^<]*)</text>", picture))))
 
 
-def test_the_picture_shows_the_screen(in_utc: None, request: pytest.FixtureRequest) -> None:
+def test_screenshot_in_the_docs_matches_the_ui(in_utc: None, request: pytest.FixtureRequest) -> None:
     drawn = _drawn()
     if request.config.getoption("write_pages"):
         _PICTURE.write_text(drawn)

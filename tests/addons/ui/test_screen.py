@@ -1,4 +1,4 @@
-"""The screen of `fw ui`: what it shows in each size, and what becomes of a value that it has shown."""
+"""What `fw ui` shows at each terminal size, and how it clears a value after showing it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("size", [(60, 20), (80, 24), (200, 60)])
-def test_what_needs_somebody_stands_on_top(size: tuple[int, int]) -> None:
+def test_secrets_that_need_attention_are_listed_first(size: tuple[int, int]) -> None:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
@@ -54,8 +54,8 @@ def test_what_needs_somebody_stands_on_top(size: tuple[int, int]) -> None:
     driven(app, test, size)
 
 
-def test_without_colours(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What a colour says, a mark or a word says too."""
+def test_no_color_shows_status_with_marks_and_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Everything that a color indicates is also indicated by a mark or a word."""
     monkeypatch.setenv("NO_COLOR", "1")
     app = screen()
 
@@ -68,7 +68,7 @@ def test_without_colours(monkeypatch: pytest.MonkeyPatch) -> None:
     driven(app, test)
 
 
-def test_keys_and_the_mouse_select() -> None:
+def test_keys_and_mouse_clicks_change_the_selection() -> None:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
@@ -89,7 +89,7 @@ def test_keys_and_the_mouse_select() -> None:
     driven(app, test)
 
 
-def test_a_thousand_entries() -> None:
+def test_list_scrolls_to_the_last_of_a_thousand_secrets() -> None:
     infos = [Info(SHOP, f"token-{number:04}", "vault", NOW, NOW) for number in range(1000)]
     app = screen(overview(entries=infos, leaked={}, refused=[], unused={}))
 
@@ -102,8 +102,8 @@ def test_a_thousand_entries() -> None:
     driven(app, test)
 
 
-def test_strange_names() -> None:
-    """None moves the cursor, reorders the line or shifts a column."""
+def test_control_and_wide_characters_in_names_do_not_break_the_layout() -> None:
+    """No name moves the cursor, reorders the line or shifts a column."""
     names = ["a\x1b[31mred\r\n", "\u202egnirts", "数据库密码", "סיסמה", "-rf", "e\u0301"]
     infos = [Info(SHOP, name, "vault", NOW, NOW) for name in names]
     app = screen(overview(entries=infos, leaked={}, refused=[], unused={}, usage={}))
@@ -121,7 +121,7 @@ def test_strange_names() -> None:
     driven(app, test)
 
 
-def test_nothing_is_said_to_be_well_before_all_is_read(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_summary_shows_loading_until_everything_is_read(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(command.directory)
     said: list[str] = []
     source = OverviewSource(Options(store="vault"))
@@ -131,7 +131,7 @@ def test_nothing_is_said_to_be_well_before_all_is_read(command: CommandLine, mon
     assert len(said) > 1
 
 
-def test_an_entry_that_disappears() -> None:
+def test_selection_moves_to_a_neighbor_if_the_selected_secret_disappears() -> None:
     """The cursor stays near; a command about the entry that is gone cannot be composed."""
     app = screen()
 
@@ -147,7 +147,7 @@ def test_an_entry_that_disappears() -> None:
     driven(app, test)
 
 
-def test_a_locked_store_names_the_command_that_opens_it() -> None:
+def test_locked_store_shows_the_unlock_command() -> None:
     error = LockedError("the vault is locked", hint="run `fw store unlock` to unlock it", store="vault")
     app = screen(error)
 
@@ -175,7 +175,7 @@ def _holders() -> int:
 
 
 @pytest.mark.long
-def test_a_value_is_shown_and_forgotten() -> None:
+def test_revealed_value_is_cleared_on_escape_or_selection_change() -> None:
     app = screen()
 
     async def test(pilot: Pilot[None]) -> None:
@@ -194,7 +194,7 @@ def test_a_value_is_shown_and_forgotten() -> None:
 
 
 @pytest.mark.long
-def test_a_value_that_was_typed_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_entered_value_is_not_kept_in_memory_after_set(monkeypatch: pytest.MonkeyPatch) -> None:
     given = []
 
     async def run(running: ChildCommand, value: bytes = b"") -> int:
@@ -249,8 +249,10 @@ def test_rows_stay_aligned_over_time() -> None:
     driven(app, test)
 
 
-def test_its_own_reads_are_no_change(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The audit log has records of them, and its file is among those that are looked at."""
+def test_audit_records_of_the_uis_own_reads_trigger_no_reload(
+    command: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The UI's reads are recorded in the audit log, which is one of the files that it polls for changes."""
     assert command("set", "token", stdin=b"made-up").status == 0
     assert command("audit", "on").status == 0
     monkeypatch.chdir(command.directory)
@@ -270,7 +272,7 @@ def test_its_own_reads_are_no_change(command: CommandLine, monkeypatch: pytest.M
     driven(app, test, (160, 40))
 
 
-def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_refresh_recovers_after_the_store_was_unavailable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     with FakeSecretService() as fake:

@@ -1,4 +1,4 @@
-"""`fw ui` on real terminals: nothing of it stays there."""
+"""`fw ui` on real terminals: it leaves no output behind."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _PROGRAM = [sys.executable, "-m", "factorywager"]
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
+def test_ui_leaves_no_output_or_title_on_the_terminal_after_exit(command: CommandLine) -> None:
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
     terminal = Terminal(
         [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
@@ -43,7 +43,7 @@ def test_nothing_stays_on_the_terminal(command: CommandLine) -> None:
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_in_tmux(command: CommandLine, tmp_path: Path) -> None:
+def test_ui_works_in_tmux_and_leaves_no_value_in_the_scrollback(command: CommandLine, tmp_path: Path) -> None:
     (tmux,) = require("tmux")
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
 
@@ -110,7 +110,7 @@ def test_text_pasted_into_the_list_runs_nothing(command: CommandLine) -> None:
     assert command("get", "-n", "token").out == b"made-up"
 
 
-def test_without_a_terminal_it_names_the_command_that_says_the_same(command: CommandLine) -> None:
+def test_ui_fails_without_a_terminal_and_suggests_status_all(command: CommandLine) -> None:
     done = command("ui")
     assert done.status == 8
     assert "`fw status --all`" in done.err

@@ -131,7 +131,7 @@ def test_postgresql_cannot_skip_tls_or_the_login(mode: str, error: bytes, starte
         ("ssl_cert_reqs=none&ssl_ca_certs={ca}&ssl_check_hostname=false", True),  # as advised
     ],
 )
-def test_redis_gets_the_password_only_if_it_is_verified(
+def test_redis_gets_the_password_only_if_its_certificate_verifies(
     options: str, is_trusted: bool, started: Callable[..., Running], tmp_path: Path
 ) -> None:
     authority = Authority(tmp_path)

@@ -78,7 +78,7 @@ def test_a_client_logs_in_with_a_placeholder(
     assert running.known.notes == [("used", "DATABASE_URL", f"127.0.0.1:{postgres.port}")]
 
 
-def test_much_passes_in_both_directions(begun: Callable[..., Running], postgres: Postgres) -> None:
+def test_large_query_results_pass_through_the_broker(begun: Callable[..., Running], postgres: Postgres) -> None:
     running = begun(postgres.url(ADMIN))
     text = "select length(string_agg(md5(n::text), '')) from generate_series(1, 100000) n"
     assert psql(url(running, postgres.url(ADMIN)), text).stdout == "3200000\n"
@@ -97,7 +97,7 @@ def test_a_query_can_be_canceled(begun: Callable[..., Running], postgres: Postgr
 
 
 @pytest.mark.smoke
-def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running], postgres: Postgres) -> None:
+def test_blocked_connection_error_suggests_the_rule_to_add(begun: Callable[..., Running], postgres: Postgres) -> None:
     value = postgres.url(ADMIN)
     running = begun(value, f"127.0.0.1:{postgres.port}/path")
     refused = psql(url(running, value), "select 1").stderr
@@ -109,7 +109,7 @@ def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running]
 
 
 @pytest.mark.smoke
-def test_a_password_that_was_replaced_is_read_again(begun: Callable[..., Running], postgres: Postgres) -> None:
+def test_broker_reloads_the_password_after_a_failed_login(begun: Callable[..., Running], postgres: Postgres) -> None:
     value = postgres.url(ADMIN)
     running = begun(value.replace(ADMIN.password, "of-yesterday"))
     running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
@@ -118,14 +118,14 @@ def test_a_password_that_was_replaced_is_read_again(begun: Callable[..., Running
     assert psql(url(running, value), "select 1").stdout == "1\n"
 
 
-def test_a_pooler_may_be_in_between(begun: Callable[..., Running], postgres: Postgres) -> None:
+def test_broker_connects_through_pgbouncer(begun: Callable[..., Running], postgres: Postgres) -> None:
     with postgres.pooled(ADMIN, asks=False) as value:
         running = begun(value, port=int(value.rpartition(":")[2].partition("/")[0]))
         assert psql(url(running, value), "select 1").stdout == "1\n"
 
 
-def test_a_pooler_may_give_its_sessions_no_key(begun: Callable[..., Running]) -> None:
-    """A double, as PgBouncer gives one."""
+def test_broker_works_with_a_pooler_that_sends_no_cancel_key(begun: Callable[..., Running]) -> None:
+    """The pooler is a mock, because PgBouncer does send a key."""
     ready = messages.auth_request(messages.AUTH_OK) + messages.message(messages.READY, b"I")
     start = messages.add_length(b"\0\3\0\0user\0app\0\0")
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -190,12 +190,12 @@ def test_a_client_of_redis_logs_in_with_a_placeholder(
     [("AUTH pw", 1), ("auth me pw", 2), ("HELLO 3 AUTH me pw SETNAME x", 4), ("HELLO 3", None), ("GET auth", None)],
 )
 @pytest.mark.smoke
-def test_the_password_in_a_command_of_redis(command: str, password: int | None) -> None:
+def test_find_password_locates_the_password_in_redis_auth_and_hello(command: str, password: int | None) -> None:
     assert _find_password(command.encode().split()) == password
 
 
 @pytest.mark.smoke
-def test_a_client_of_redis_is_told_why_it_is_refused(
+def test_rejected_redis_client_gets_the_reason(
     redis: tuple[str, str], begun: Callable[..., Running], postgres: Postgres
 ) -> None:
     running = begun(redis[0], "127.0.0.1:1")
@@ -210,7 +210,7 @@ def test_a_client_of_redis_is_told_why_it_is_refused(
 
 
 @pytest.mark.smoke
-def test_a_program_gets_no_option_for_tls(running: Running) -> None:
+def test_placeholder_url_has_no_tls_options(running: Running) -> None:
     value = "postgresql+asyncpg://a%40b:p%2Fw@db.example.com/shop?ssl=require&application_name=a+b"
     assert url(running, value) == (
         f"postgresql+asyncpg://a%40b:{MARK}@127.0.0.1:{running.port}/shop?application_name=a+b"
@@ -223,5 +223,5 @@ def test_a_program_gets_no_option_for_tls(running: Running) -> None:
     "value", ["mysql://a:b@db/x", "postgres://db/x", "postgres://a:b@one,two/x", "text", "postgres://a:b@db:port/x"]
 )
 @pytest.mark.smoke
-def test_other_values_are_no_database(value: str) -> None:
+def test_parse_database_url_returns_none_for_unsupported_values(value: str) -> None:
     assert parse_database_url(value.encode()) is None

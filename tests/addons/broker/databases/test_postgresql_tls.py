@@ -125,7 +125,7 @@ CASES = [
 
 
 @pytest.mark.parametrize(("method", "host", "options", "variables", "error"), CASES)
-def test_the_same_verdict_as_psql(
+def test_broker_and_rotate_accept_the_same_tls_setups_as_psql(
     method: str,
     host: str,
     options: str,
@@ -167,7 +167,7 @@ def test_the_same_verdict_as_psql(
         ("require_auth=!md5", "ca", ""),
     ],
 )
-def test_options_that_the_installed_psql_lacks(
+def test_broker_supports_tls_options_of_newer_clients(
     options: str,
     trusted: str,
     error: str,
@@ -176,7 +176,7 @@ def test_options_that_the_installed_psql_lacks(
     started: Callable[..., Running],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Those of libpq 16, and node-postgres's ``ssl=true``."""
+    """The installed psql lacks them: the options of libpq 16, and node-postgres's ``ssl=true``."""
     postgres.query(f"alter role app password '{APP.password}'")
     postgres.allow("password")
     monkeypatch.setenv("SSL_CERT_FILE", files[trusted])
@@ -199,7 +199,7 @@ def test_options_that_the_installed_psql_lacks(
         ("DB_HOST=127.0.0.1:{port}\nDB_USER=app\nDB_PASSWORD={password}\nDB_SSL_MODE=require\n", ""),
     ],
 )
-def test_only_clients_that_use_the_system_s_cas_get_them(
+def test_rotate_trusts_system_cas_only_if_the_urls_client_does(
     value: str,
     error: str,
     postgres: Postgres,
@@ -219,7 +219,7 @@ def test_only_clients_that_use_the_system_s_cas_get_them(
 
 
 @pytest.mark.parametrize("password", ["soft\u00adhyphen", "no\u00a0break", "\U0001f511\ufb01", "tab\there"])
-def test_passwords_are_prepared_as_the_server_does(password: str, postgres: Postgres) -> None:
+def test_non_ascii_passwords_are_normalized_as_the_server_does(password: str, postgres: Postgres) -> None:
     postgres.allow(SCRAM)
     postgres.query(f"alter role app password '{password}'")
     with postgres.session(Login("app", password)) as session:

@@ -17,7 +17,7 @@ def _parse(data: bytes) -> list[bytes]:
     return asyncio.run(reader.next())
 
 
-def test_a_command_is_a_list_of_words() -> None:
+def test_parser_returns_a_command_as_a_list_of_arguments() -> None:
     assert _parse(b"*2\r\n$4\r\nAUTH\r\n$2\r\npw\r\n") == [b"AUTH", b"pw"]
 
 

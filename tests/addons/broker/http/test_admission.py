@@ -72,7 +72,7 @@ def test_a_value_that_would_break_its_header_is_rejected(value: str) -> None:
     assert "API_TOKEN cannot be sent in a header" in rejection.text
 
 
-def test_only_a_header_that_gets_a_value_is_checked() -> None:
+def test_header_without_a_placeholder_is_not_validated() -> None:
     assert _headers(admit_request(_request(headers={"X-Note": "a\fb"}), [credential(API)]))["X-Note"] == "a\fb"
 
 
@@ -88,7 +88,7 @@ def test_basic_auth_is_decoded_only_in_the_authorization_header() -> None:
     assert not admit_request(_request(headers={"X-Note": basic("ada", MARK)}), [credential(API)]).used
 
 
-def test_a_body_gets_its_values_and_a_new_length() -> None:
+def test_body_placeholders_are_replaced_and_content_length_is_updated() -> None:
     body, filled = f"a=1&key={MARK}&b=2&key={MARK}", "a=1&key=a%2Fb&b=2&key=a%2Fb"
     request = _request(headers={**_FORM, "Content-Length": str(len(body))}, body=body)
     admitted = admit_request(request, [credential(f"{API}?key", value="a/b")])
@@ -96,7 +96,7 @@ def test_a_body_gets_its_values_and_a_new_length() -> None:
     assert _headers(admitted) == {"Host": API, **_FORM, "Content-Length": str(len(filled))}
 
 
-def test_the_login_of_a_tool_may_go_into_any_field_but_no_path() -> None:
+def test_tool_credentials_are_allowed_in_any_body_field_but_not_in_the_path() -> None:
     login = credential(API)._replace(is_login=True)
     assert admit_request(_request(headers=_FORM, body=f"token={MARK}"), [login]).body == f"token={VALUE}".encode()
     assert "cannot be sent in the URL path" in _reject(_request(f"/{MARK}"), login).text
@@ -178,7 +178,7 @@ def test_a_url_keeps_the_escapes_of_its_path() -> None:
         ("/hooks/?key={}", "/hooks/../paste?key={}"),
     ],
 )
-def test_a_part_of_a_url_goes_only_where_the_url_has_it(stored: str, sent: str) -> None:
+def test_secret_part_of_a_url_is_allowed_only_at_its_original_position(stored: str, sent: str) -> None:
     known = _webhook(stored, API)
     assert admit_request(_request(stored.format(_PART)), [known]).target == stored.format(_SECRET_PART)
     assert _reject(_request(sent.format(_PART)), known).status == 403

@@ -67,7 +67,7 @@ def sent(headers: dict[str, str], method: str, target: str, body: bytes) -> Clie
     st.binary(max_size=20),
     st.booleans(),
 )
-def test_a_new_signature_is_that_of_botocore(
+def test_re_signed_request_matches_botocores_signature(
     service: str,
     method: str,
     path: str,
@@ -86,7 +86,7 @@ def test_a_new_signature_is_that_of_botocore(
     assert {each.name for each in found.used} == {*NAMES[:number]}
 
 
-def test_a_key_s_name_need_not_be_secret() -> None:
+def test_request_is_re_signed_if_only_the_secret_key_is_a_placeholder() -> None:
     headers = by_botocore((KEY, MARKS[1]), "sts", "POST", "/", {}, b"a=b")
     wanted = by_botocore((KEY, SECRET), "sts", "POST", "/", {}, b"a=b")
     found = admit_request(sent(headers, "POST", "/", b"a=b"), CREDENTIALS[1:])
@@ -114,7 +114,7 @@ def test_a_request_with_a_real_key_passes_unchanged() -> None:
         ),
     ],
 )
-def test_what_cannot_be_signed_again_is_refused(rules: list[str], headers: dict[str, str], said: str) -> None:
+def test_request_that_cannot_be_re_signed_is_rejected(rules: list[str], headers: dict[str, str], said: str) -> None:
     given = by_botocore(MARKS[:2], "s3express", "PUT", "/b/k", headers, b"")
     known = [CREDENTIALS[0], credential(*rules, name=NAMES[1], mark=MARKS[1], value=SECRET)]
     with pytest.raises(Rejection, match=said):
@@ -122,7 +122,7 @@ def test_what_cannot_be_signed_again_is_refused(rules: list[str], headers: dict[
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"a" * 300_000])
-def test_a_body_that_is_signed_too_arrives_whole(body: bytes, started: Any, upstream: Upstream) -> None:
+def test_signed_body_reaches_the_server_unchanged(body: bytes, started: Any, upstream: Upstream) -> None:
     running = started(*CREDENTIALS)
     given = by_botocore(MARKS, "dynamodb", "POST", "/", {}, body)
     assert running.ask("POST", "/", given, body).status == 200
@@ -201,7 +201,7 @@ def account(own_environment: None, tmp_path: Path) -> Iterator[Account]:
 
 
 @pytest.mark.long
-def test_boto3_uses_a_key_that_it_does_not_have(account: Account, tmp_path: Path) -> None:
+def test_boto3_works_with_placeholder_keys(account: Account, tmp_path: Path) -> None:
     s3, file = account.client("s3"), tmp_path / "file"
     s3.create_bucket(Bucket="made-up", CreateBucketConfiguration={"LocationConstraint": REGION})
     s3.put_object(Bucket="made-up", Key="a/k.txt", Body=b"x" * 100_000, Metadata={"a": "b"})
@@ -220,8 +220,8 @@ def test_boto3_uses_a_key_that_it_does_not_have(account: Account, tmp_path: Path
 
 
 @pytest.mark.long
-def test_boto3_uses_sessions_that_follow_each_other(account: Account) -> None:
-    """It keeps its clients, and the placeholders that it has from the beginning."""
+def test_boto3_clients_keep_working_when_the_session_is_replaced(account: Account) -> None:
+    """boto3 keeps its clients and its original placeholders."""
     user = account.running.known.credentials
     account.lend()
     s3, sts = account.client("s3", *MARKS), account.client("sts", *MARKS)

@@ -1,4 +1,4 @@
-"""HTTP through the broker is what it is without: lengths, ends, upgrades, early answers, servers that fail."""
+"""HTTP works the same through the broker: lengths, closing, upgrades, early responses and failing servers."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_requests_share_a_connection_to_their_server(running: Running, upstream:
     client.close()
 
 
-def test_requests_that_do_not_wait_are_answered_in_their_order(running: Running) -> None:
+def test_pipelined_requests_are_answered_in_order(running: Running) -> None:
     with running.raw() as client:
         client.sendall("".join(f"GET /{number} HTTP/1.1\r\n{HEAD}\r\n" for number in range(5)).encode())
         data = b""
@@ -79,7 +79,7 @@ def test_requests_that_do_not_wait_are_answered_in_their_order(running: Running)
         ("GET", "304 Not Modified\r\nContent-Length: 5"),
     ],
 )
-def test_an_answer_without_a_body_ends_with_its_head(
+def test_response_without_a_body_ends_after_its_headers(
     method: str, head: str, running: Running, upstream: Upstream
 ) -> None:
     def answer(connection: ssl.SSLSocket) -> None:
@@ -95,7 +95,7 @@ def test_an_answer_without_a_body_ends_with_its_head(
     client.close()
 
 
-def test_an_answer_that_ends_with_its_connection_is_whole(running: Running, upstream: Upstream) -> None:
+def test_response_delimited_by_connection_close_arrives_complete(running: Running, upstream: Upstream) -> None:
     upstream.scripts["/old"] = answering(f"HTTP/1.0 200 OK\r\n\r\na{VALUE}", "b")
     assert running.ask("GET", "/old", KEY).body == f"a{MARK}b".encode()
     with running.raw() as client:  # and for a client of those days
@@ -103,7 +103,7 @@ def test_an_answer_that_ends_with_its_connection_is_whole(running: Running, upst
         assert read_all(client).endswith(f"\r\n\r\na{MARK}b".encode())
 
 
-def test_an_answer_may_come_byte_by_byte(running: Running, upstream: Upstream) -> None:
+def test_response_sent_byte_by_byte_is_masked(running: Running, upstream: Upstream) -> None:
     body = "".join(f"{len(part):x}\r\n{part}\r\n" for part in (f"a{VALUE[:9]}", VALUE[9:], "b", VALUE, "c"))
     answer = f"HTTP/1.1 200 OK\r\nTrailer: X-End\r\nTransfer-Encoding: chunked\r\n\r\n{body}0\r\nX-End: {VALUE}\r\n\r\n"
     upstream.scripts["/slow"] = answering(*answer)
@@ -115,7 +115,7 @@ def test_an_answer_may_come_byte_by_byte(running: Running, upstream: Upstream) -
     assert b"".join(got.split(b"\r\n")[1::2]).startswith(f"a{MARK}b{MARK}c".encode())
 
 
-def test_events_pass_as_they_come(running: Running, upstream: Upstream) -> None:
+def test_server_sent_events_are_streamed_without_buffering(running: Running, upstream: Upstream) -> None:
     arrived = threading.Semaphore(0)
 
     def stream(connection: ssl.SSLSocket) -> None:
@@ -152,14 +152,14 @@ def test_a_websocket_passes_in_both_directions(running: Running, upstream: Upstr
         assert read_until(client, b"\x81\x00") == b"\x81\x00"
 
 
-def test_a_server_that_is_a_proxy_leads_on(running: Running, upstream: Upstream) -> None:
+def test_connect_request_is_tunneled_through_an_upstream_server(running: Running, upstream: Upstream) -> None:
     upstream.scripts["b.test:1"] = answering("HTTP/1.1 200 OK\r\n\r\nhello")
     with running.raw() as client:
         client.sendall(f"CONNECT b.test:1 HTTP/1.1\r\n{HEAD}\r\n".encode())
         assert read_until(client, b"hello").startswith(b"HTTP/1.1 200 ")
 
 
-def test_a_client_that_asks_first_sends_its_body_when_the_server_agrees(running: Running, upstream: Upstream) -> None:
+def test_expect_100_continue_is_relayed_to_the_server(running: Running, upstream: Upstream) -> None:
     upstream.scripts["/no"] = answering("HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n")
     asking = f"HTTP/1.1\r\n{HEAD}Content-Length: 4\r\nExpect: 100-continue\r\n\r\n"
     with running.raw() as client:
@@ -173,7 +173,7 @@ def test_a_client_that_asks_first_sends_its_body_when_the_server_agrees(running:
 
 
 @pytest.mark.parametrize("ends", [True, False], ids=["the server ends", "the server waits"])
-def test_an_answer_before_the_end_of_the_request_is_read(ends: bool, running: Running, upstream: Upstream) -> None:
+def test_early_response_during_an_upload_reaches_the_client(ends: bool, running: Running, upstream: Upstream) -> None:
     over = threading.Event()
 
     def answer(connection: ssl.SSLSocket) -> None:
@@ -192,12 +192,12 @@ def test_an_answer_before_the_end_of_the_request_is_read(ends: bool, running: Ru
     over.set()
 
 
-def test_a_refused_upload_is_read_before_the_connection_ends(started: Callable[..., Running]) -> None:
+def test_client_gets_the_403_for_a_rejected_large_upload(started: Callable[..., Running]) -> None:
     running = started(credential("GET api.example.test"))
     assert running.ask("POST", "/", KEY, bytes(3_000_000)).status == 403
 
 
-def test_a_server_that_ends_without_an_answer_is_named(running: Running, upstream: Upstream) -> None:
+def test_missing_or_invalid_server_response_gives_502_with_the_host(running: Running, upstream: Upstream) -> None:
     upstream.scripts["/end"] = answering()
     upstream.scripts["/else"] = answering("SSH-2.0-made-up\r\n\r\n")
     words = f"factorywager: {API}"
@@ -206,7 +206,7 @@ def test_a_server_that_ends_without_an_answer_is_named(running: Running, upstrea
     assert running.ask("GET", "/else", KEY)[:2] == (502, f"{words} sent an invalid HTTP response")
 
 
-def test_an_answer_that_is_cut_off_ends_the_clients_connection(running: Running, upstream: Upstream) -> None:
+def test_truncated_response_closes_the_clients_connection(running: Running, upstream: Upstream) -> None:
     from http.client import IncompleteRead
 
     upstream.scripts["/length"] = answering("HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\npart")
@@ -216,7 +216,7 @@ def test_an_answer_that_is_cut_off_ends_the_clients_connection(running: Running,
             running.ask("GET", path, KEY)
 
 
-def test_a_server_that_stalls_is_left_when_the_client_goes(running: Running, upstream: Upstream) -> None:
+def test_stalled_server_connection_is_closed_when_the_client_disconnects(running: Running, upstream: Upstream) -> None:
     asked, left = threading.Event(), threading.Event()
 
     def stall(connection: ssl.SSLSocket) -> None:
@@ -233,7 +233,7 @@ def test_a_server_that_stalls_is_left_when_the_client_goes(running: Running, ups
     assert left.wait(WAIT)
 
 
-def test_a_url_sent_to_the_proxy_is_reached_with_tls_and_no_value(running: Running, upstream: Upstream) -> None:
+def test_absolute_https_url_is_fetched_over_tls_without_substitution(running: Running, upstream: Upstream) -> None:
     with socket.create_connection(("127.0.0.1", running.port)) as client:
         login = f"Proxy-Authorization: {running.login}\r\n"
         for host in (API, OTHER):  # on one connection
@@ -246,9 +246,7 @@ def test_a_url_sent_to_the_proxy_is_reached_with_tls_and_no_value(running: Runni
     ]
 
 
-def test_the_callers_own_proxy_leads_to_all_servers_but_those_of_no_proxy(
-    started: Callable[..., Running], upstream: Upstream
-) -> None:
+def test_upstream_proxy_is_used_except_for_no_proxy_hosts(started: Callable[..., Running], upstream: Upstream) -> None:
     company = Proxy(upstream.port)
     try:
         places = {("proxy.example.test", 3128): company.port}
@@ -279,14 +277,14 @@ def test_the_callers_own_proxy_leads_to_all_servers_but_those_of_no_proxy(
     ],
     ids=["no header", "coding", "length"],
 )
-def test_what_cannot_be_read_is_answered_and_ended(header: str, reason: str, running: Running) -> None:
+def test_malformed_request_gets_an_error_and_the_connection_closes(header: str, reason: str, running: Running) -> None:
     with running.raw() as client:
         client.sendall(f"GET / HTTP/1.1\r\n{HEAD}{header}\r\n\r\n".encode())
         assert read_all(client).startswith(f"HTTP/1.1 {reason}\r\n".encode())
 
 
 @pytest.mark.parametrize("target", ["a:99999", "a..b:443", ".a:443", "a", "a:443:443", "a%:443", "[::1:443"])
-def test_a_name_that_no_server_has_is_refused(target: str, running: Running) -> None:
+def test_connect_to_an_invalid_target_gets_400(target: str, running: Running) -> None:
     with socket.create_connection(("127.0.0.1", running.port)) as client:
         login = f"Proxy-Authorization: {running.login}\r\n"
         client.sendall(f"CONNECT {target} HTTP/1.1\r\nHost: a\r\n{login}\r\n".encode())
@@ -307,7 +305,9 @@ def test_a_kept_connection_is_not_used_for_another_server(running: Running, upst
     assert upstream.connections == 2
 
 
-def test_a_masked_answer_is_uncompressed_and_keeps_its_end(running: Running, upstream: Upstream) -> None:
+def test_masking_disables_compression_and_flushes_a_partial_match_at_the_end(
+    running: Running, upstream: Upstream
+) -> None:
     assert running.ask("GET", "/", KEY | {"Accept-Encoding": "br"}).repeated["headers"]["accept-encoding"] == "identity"
     start = VALUE[:12].encode()
     upstream.scripts["/"] = lambda connection: connection.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + start)

@@ -1,4 +1,4 @@
-"""Heads and answers without a connection; answers are cut at every byte."""
+"""Request headers and response masking without a connection; responses are split at every byte."""
 
 from __future__ import annotations
 
@@ -20,7 +20,9 @@ TEXTS = st.dictionaries(st.text("ab", min_size=1, max_size=5), st.text("abc", ma
 
 
 @given(TEXTS, st.text("abc", max_size=40), st.data())
-def test_an_answer_is_the_same_however_it_is_cut(texts: dict[str, str], body: str, data: st.DataObject) -> None:
+def test_masked_response_is_the_same_however_it_is_chunked(
+    texts: dict[str, str], body: str, data: st.DataObject
+) -> None:
     sent = {text.encode(): other.encode() for text, other in texts.items()}
     restorer = ResponseMasker(sent)
     cuts = sorted({0, len(body), *data.draw(st.lists(st.integers(0, len(body))))})
@@ -29,7 +31,9 @@ def test_an_answer_is_the_same_however_it_is_cut(texts: dict[str, str], body: st
 
 
 @given(TEXTS, st.lists(st.text("abc", max_size=20), max_size=5), st.data())
-def test_a_message_does_not_wait_for_the_next(texts: dict[str, str], messages: list[str], data: st.DataObject) -> None:
+def test_grpc_masker_emits_each_message_without_waiting_for_the_next(
+    texts: dict[str, str], messages: list[str], data: st.DataObject
+) -> None:
     sent = {text.encode(): other.encode().ljust(len(text), b"x")[: len(text)] for text, other in texts.items()}
     restorer = GrpcResponseMasker(sent)
     for message in messages:
@@ -49,7 +53,7 @@ def test_a_value_that_arrives_in_two_parts_is_replaced(cut: int) -> None:
     assert b"made-up-v" not in first
 
 
-def test_only_what_may_become_a_value_waits() -> None:
+def test_masker_buffers_only_a_possible_prefix_of_a_secret() -> None:
     restorer = ResponseMasker({b"token-1234567": b"token-abcdefg"})
     assert restorer.feed(b"data: a\n\n") == b"data: a\n\n"
     assert restorer.feed(b"this is a t") == b"this is a t"  # which the placeholder has as well
@@ -57,13 +61,13 @@ def test_only_what_may_become_a_value_waits() -> None:
     assert restorer.feed(b"!") == b"12!"
 
 
-def test_a_value_is_found_as_a_url_and_a_json_text_have_it() -> None:
+def test_masker_replaces_url_encoded_and_json_escaped_secrets() -> None:
     restorer = ResponseMasker(build_replacements(credential(value='a"b/c d\\efgh', mark="made-up-mark")))
     text = restorer.mask(b'a"b/c d\\efgh a%22b%2Fc%20d%5Cefgh a\\"b/c d\\\\efgh')
     assert unquote_to_bytes(text) == b"made-up-mark made-up-mark made-up-mark"
 
 
-def test_a_short_value_is_left_alone_because_it_stands_in_many_texts() -> None:
+def test_short_secret_is_not_masked() -> None:
     assert build_replacements(credential(value="1234567")) == {}
 
 
@@ -85,14 +89,14 @@ def test_no_value_goes_into_a_header_that_servers_log(header: str) -> None:
         admit_request(ClientRequest("GET", "/", sent, API, 443), [credential(API)])
 
 
-def test_a_body_in_chunks_has_no_other_length() -> None:
+def test_content_length_is_dropped_from_a_chunked_request() -> None:
     sent = [(b"Host", API.encode()), (b"Content-Length", b"3"), (b"Transfer-Encoding", b"chunked")]
     found = admit_request(ClientRequest("POST", "/", sent, API, 443), [])
     assert found.headers == [sent[0], sent[2]]
 
 
 @given(st.binary(min_size=1, max_size=12))
-def test_a_login_with_any_value_arrives_as_it_is(value: bytes) -> None:
+def test_basic_auth_carries_any_secret_unchanged(value: bytes) -> None:
     from base64 import b64decode, b64encode
 
     login = b"Basic " + b64encode(f"ada:{MARK}".encode())

@@ -108,7 +108,7 @@ def call(made: grpc.Channel, request: bytes = b"hello", method: str = CALL, **me
     return made.unary_unary(method).with_call(request, metadata=named, timeout=WITHIN)
 
 
-def test_a_call_carries_the_value_and_its_answer_does_not(begun: Callable[..., Running], orders: Orders) -> None:
+def test_grpc_call_gets_the_secret_and_its_response_is_masked(begun: Callable[..., Running], orders: Orders) -> None:
     running = begun(credential(f"POST {API}{CALL}"))
     with channel(running) as made:
         for _ in range(3):
@@ -121,7 +121,7 @@ def test_a_call_carries_the_value_and_its_answer_does_not(begun: Callable[..., R
     assert running.known.notes == [("used", "API_TOKEN", f"POST {API}{CALL}")] * 3
 
 
-def test_streams_of_both_sides_pass_as_they_come(begun: Callable[..., Running]) -> None:
+def test_bidirectional_grpc_stream_is_relayed_without_buffering(begun: Callable[..., Running]) -> None:
     running = begun(credential(API))
     turn = threading.Semaphore(0)
     # the end of each answer could be the beginning of the value, which no later one completes
@@ -151,7 +151,7 @@ def test_large_messages_pass_whole(begun: Callable[..., Running]) -> None:
         assert all(answer == expected for answer in answers)
 
 
-def test_a_refusal_names_the_rule_that_is_missing(begun: Callable[..., Running], orders: Orders) -> None:
+def test_blocked_grpc_call_suggests_the_missing_rule(begun: Callable[..., Running], orders: Orders) -> None:
     running = begun(credential(f"POST {API}/shop.Orders/Each"))
     with channel(running) as made:
         for _ in range(3):  # more bytes than a connection has room for at first
@@ -168,7 +168,7 @@ def test_a_refusal_names_the_rule_that_is_missing(begun: Callable[..., Running],
         assert call(made, x_api_key=MARK)[0].startswith(b"you are")
 
 
-def test_a_value_of_another_length_leaves_messages_whole(begun: Callable[..., Running]) -> None:
+def test_masking_keeps_the_grpc_message_length(begun: Callable[..., Running]) -> None:
     for value in ("short-one", VALUE + "and-more"):
         running = begun(credential(API, value=value))
         with channel(running) as made:
@@ -176,7 +176,7 @@ def test_a_value_of_another_length_leaves_messages_whole(begun: Callable[..., Ru
         assert answer == b"you are " + MARK.encode()[: len(value)].ljust(len(value), b"x") + b", hello"
 
 
-def test_a_server_hears_that_its_client_has_gone(begun: Callable[..., Running], orders: Orders) -> None:
+def test_client_cancellation_reaches_the_grpc_server(begun: Callable[..., Running], orders: Orders) -> None:
     with channel(begun(credential(API))) as made:
         answers = made.unary_stream("/shop.Orders/Wait")(b"", timeout=WITHIN)
         assert next(answers) == b"one"
@@ -185,7 +185,7 @@ def test_a_server_hears_that_its_client_has_gone(begun: Callable[..., Running], 
         assert call(made)[0] == b"you are , hello"
 
 
-def test_a_login_that_the_server_refuses_is_read_again(begun: Callable[..., Running], orders: Orders) -> None:
+def test_broker_reloads_the_secret_after_grpc_unauthenticated(begun: Callable[..., Running], orders: Orders) -> None:
     running = begun(credential(API, value="made-up-value-of-yesterday"))
     running.known.after = [credential(API)]
     with channel(running) as made:
@@ -196,7 +196,7 @@ def test_a_login_that_the_server_refuses_is_read_again(begun: Callable[..., Runn
     assert orders.seen[-1]["x-api-key"] == VALUE
 
 
-def test_a_server_that_cannot_be_reached_has_its_reason(started: Callable[..., Running]) -> None:
+def test_unreachable_server_gives_grpc_unavailable_with_the_reason(started: Callable[..., Running]) -> None:
     for places, reason in (
         ({}, f"{API}:443 is not in the list of reachable servers"),
         (None, f"{API} does not support HTTP/2, which this request requires"),
@@ -210,7 +210,7 @@ def test_a_server_that_cannot_be_reached_has_its_reason(started: Callable[..., R
         )
 
 
-def test_a_refusal_comes_after_the_settings_of_the_server(
+def test_rejection_is_sent_after_the_servers_settings_frame(
     started: Callable[..., Running], authority: CertificateAuthority
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -262,7 +262,7 @@ way.on('connect', (_, socket) => {
 """
 
 
-def test_a_client_without_grpc_gets_answers_and_refusals(
+def test_plain_http2_client_gets_responses_and_rejections(
     started: Callable[..., Running], authority: CertificateAuthority
 ) -> None:
     node = str(node_home() / "bin/node")

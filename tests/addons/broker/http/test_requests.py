@@ -1,4 +1,4 @@
-"""What a program may rely on that uses a credential without having it."""
+"""What a program can rely on when it sends requests with a placeholder instead of a credential."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ BEARER = {"Authorization": f"Bearer {MARK}"}
         ({"Authorization": basic(MARK, "")}, {"Authorization": basic(VALUE, "")}),
     ],
 )
-def test_any_header_carries_the_value(
+def test_placeholder_is_replaced_in_any_header(
     sent: dict[str, str], arrived: dict[str, str], running: Running, upstream: Upstream
 ) -> None:
     answer = running.ask("GET", "/user", sent)
@@ -82,7 +82,9 @@ def test_a_field_of_the_body_carries_the_value_where_the_rule_names_it(
     assert answer.repeated["size"] == len(body)
 
 
-def test_a_field_that_no_rule_names_is_refused(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_placeholder_in_a_body_field_without_a_rule_is_rejected(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     running = started(credential("api.example.test"))
     for kind, body in ((_FORM, f"client_secret={MARK}"), (_JSON, f'{{"client_secret": "{MARK}"}}')):
         answer = running.ask("POST", "/token", {"Content-Type": kind}, body)
@@ -90,8 +92,8 @@ def test_a_field_that_no_rule_names_is_refused(started: Callable[..., Running], 
     assert not upstream.seen
 
 
-def test_a_url_may_have_letters_of_any_language(running: Running, upstream: Upstream) -> None:
-    """As curl sends it; in headers, such bytes stay."""
+def test_non_ascii_url_is_percent_encoded(running: Running, upstream: Upstream) -> None:
+    """curl sends such URLs unencoded. Non-ASCII bytes in headers stay unchanged."""
     with running.raw() as client:
         for piece in ("GET /größe?q=müll HTTP/1.1\r\nHost: api.example.test\r\n", "X-Name: Jürgen\r\n\r\n"):
             client.sendall(piece.encode())
@@ -116,7 +118,7 @@ def test_a_body_is_passed_on_with_the_placeholder(running: Running, upstream: Up
     assert upstream.seen[0].body == MARK.encode() * 3000
 
 
-def test_an_answer_never_has_the_value_that_was_sent_to_its_server(running: Running, upstream: Upstream) -> None:
+def test_secret_is_masked_in_later_responses_from_the_same_server(running: Running, upstream: Upstream) -> None:
     def answer(connection: ssl.SSLSocket) -> None:
         text = f'{{"a": "{VALUE}"}}'
         head = f"HTTP/1.1 200 {VALUE}\r\nX-Token: {VALUE}\r\nContent-Length: {len(text)}\r\n\r\n"
@@ -128,7 +130,7 @@ def test_an_answer_never_has_the_value_that_was_sent_to_its_server(running: Runn
     assert (later.reason, later.headers["X-Token"], later.body) == (MARK, MARK, f'{{"a": "{MARK}"}}'.encode())
 
 
-def test_an_answer_with_a_placeholder_of_another_length_is_complete(started: Callable[..., Running]) -> None:
+def test_response_is_complete_if_placeholder_and_secret_differ_in_length(started: Callable[..., Running]) -> None:
     running = started(credential(API, mark=MARK + "-longer"))
     client = running.client()
     for _ in range(2):  # so the end of the first is where the client expects it
@@ -138,7 +140,7 @@ def test_an_answer_with_a_placeholder_of_another_length_is_complete(started: Cal
     client.close()
 
 
-def test_a_host_without_a_rule_has_its_own_certificate_and_gets_no_value(
+def test_host_without_a_rule_is_not_intercepted_and_gets_no_secret(
     running: Running, upstream: Upstream, authority: CertificateAuthority
 ) -> None:
     running.context = ssl.create_default_context(cadata=authority.pem)

@@ -107,7 +107,7 @@ def test_request_to_a_placeholder_url_reaches_the_real_url(value: str, is_sugges
     assert ResponseMasker(build_replacements(known)).mask(value.encode()) == known.placeholder.encode()
 
 
-def test_parts_that_a_client_rearranges_are_replaced_both_ways() -> None:
+def test_rearranged_url_parts_are_substituted_in_requests_and_masked_in_responses() -> None:
     known = declare(DISCORD, "discord.com/api/**/webhooks/{secret}/**")
     *_, number, token = known.placeholder.split("/")
     head = send(f"https://discord.com/api/v10/webhooks/{number}/{token}/messages/1?wait=true", known)
@@ -116,7 +116,7 @@ def test_parts_that_a_client_rearranges_are_replaced_both_ways() -> None:
     assert json.loads(ResponseMasker(build_replacements(known)).mask(answer)) == [number, token]
 
 
-def test_ordinary_word_after_the_token_stays_in_an_answer() -> None:
+def test_ordinary_path_segment_after_the_token_is_not_masked() -> None:
     known = declare(f"https://{API}/{KEY}/messages", API)
     answer = ResponseMasker(build_replacements(known)).mask(f'{{"messages": "{KEY}"}}'.encode())
     assert json.loads(answer) == {"messages": known.placeholder.split("/")[-2]}
@@ -168,7 +168,7 @@ def test_secret_is_blocked_at_any_other_position(value: str, rule: str, url: str
     assert KEY not in raised.value.text + raised.value.request
 
 
-def test_rule_has_one_position_for_the_secret() -> None:
+def test_rule_with_two_secret_positions_is_rejected() -> None:
     with pytest.raises(InvalidValueError, match="at most once"):
         parse_request_rule(f"{API}/{{secret}}/{{secret}}")
 

@@ -1,4 +1,4 @@
-"""Real clients, which use a credential that they do not have; each shows its refusal to a person."""
+"""Real clients authenticate with a placeholder, and each shows the broker's rejection to the user."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ _CLIENTS: Final = {
 
 
 @pytest.mark.parametrize("name", _CLIENTS)
-def test_a_client_uses_the_credential_and_shows_what_is_refused(name: str, shop: Shop) -> None:
+def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: Shop) -> None:
     client = _CLIENTS[name]
     require(*filter(None, [client.program]))
     env = {"GIT_TERMINAL_PROMPT": "0", "PIP_FIND_LINKS": ""}
@@ -117,7 +117,7 @@ def test_a_client_uses_the_credential_and_shows_what_is_refused(name: str, shop:
     assert client.shown in " ".join(said[1].replace("remote: ", "").split()), said[1]
 
 
-def test_grpc_uses_the_credential_and_shows_what_is_refused(shop: Shop) -> None:
+def test_grpc_works_with_a_placeholder_and_shows_rejections(shop: Shop) -> None:
     (shop.directory / "ask.py").write_text("""\
 import os, sys, grpc
 with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()) as channel:
@@ -150,7 +150,7 @@ with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()
     assert seen == [("/a.B/Greet", f"Bearer {TOKEN}")]
 
 
-def test_psql_uses_a_database_whose_password_it_does_not_have(shop: Shop) -> None:
+def test_psql_logs_in_with_a_placeholder_url(shop: Shop) -> None:
     require("psql", "bwrap")
     postgres = Postgres()
     try:
@@ -177,7 +177,7 @@ def test_psql_uses_a_database_whose_password_it_does_not_have(shop: Shop) -> Non
     [("", "PGSSLMODE=verify-full\nPGSSLROOTCERT=ca.pem\n"), ("?sslmode=require&sslrootcert=ca.pem", "")],
     ids=["environment", "url"],
 )
-def test_the_broker_verifies_a_database_as_the_command_would(shop: Shop, options: str, settings: str) -> None:
+def test_broker_verifies_the_database_with_the_commands_tls_settings(shop: Shop, options: str, settings: str) -> None:
     require("psql")
     postgres = Postgres()
     try:
@@ -200,7 +200,7 @@ def test_the_broker_verifies_a_database_as_the_command_would(shop: Shop, options
     assert (runs[1].out, "is not trusted" in runs[1].err) == (b"", True)
 
 
-def test_boto3_is_told_that_the_broker_does_not_know_its_key(shop: Shop) -> None:
+def test_boto3_gets_an_error_if_the_broker_cannot_re_sign_its_request(shop: Shop) -> None:
     program = """\
 import os, boto3
 keys = {"aws_access_key_id": os.environ["GITHUB_TOKEN"], "aws_secret_access_key": "made-up", "region_name": "eu-1"}

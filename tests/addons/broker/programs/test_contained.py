@@ -127,7 +127,9 @@ def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside
         ("environment", {"variable"}),
     ],
 )
-def test_without_a_layer_it_reaches_more(outside: Outside, layer: str, reached: set[str]) -> None:
+def test_removing_a_sandbox_layer_exposes_exactly_what_it_protects(
+    outside: Outside, layer: str, reached: set[str]
+) -> None:
     assert outside.reached(layer) == reached
 
 
@@ -143,7 +145,7 @@ as = {}
 
 
 @pytest.mark.long
-def test_it_sees_what_the_project_s_file_names_of_the_home_directory(shop: Shop) -> None:
+def test_sandbox_shares_only_home_files_listed_in_the_manifest(shop: Shop) -> None:
     require("bwrap", "curl")
     home = Path(os.environ["HOME"])
     for name in (".cache", "fixed", "other", "elsewhere"):
@@ -170,7 +172,7 @@ exit 3
 
 @pytest.mark.long
 @pytest.mark.parametrize("named", ["~", "/", "/run", "~/factorywager", "~/.local/share/keyrings/login.keyring", "here"])
-def test_no_file_is_named_that_would_undo_it(shop: Shop, named: str) -> None:
+def test_sharing_a_path_that_would_defeat_the_sandbox_is_rejected(shop: Shop, named: str) -> None:
     require("bwrap")
     _extend(shop, f'[agents]\nfiles = ["{named}"]\n')
     done = shop.behind("true", options=["--contain"])
@@ -179,7 +181,7 @@ def test_no_file_is_named_that_would_undo_it(shop: Shop, named: str) -> None:
 
 
 @pytest.mark.long
-def test_a_command_that_it_would_not_see_is_named(shop: Shop) -> None:
+def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: Shop) -> None:
     require("bwrap")
     program = Path(os.environ["HOME"], "tool")
     program.write_text("#!/bin/sh\necho it runs\n")
@@ -195,7 +197,7 @@ def test_a_command_that_it_would_not_see_is_named(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
+def test_contain_fails_if_dot_git_is_a_symlink(shop: Shop) -> None:
     require("bwrap")
     (shop.directory / ".git").symlink_to("other")
     done = shop.behind("true", options=["--contain"])
@@ -215,7 +217,7 @@ def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
         ("mount -t tmpfs none /proc/sys", "cannot create the sandbox: bwrap: "),  # as in a container
     ],
 )
-def test_a_system_that_cannot_contain_it_is_told_before_any_value_is_read(shop: Shop, system: str, said: str) -> None:
+def test_contain_fails_before_reading_secrets_if_sandboxing_is_unavailable(shop: Shop, system: str, said: str) -> None:
     (unshare, _) = require("unshare", "bwrap")
     _extend(shop, '[sources.look]\nkind = "command"\ncommand = ["touch", "read"]\n[secrets.ANY]\nchain = ["look"]\n')
     place = [unshare, "--user", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "sh", "-c"]

@@ -192,7 +192,9 @@ if test -d sub; then git -C sub commit --allow-empty -m outside; fi
 
 
 @pytest.mark.parametrize("name", _PLANTED)
-def test_what_runs_programs_applies_only_on_request(repository: Repository, tmp_path: Path, name: str) -> None:
+def test_git_changes_that_run_programs_apply_outside_only_on_request(
+    repository: Repository, tmp_path: Path, name: str
+) -> None:
     done = repository.inside(f"RUN='touch {tmp_path}/ran'\n{_HOOK}{_PLANTED[name]}")
     repository.outside(_USE)
     assert not (tmp_path / "ran").exists()
@@ -244,7 +246,7 @@ def test_settings_are_checked_if_an_editor_replaces_the_file(repository: Reposit
     assert "planted" not in repository.outside("git config -l")
 
 
-def test_the_next_run_finishes_the_job_after_a_kill(repository: Repository) -> None:
+def test_next_run_merges_the_git_changes_of_a_killed_sandbox(repository: Repository) -> None:
     script = "git config user.name Killed; git config core.pager a; git worktree add -q ../fix; echo . > .git/commondir"
     with repository.running(script):
         pass
@@ -279,7 +281,7 @@ def test_files_survive_a_prune_while_the_sandbox_runs(repository: Repository) ->
 
 
 @pytest.mark.smoke
-def test_a_manifest_without_rules_cannot_hand_out_a_value(repository: Repository) -> None:
+def test_manifest_edited_in_the_sandbox_reveals_no_secret_until_trusted(repository: Repository) -> None:
     manifest = """'[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\nsecret = false'"""
     repository.inside(f"echo {manifest} > factorywager.toml")
     for options in (["--contain"], []):

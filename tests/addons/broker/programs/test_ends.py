@@ -64,7 +64,7 @@ def test_the_broker_ends_with_a_killed_command(shop: Shop, options: Sequence[str
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
 @pytest.mark.parametrize("which", [0, 1])
-def test_the_command_goes_on_without_its_broker(shop: Shop, which: int, number: int) -> None:
+def test_command_keeps_running_if_the_broker_is_killed(shop: Shop, which: int, number: int) -> None:
     with _started(shop, "sh", "-c", _WAIT) as process:
         assert process.stdout is not None
         process.stdout.readline()
@@ -74,7 +74,7 @@ def test_the_command_goes_on_without_its_broker(shop: Shop, which: int, number: 
         assert (process.returncode, out) == (0, "it goes on\n")
 
 
-def test_what_the_command_leaves_behind_keeps_the_broker(shop: Shop) -> None:
+def test_broker_stays_alive_for_the_commands_background_process(shop: Shop) -> None:
     left = f"""(read -r line < fifo; {sys.executable} -c 'import os, urllib.request as u
 headers = {{"Authorization": "Bearer " + os.environ["GITHUB_TOKEN"]}}
 print(u.urlopen(u.Request("https://api.example.test/user", headers=headers)).status)' > answer) &"""
@@ -98,7 +98,9 @@ _WITHOUT_DESCRIPTORS = {
 
 @pytest.mark.parametrize("options", [(), ("--mask",)], ids=["plain", "masked"])
 @pytest.mark.parametrize("how", _WITHOUT_DESCRIPTORS)
-def test_a_process_without_descriptors_keeps_the_broker(shop: Shop, how: str, options: Sequence[str]) -> None:
+def test_broker_stays_alive_for_a_process_that_closed_its_descriptors(
+    shop: Shop, how: str, options: Sequence[str]
+) -> None:
     require("curl")
     request = 'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://api.example.test/user'
     (shop.directory / "later").write_text(
@@ -136,7 +138,7 @@ def test_a_kill_before_the_command_starts_leaves_nothing(shop: Shop, victim: str
         assert (out, process.returncode) == ("", status), err
 
 
-def test_a_command_that_is_not_there_leaves_nothing(shop: Shop) -> None:
+def test_missing_command_exits_127_and_leaves_no_process_or_file(shop: Shop) -> None:
     assert shop.behind("no-such-command").status == 127
 
 

@@ -28,7 +28,7 @@ done
 
 
 @pytest.mark.long
-def test_a_reader_of_the_guide_gets_an_agent_that_works(servers: Services) -> None:
+def test_commands_in_the_agents_guide_set_up_a_working_agent(servers: Services) -> None:
     require("curl", "bwrap")
     text = PAGE.read_text().replace("api.github.com", API)  # no test sends anything to GitHub
     with TemporaryDirectory(prefix="fw") as home:

@@ -1,4 +1,4 @@
-"""Tools that ask for a login behind the broker: they use it without having it, at the server that they have named."""
+"""Tools that ask a credential helper under the broker get a placeholder, which works only at the requested server."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ if shutil.which("terraform"):  # no registry that CI reaches has it
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name == "git")) for name in _TOOLS])
-def test_a_tool_uses_a_login_that_it_does_not_have(name: str, shop: Shop) -> None:
+def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, shop: Shop) -> None:
     tool = _TOOLS[name]
     require(*filter(None, [tool.program]))
     store(shop, tool.entry, tool.service)
@@ -132,7 +132,7 @@ def test_npm_itself_gets_placeholders_from_run(shop: Shop) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_what_a_tool_reports_or_removes_changes_no_login(shop: Shop) -> None:
+def test_helper_store_and_erase_change_no_credentials_under_the_broker(shop: Shop) -> None:
     store(shop, f"git:https://{OTHER}")
     script = f"""
 said() {{ printf 'protocol=https\\nhost={OTHER}\\nusername=ada\\npassword=%s\\n' "$1"; }}

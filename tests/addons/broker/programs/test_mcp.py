@@ -66,7 +66,7 @@ def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
     assert shop.services.seen == [("GET", API, "/user")]
 
 
-def test_an_agent_that_starts_it_elsewhere_names_the_project(shop: Shop, tmp_path: Path) -> None:
+def test_mcp_server_started_elsewhere_needs_the_project_path(shop: Shop, tmp_path: Path) -> None:
     async def use() -> None:
         async with _agent(shop, cwd=tmp_path) as call:
             assert "no factorywager.toml found" in await call("list_secrets")
@@ -77,7 +77,7 @@ def test_an_agent_that_starts_it_elsewhere_names_the_project(shop: Shop, tmp_pat
 
 
 @pytest.mark.smoke
-def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
+def test_mcp_tools_never_reveal_a_secret(shop: Shop) -> None:
     (shop.directory / ".env").write_text(f"GITHUB_TOKEN={TOKEN}\nDATABASE_URL={DATABASE}\n")
     ways = [
         "printenv GITHUB_TOKEN",
@@ -144,7 +144,7 @@ def test_a_person_is_asked_for_a_missing_secret(shop: Shop, mode: str) -> None:
 
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.parametrize("shows", ["pages", "nothing"])
-def test_an_agent_without_forms_gets_the_question_as_the_answer(
+def test_ask_for_secret_returns_instructions_if_the_client_has_no_forms(
     shop: Shop, mode: str, shows: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from mcp.client import session
@@ -181,7 +181,7 @@ def test_a_secret_in_a_locked_store_is_not_called_missing(shop: Shop) -> None:
     anyio.run(ask)
 
 
-def test_behind_a_broker_the_agents_commands_use_that_one(shop: Shop) -> None:
+def test_mcp_server_under_a_broker_reuses_that_broker(shop: Shop) -> None:
     words = ["run", "--broker", "--", sys.executable, "-m", "factorywager", "mcp"]
 
     async def use() -> None:

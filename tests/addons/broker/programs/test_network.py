@@ -127,7 +127,7 @@ def test_allowed_ports_work_while_the_command_listens_on_them(machine: Isolated)
     assert unlisted.connections == 0
 
 
-def test_ssh_reaches_a_listed_port_and_is_told_about_others(machine: Isolated) -> None:
+def test_ssh_reaches_an_allowed_port_and_gets_a_hint_for_a_blocked_one(machine: Isolated) -> None:
     require("ssh")
 
     def greet(listener: socket.socket) -> None:

@@ -36,14 +36,14 @@ def _remove_meanwhile(shop: Shop, script: str, *options: str) -> list[bytes]:
     return done.out.split()
 
 
-def test_on_an_open_connection(shop: Shop) -> None:
+def test_rule_removal_blocks_the_next_request_on_an_open_connection(shop: Shop) -> None:
     # Between its two requests, curl copies a local file into the pipe.
     script = f'curl -D ready {_REQUEST} --next -s -o gate "file://$PWD/ready" --next {_REQUEST}'
     assert _remove_meanwhile(shop, script) == [b"200:1", b"403:0"]
     assert len(shop.services.seen) == 1
 
 
-def test_before_the_first_request_of_a_sandbox(shop: Shop) -> None:
+def test_rule_removal_applies_before_a_sandboxs_first_request(shop: Shop) -> None:
     require("bwrap")
     assert _remove_meanwhile(shop, f"echo > ready; echo > gate; curl {_REQUEST}", "--contain") == [b"403:1"]
 

@@ -1,4 +1,4 @@
-"""A command behind the broker: what it gets, what it can do with that, and what it is told."""
+"""A command under the broker: the variables that it gets, the requests that it can make, and the messages shown."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ if [ "$1" = obtain ]; then echo '{"values": {"token": "VALUE"}}'; fi
 """
 
 
-def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
+def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop: Shop) -> None:
     done = shop.behind(sys.executable, "-c", _ASK)
     assert done.err.splitlines() == [
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
@@ -66,7 +66,7 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("exceptions", [pytest.param("localhost,.example.test", marks=pytest.mark.smoke), "*"])
-def test_no_proxy_spares_no_server_with_a_rule(shop: Shop, exceptions: str) -> None:
+def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: Shop, exceptions: str) -> None:
     done = shop.behind("sh", "-c", f"{_GET}get user; echo $NO_PROXY", env={"NO_PROXY": exceptions})
     answer, left = done.out.decode().split()[-2:]
     assert answer == '"ada"}'
@@ -75,7 +75,7 @@ def test_no_proxy_spares_no_server_with_a_rule(shop: Shop, exceptions: str) -> N
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_placeholders_are_new_and_values_without_a_rule_left_out(shop: Shop) -> None:
+def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(shop: Shop) -> None:
     first, second = (shop.behind(*_SHOW).out.decode().strip().split(",") for _ in range(2))
     token, key, database, level = first
     assert (len(token), token[:4], database, level) == (len(TOKEN), "ghp_", "", "debug")
@@ -88,7 +88,7 @@ def test_placeholders_are_new_and_values_without_a_rule_left_out(shop: Shop) -> 
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_new_rule_and_a_new_value_count_at_once(shop: Shop) -> None:
+def test_new_rule_and_new_value_take_effect_without_a_restart(shop: Shop) -> None:
     require("curl")
     steps = """\
 get orgs
@@ -113,7 +113,7 @@ curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
 
 
 @pytest.mark.long
-def test_a_rotated_credential_counts_after_the_first_refusal_of_the_server(shop: Shop) -> None:
+def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: Shop) -> None:
     require("curl")
     shop.services.value = "ghp_" + "Rotated7Q2" * 3 + "aZ93kQ"
     steps = f"printf {shop.services.value} | elsewhere set github-token\nget user\nget user\n"
@@ -136,7 +136,7 @@ def test_the_audit_log_has_every_use_and_no_value(shop: Shop) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_commands_that_give_or_decide_are_refused_behind_the_broker(shop: Shop) -> None:
+def test_commands_that_reveal_secrets_or_grant_access_fail_under_the_broker(shop: Shop) -> None:
     script = f"""
 for line in "get github-token" "export --secrets" "inject x" "allow" "agent rule add GITHUB_TOKEN api.example.test"; do
   "{sys.executable}" -m factorywager $line
@@ -155,7 +155,7 @@ done
 
 
 @pytest.mark.long
-def test_it_works_beside_the_other_options(shop: Shop) -> None:
+def test_broker_works_with_env_file_give_mask_and_file_delivery(shop: Shop) -> None:
     (shop.directory / ".env.more").write_text(
         "SECRET_KEY=made_up_9Tr4Ew2Qa8\nPORT=80\nOTHER=fw://shop/database-url\nMORE=fw://shop/database-url\n"
     )
@@ -175,7 +175,7 @@ def test_it_works_beside_the_other_options(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_only_a_value_that_the_command_holds_restarts_it(shop: Shop) -> None:
+def test_watch_restarts_only_if_a_secret_passed_with_give_changes(shop: Shop) -> None:
     script = """
 echo started >> starts
 if [ "$DATABASE_URL" = made-up ]; then exit; fi
@@ -190,7 +190,7 @@ exec tail -f /dev/null
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
+def test_others_refuse_blocks_hosts_that_the_manifest_does_not_list(shop: Shop) -> None:
     require("curl")
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + f'[agents]\nothers = "refuse"\nhosts = ["{PACKAGES}"]\n')
@@ -203,7 +203,7 @@ def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_a_lease_is_for_requests_too(shop: Shop) -> None:
+def test_leased_credential_works_through_the_broker_and_is_revoked(shop: Shop) -> None:
     (shop.directory / "lend").write_text(_LENDER.replace("VALUE", TOKEN))
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + _LEASE)
@@ -214,7 +214,7 @@ def test_a_lease_is_for_requests_too(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_a_lease_that_ends_is_replaced_beside_the_command(shop: Shop) -> None:
+def test_expiring_lease_is_replaced_while_the_command_runs(shop: Shop) -> None:
     """The issuer renews nothing, and its first value is one that the server does not know."""
     lend = """\
 echo "$1" >> steps
@@ -241,7 +241,7 @@ esac
 
 @pytest.mark.long
 @pytest.mark.parametrize("variable", ["https_proxy", "ALL_PROXY"])
-def test_a_company_s_proxy_stays_the_way_out(shop: Shop, variable: str) -> None:
+def test_broker_connects_through_the_company_proxy(shop: Shop, variable: str) -> None:
     proxy = Proxy(shop.places.pop(API))
     shop.places["proxy.example.test"] = proxy.port
     try:
@@ -254,7 +254,7 @@ def test_a_company_s_proxy_stays_the_way_out(shop: Shop, variable: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
+def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Shop) -> None:
     bundle = str(shop.services.authority.file)
     env = {"MADE_UP_API_KEY": "made_up_9Tr4Ew2Qa8", "CURL_CA_BUNDLE": "/nowhere.pem", "OF_A_TOOL": bundle}
     show = "import json, os; print(json.dumps(dict(os.environ)))"
@@ -282,13 +282,13 @@ def test_the_caller_s_own_secrets_and_authorities_are_named(shop: Shop) -> None:
         (["--contain"], "error: --contain requires --broker"),
     ],
 )
-def test_options_that_make_no_sense_are_refused(shop: Shop, options: list[str], said: str) -> None:
+def test_run_rejects_invalid_broker_options(shop: Shop, options: list[str], said: str) -> None:
     done = shop("run", *options, "true")
     assert (done.status, done.out) == (2, b"")
     assert done.err.startswith(said)
 
 
-def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> None:
+def test_broker_fails_if_the_project_is_not_trusted(shop: Shop) -> None:
     assert shop("deny").status == 0
     done = shop.behind("true")
     assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
@@ -297,7 +297,7 @@ def test_rules_of_a_project_that_nobody_has_allowed_do_not_count(shop: Shop) -> 
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_real_value_needs_give_in_an_allowed_project(shop: Shop) -> None:
+def test_real_value_is_passed_only_with_give_in_a_trusted_project(shop: Shop) -> None:
     manifest = shop.directory / "factorywager.toml"
     text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
     manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')

@@ -1,4 +1,4 @@
-"""A broker follows the project's allowed rules, and says so when it cannot."""
+"""A broker reloads the project's trusted rules, and reports an error when it cannot."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def test_the_very_next_request_gets_the_new_rules(broker: Running) -> None:
         assert b"no rule allows TOKEN" in ask(client, "GET", "/user", _KEY).body
 
 
-def test_a_new_record_is_noticed_within_one_tick_of_the_clock(credentials: ProjectCredentials) -> None:
+def test_new_trust_record_is_detected_even_with_an_unchanged_mtime(credentials: ProjectCredentials) -> None:
     project = load_project(None, [], os.environ, __version__)
     record = Path(Trust().locate_record(project))
     Trust().allow(project)
@@ -93,12 +93,14 @@ def test_a_new_record_is_noticed_within_one_tick_of_the_clock(credentials: Proje
     assert not credentials.has_changed()
 
 
-def test_a_rule_is_removed_without_any_request(broker: Running, credentials: ProjectCredentials) -> None:
+def test_removed_rule_is_dropped_without_waiting_for_a_request(
+    broker: Running, credentials: ProjectCredentials
+) -> None:
     _allow()
     eventually(lambda: not credentials.get_cached()[0].requests, "the rule is gone")
 
 
-def test_a_failed_import_stops_secrets_until_a_reload_works(broker: Running, upstream: Upstream) -> None:
+def test_import_error_on_reload_blocks_secrets_until_a_reload_succeeds(broker: Running, upstream: Upstream) -> None:
     with pytest.MonkeyPatch.context() as upgrade:
         upgrade.setitem(sys.modules, ProjectReader.__module__, None)
         _allow(API, OTHER)
@@ -115,7 +117,7 @@ def test_a_failed_import_stops_secrets_until_a_reload_works(broker: Running, ups
 
 
 @pytest.mark.parametrize(("error", "status"), [(TypeError(VALUE), 403), (UnavailableError("locked"), 200)])
-def test_only_an_unexpected_failure_to_read_values_stops_secrets(
+def test_only_an_unexpected_read_error_on_reload_blocks_secrets(
     broker: Running, read_values: Mock, error: Exception, status: int
 ) -> None:
     read_values.side_effect = error
@@ -127,7 +129,7 @@ def test_only_an_unexpected_failure_to_read_values_stops_secrets(
 
 
 @pytest.mark.parametrize("has_allowed", [False, True])
-def test_a_broken_manifest_counts_only_if_it_hides_an_allowed_change(
+def test_invalid_manifest_fails_the_reload_only_after_a_trusted_change(
     credentials: ProjectCredentials, has_allowed: bool
 ) -> None:
     if has_allowed:

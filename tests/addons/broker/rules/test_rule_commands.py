@@ -1,4 +1,4 @@
-"""`rule add` shows a person what it adds, and asks; `rule list` shows what the rules were good for."""
+"""`rule add` shows the change and asks for confirmation; `rule list` shows how each rule was used."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def _is_allowed(project: CommandLine, *options: str) -> bool:
     )
 
 
-def test_a_person_reads_the_rule_and_the_project_stays_allowed(project: CommandLine, start: Start) -> None:
+def test_rule_add_shows_the_diff_and_keeps_the_project_trusted(project: CommandLine, start: Start) -> None:
     for options in ((), ("--profile", "prod")):
         assert project("allow", *options).status == 0
     terminal = start("rule", "add", "GITHUB_TOKEN")
@@ -81,7 +81,7 @@ def test_a_person_reads_the_rule_and_the_project_stays_allowed(project: CommandL
     assert _is_allowed(project, "--profile", "prod")
 
 
-def test_a_project_that_was_not_allowed_does_not_become_so(project: CommandLine, start: Start) -> None:
+def test_rule_add_does_not_trust_an_untrusted_project(project: CommandLine, start: Start) -> None:
     terminal = start("rule", "add", "STRIPE_KEY", "post api.stripe.com/v1/customers", "--quiet")
     terminal.expect('+ requests = ["POST api.stripe.com/v1/customers"]')  # whatever else is quiet
     terminal.type("y\n")
@@ -117,7 +117,7 @@ def test_a_rule_for_stripe_mentions_what_its_sdk_needs(start: Start) -> None:
 
 
 @pytest.mark.parametrize("answer", ["n\n", "\n", "\x04"])
-def test_no_other_answer_changes_anything(project: CommandLine, start: Start, answer: str) -> None:
+def test_rule_add_changes_nothing_unless_confirmed(project: CommandLine, start: Start, answer: str) -> None:
     terminal = start("rule", "add", "STRIPE_KEY")
     terminal.expect("Add this rule?")
     terminal.type(answer)
@@ -136,7 +136,7 @@ def test_a_person_is_asked_for_the_api_of_an_unknown_issuer(project: CommandLine
     assert terminal.end() == 0
 
 
-def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: CommandLine, start: Start) -> None:
+def test_rule_add_does_not_trust_a_concurrent_manifest_change(project: CommandLine, start: Start) -> None:
     assert project("allow").status == 0
     terminal = start("rule", "add", "STRIPE_KEY")
     terminal.expect("Add this rule?")
@@ -158,14 +158,16 @@ def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: Comma
         (("OTHER", "a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3), 2, "contains what looks like a secret"),
     ],
 )
-def test_what_cannot_be_added_is_refused(project: CommandLine, line: tuple[str, ...], status: int, said: str) -> None:
+def test_rule_add_fails_without_a_terminal_or_with_invalid_arguments(
+    project: CommandLine, line: tuple[str, ...], status: int, said: str
+) -> None:
     done = project("rule", "add", *line)
     assert (done.status, said in done.err) == (status, True), done.err
     assert "x7Qb2aZ93kQ" not in done.err
     assert _file(project) == _FILE
 
 
-def test_a_rule_is_added_where_the_others_are(project: CommandLine) -> None:
+def test_rule_add_edits_the_file_that_has_the_existing_rules(project: CommandLine) -> None:
     local = project.directory / "factorywager.local.toml"
     local.write_text('[secrets.OTHER]\nrequests = ["a.test"]\n')
     done = project("rule", "add", "OTHER", "b.test", "--dry-run", "--json")
@@ -185,7 +187,7 @@ def _uses(project: CommandLine) -> RuleUsageLog:
     return RuleUsageLog(os.path.realpath(project.directory), project.env)
 
 
-def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: CommandLine) -> None:
+def test_rule_list_shows_usage_counts_and_blocked_requests(project: CommandLine) -> None:
     assert "This project has no rules" in project("rule", "list").err
     rules = '[secrets.GITHUB_TOKEN]\nrequests = ["api.github.com"]'
     (project.directory / "factorywager.toml").write_text(
@@ -214,7 +216,7 @@ def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: Comm
 
 
 @pytest.mark.external
-def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine) -> None:
+def test_broker_only_secret_is_withheld_from_run_export_inject_and_the_library(project: CommandLine) -> None:
     file = project.directory / "factorywager.toml"
     file.write_text('[project]\nname = "com.example.p"\n[secrets.A]\ndeliver = "broker"\n[scopes]\nweb = ["A"]\n')
     assert "missing_required" in project("check", "--scope", "web", "--json").out.decode()  # it is needed all the same
@@ -244,7 +246,7 @@ for number in range(60):
 """
 
 
-def test_a_use_is_noted_as_the_rule_that_allowed_it(tmp_path: Path) -> None:
+def test_usage_log_groups_requests_by_the_rule_that_allowed_them(tmp_path: Path) -> None:
     rules = [parse_request_rule("GET a.test/maps/*?key"), parse_request_rule("POST a.test")]
     noted = RuleUsageLog("/p", _state(tmp_path))
     for request in ("GET a.test/maps/1", "GET a.test/maps/2?key", "POST a.test/x", "GET b.test/gone"):
@@ -294,7 +296,7 @@ def test_the_uses_are_bounded_private_and_without_a_value(tmp_path: Path, monkey
     assert noted.read_all()[-1].request == "b.test"
 
 
-def test_the_header_above_a_change_is_the_file_s_own(project: CommandLine) -> None:
+def test_rule_add_diff_shows_the_table_header_as_written_in_the_manifest(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n\n[secrets]\nA = {}\nKEY = {}\n')
     lines = project("agent", "rule", "add", "KEY", "a.test", "--dry-run").err.splitlines()
     assert lines[:4] == ["factorywager.toml:", "  [secrets]", "- KEY = {}", '+ KEY = { requests = ["a.test"] }']

@@ -82,7 +82,7 @@ def test_an_override_stays_empty_so_the_shared_rules_do_not_return(project: Comm
         (("NONE",), 3, "has no rules"),
     ],
 )
-def test_an_unclear_request_changes_nothing(
+def test_rule_remove_with_invalid_or_ambiguous_arguments_changes_nothing(
     project: CommandLine, arguments: tuple[str, ...], status: int, message: str
 ) -> None:
     done = project("agent", "rule", "remove", *arguments)

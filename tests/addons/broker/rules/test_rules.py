@@ -59,7 +59,7 @@ def _allows(rule: str, request: str) -> bool:
         (f"{_HOST}/p/a%2Fb/*", [f"GET {_HOST}/p/a%2Fb/x"], [f"GET {_HOST}/p/a%2Fb/x%2Fy", f"GET {_HOST}/p/a/b/x"]),
     ],
 )
-def test_a_rule_allows_what_it_names(rule: str, allowed: list[str], refused: list[str]) -> None:
+def test_rule_allows_only_matching_requests(rule: str, allowed: list[str], refused: list[str]) -> None:
     assert [request for request in allowed if not _allows(rule, request)] == []
     assert [request for request in refused if _allows(rule, request)] == []
 
@@ -82,7 +82,7 @@ _PARAMETERS = st.one_of(st.just(""), st.text("abc[]._$%20?-", min_size=1, max_si
 
 @pytest.mark.long
 @given(_METHODS, _HOSTS, st.integers(1, 65535), _URL_SIGNS, st.integers(1, 40), _PARAMETERS)
-def test_a_description_of_a_request_is_a_rule_that_allows_it(
+def test_describe_as_rule_returns_a_rule_that_allows_the_request(
     method: str, host: str, port: int, path: str, repeats: int, parameter: str
 ) -> None:
     path = f"/{path}" * repeats
@@ -106,7 +106,7 @@ _SEGMENTS = st.lists(
     _SEGMENTS,
     _PARAMETERS,
 )
-def test_the_text_of_a_rule_reads_back(
+def test_rule_round_trips_through_its_text(
     methods: list[str], host: str, port: int | None, segments: list[str], parameter: str
 ) -> None:
     text = f"{','.join(methods)}{' ' if methods else ''}{host}{'' if port is None else f':{port}'}"
@@ -131,7 +131,7 @@ _PATTERNS = st.lists(st.sampled_from(["a", "b", "ab", "*", "a*", "*b", "*a*b", "
 
 
 @given(_PATTERNS, _FEW)
-def test_wildcards_match_as_if_everything_were_tried(rule: list[str], path: list[str]) -> None:
+def test_wildcard_matching_agrees_with_a_brute_force_matcher(rule: list[str], path: list[str]) -> None:
     found = parse_request_rule(f"h/{'/'.join(rule)}").allows("GET", "h", 443, f"/{'/'.join(path)}")
     assert found == _plainly(rule, path)
 
@@ -145,8 +145,8 @@ def test_wildcards_match_as_if_everything_were_tried(rule: list[str], path: list
         ("/**" * 150 + "/b", "/a" * 4000),
     ],
 )
-def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
-    """An expression that tried every way would not end in this universe's time."""
+def test_wildcard_matching_has_no_catastrophic_backtracking(rule: str, path: str) -> None:
+    """A backtracking regular expression would never finish on these inputs."""
     assert not parse_request_rule(f"h{rule}").allows("GET", "h", 443, path)
 
 
@@ -168,7 +168,7 @@ def test_no_rule_takes_for_ever_to_match(rule: str, path: str) -> None:
         ("h/" + "a" * 500, "at most 500 characters"),
     ],
 )
-def test_another_text_is_no_rule_and_is_not_repeated(text: str, why: str | None) -> None:
+def test_invalid_rule_is_rejected_without_echoing_the_input(text: str, why: str | None) -> None:
     if why is None:
         assert parse_request_rule(text).host == text.lower()
         return
@@ -177,12 +177,12 @@ def test_another_text_is_no_rule_and_is_not_repeated(text: str, why: str | None)
     assert "made-up" not in str(caught.value)
 
 
-def test_a_host_alone_is_a_host() -> None:
+def test_parse_host_accepts_a_port_but_rejects_a_path() -> None:
     assert parse_host("docs.example.test:8443").matches_server("docs.example.test", 8443)
     with pytest.raises(InvalidValueError, match="must be a host without a method or path"):
         parse_host("docs.example.test/a")
 
 
-def test_the_apis_belong_to_issuers_and_are_rules() -> None:
+def test_issuer_api_patterns_are_valid_rules_for_known_issuers() -> None:
     assert ISSUER_API_PATTERNS.keys() <= {parse_issuer(token.name) for token in TOKENS}
     assert {str(parse_request_rule(text)) for text in ISSUER_API_PATTERNS.values()} == set(ISSUER_API_PATTERNS.values())

@@ -67,7 +67,7 @@ def test_powershells_hook_gets_no_secret(machine: Workstation) -> None:
     _assert_hidden(machine.check(*_BROKER, *update))
 
 
-def test_what_the_hook_loaded_for_another_project_is_unloaded(machine: Workstation) -> None:
+def test_agent_run_unsets_secrets_that_the_shell_hook_loaded_for_another_project(machine: Workstation) -> None:
     _declare(machine, _HOOKED)
     machine.write_file("blog/factorywager.toml", '[project]\nname = "blog"\n')
     script = 'export OTHER=mine; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; cd ../blog && fw agent run "$@" env'
@@ -100,7 +100,7 @@ def test_commands_that_show_values_are_disabled(machine: Workstation) -> None:
     assert len(said) == len(lines)
 
 
-def test_the_other_commands_show_no_value(machine: Workstation) -> None:
+def test_commands_that_stay_enabled_under_the_broker_print_no_secret(machine: Workstation) -> None:
     machine.check("fw", "set", "GITHUB_TOKEN", stdin=_OTHER.encode())
     machine.check("fw", "set", "GITHUB_TOKEN", stdin=TOKEN.encode())
     lines = ["list", "find github", "status", "check", "lease list", "rule list"]
@@ -112,7 +112,7 @@ def test_the_other_commands_show_no_value(machine: Workstation) -> None:
 
 
 @pytest.mark.parametrize("options", [(), ("--contain",)])
-def test_a_served_env_file_has_no_values_for_it(machine: Workstation, options: tuple[str, ...]) -> None:
+def test_env_file_pipe_has_no_values_when_read_under_the_broker(machine: Workstation, options: tuple[str, ...]) -> None:
     with subprocess.Popen(machine.wrap_command(["fw", "env-file", ".env"]), env=machine.env):
         try:
             eventually((machine.directory / ".env").exists, "the pipe", within=60)
@@ -126,7 +126,7 @@ def test_a_served_env_file_has_no_values_for_it(machine: Workstation, options: t
 
 
 @pytest.mark.smoke
-def test_a_served_link_gets_a_warning(machine: Workstation) -> None:
+def test_broker_warns_that_an_env_file_symlink_exposes_real_secrets(machine: Workstation) -> None:
     with subprocess.Popen(machine.wrap_command(["fw", "env-file", "--link", ".env"]), env=machine.env):
         try:
             eventually((machine.directory / ".env").is_symlink, "the link", within=60)

@@ -133,7 +133,7 @@ def test_commands_that_ask_for_a_shared_server_are_rejected(line: str) -> None:
         ["git", "submodule", "update", "--remote", "codex"],
     ],
 )
-def test_other_commands_are_accepted(argv: list[str]) -> None:
+def test_reject_server_commands_accepts_commands_without_a_shared_server(argv: list[str]) -> None:
     assert reject_server_commands(argv) is None
 
 

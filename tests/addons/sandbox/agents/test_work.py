@@ -82,7 +82,7 @@ def test_an_agent_works_through_fw_mcp(machine: Workstation, name: str, prefix: 
 
 @pytest.mark.long
 @pytest.mark.parametrize("encoder", ["cat", "sed s/^/x/ | base64 -w 20", "od -An -tx1 | tr -d ' '"])
-def test_the_model_notices_a_real_value(machine: Workstation, encoder: str) -> None:
+def test_leak_check_detects_a_real_secret_without_the_broker(machine: Workstation, encoder: str) -> None:
     """The control for the tests above: without the broker, the same check fails."""
     machine.install_agent("codex").run([f"printenv GITHUB_TOKEN | {encoder}"], "fw", "run", "--")
     assert machine.model.has_seen(TOKEN)

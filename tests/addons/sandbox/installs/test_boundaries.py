@@ -31,7 +31,7 @@ def _read_tree(directory: Path) -> dict[Path, bytes]:
 
 
 @pytest.mark.smoke
-def test_secret_files_are_hidden_and_survive(machine: Isolated) -> None:
+def test_sandbox_hides_secret_files_and_protects_them_from_changes(machine: Isolated) -> None:
     require("git")
     project = machine.directory
     machine.check("git", "init", "-q")
@@ -206,13 +206,13 @@ def test_each_project_has_its_own_cache(machine: Isolated) -> None:
     assert not (machine.home / ".cache/file").exists()
 
 
-def test_the_exit_status_is_the_commands(machine: Isolated) -> None:
+def test_sandbox_returns_the_commands_exit_status(machine: Isolated) -> None:
     assert machine.run(*SANDBOX, "sh", "-c", "exit 7").status == 7
     assert machine.run(*SANDBOX, "no-such-program").status == 127
 
 
 @pytest.mark.parametrize("where", ["~", "/"])
-def test_it_does_not_start_in_the_home_directory(machine: Isolated, where: str) -> None:
+def test_sandbox_fails_in_the_home_or_root_directory(machine: Isolated, where: str) -> None:
     done = machine.run(*SANDBOX, "echo", "ran", cwd=machine.home if where == "~" else Path(where))
     assert (done.status, done.out) == (2, b"")
     assert "cannot use --sandbox in" in done.err

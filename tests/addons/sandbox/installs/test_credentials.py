@@ -82,7 +82,7 @@ def prepare(home: Path, settings: dict[str, str]) -> tuple[InstallSandbox, str]:
 
 
 @pytest.mark.parametrize("name", SETTINGS)
-def test_a_credential_is_hidden_and_stays_with_its_registry(home: Path, name: str) -> None:
+def test_credential_is_hidden_and_allowed_only_for_its_registry(home: Path, name: str) -> None:
     sandbox, visible = prepare(home, SETTINGS[name])
     assert "madeUp" not in visible
     logins = {value: servers for _, value, servers in sandbox.describe()["logins"] if "madeUp" in value}
@@ -101,7 +101,7 @@ def test_a_token_in_place_of_the_user_is_hidden(home: Path) -> None:
     assert "madeUp" not in registries.warnings[0]
 
 
-def test_the_users_files_are_hidden_in_the_project_too(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_users_credential_files_are_hidden_even_inside_the_project(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", f"{home}/shop/vault")
     settings = {"$NETRC": f"{home}/shop/logins", "shop/logins": "machine a.test password madeUp"}
     settings |= {"$VIRTUAL_ENV": f"{home}/venv", "venv/pyvenv.cfg": "", "venv/.env": "A=madeUp"}
@@ -120,7 +120,7 @@ def test_links_lead_to_no_file_outside_the_project(home: Path) -> None:
     assert (home / "cached.js").stat().st_nlink == 1
 
 
-def test_the_project_is_never_a_private_directory(home: Path) -> None:
+def test_home_and_system_directories_are_rejected_as_the_project_root(home: Path) -> None:
     write_files(home, {"package.json": "{}"})
     assert find_install_target(["npm", "ci"], {}, f"{home}/shop", str(home)).root == f"{home}/shop"
     for directory in (home, "/etc", home / ".ssh", home / ".local/share/keyrings"):

@@ -44,13 +44,13 @@ def _report(machine: Isolated, installer: str, *before: str) -> dict[str, bool]:
     return dict(json.loads((machine.directory / "report.json").read_text()))
 
 
-def test_without_the_sandbox_a_script_reaches_everything(machine: Isolated) -> None:
+def test_install_script_has_full_access_without_the_sandbox(machine: Isolated) -> None:
     report = _report(machine, "npm")
     assert report == dict.fromkeys(report, True)
 
 
 @pytest.mark.parametrize("installer", [pytest.param("npm", marks=pytest.mark.smoke), *INSTALLERS[1:]])
-def test_an_install_script_reaches_nothing(machine: Isolated, installer: str) -> None:
+def test_sandbox_blocks_every_access_that_an_install_script_tries(machine: Isolated, installer: str) -> None:
     report = _report(machine, installer, *SANDBOX)
     assert report == dict.fromkeys(report, False)
     assert (machine.directory / ".env.local").read_text() == "OTHER_TOKEN=madeUp"
@@ -111,7 +111,7 @@ def test_npms_credentials_and_cafile_work(machine: Isolated, login: str, where: 
 
 
 @pytest.mark.parametrize("way", ["netrc", "variable", "argument", "uv variables"])
-def test_pythons_other_credentials_work(machine: Isolated, way: str) -> None:
+def test_pip_and_uv_log_in_with_netrc_url_or_variable_credentials(machine: Isolated, way: str) -> None:
     registry = Registry(machine, machine.directory)
     activate(machine, machine.home / "environments/shop")
     index, command = f"{registry.url}/simple", ["pip", "install", "reporter"]
@@ -133,7 +133,7 @@ def test_pythons_other_credentials_work(machine: Isolated, way: str) -> None:
     assert TOKEN not in machine.check(*SANDBOX, "sh", "-c", 'env; cat ~/.netrc; echo "$@"', "sh", *command)
 
 
-def test_uvs_environment_works_outside_and_shares_no_file(machine: Isolated) -> None:
+def test_sandboxed_uv_venv_works_outside_and_cannot_modify_the_cache(machine: Isolated) -> None:
     set_up(machine, "uv", Registry(machine, machine.directory))
     machine.check(*SANDBOX, "uv", "sync")
     machine.check(".venv/bin/python", "-c", "import reporter")
@@ -147,7 +147,7 @@ def test_uvs_environment_works_outside_and_shares_no_file(machine: Isolated) -> 
     assert "changed" not in cached.read_text()
 
 
-def test_pnpm_keeps_node_modules_inside_and_outside(machine: Isolated) -> None:
+def test_pnpm_reuses_node_modules_inside_and_outside_the_sandbox(machine: Isolated) -> None:
     command = set_up(machine, "pnpm", Registry(machine, machine.directory))
     machine.check(*SANDBOX, *command)
     state = machine.directory / "node_modules/.modules.yaml"

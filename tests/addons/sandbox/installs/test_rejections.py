@@ -50,7 +50,7 @@ def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.external
-def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_sandbox_fails_if_bubblewrap_is_missing(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(sandbox, "_SYSTEM_PATH", str(tmp_path))
     with pytest.raises(PlatformError, match="the sandbox requires bubblewrap"):
         _run("--", "true")
@@ -82,7 +82,7 @@ def test_installs_outside_the_project_are_rejected(
 @pytest.mark.parametrize(
     "command", ["npm run build -- -g", "pip install --target vendor x", "cargo install --root tools x", "uv add tool"]
 )
-def test_installs_into_the_project_pass(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_installs_into_the_project_are_accepted(command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     assert find_install_target(command.split(), {}, str(tmp_path), "/home/ada").root == str(tmp_path)
 
@@ -99,7 +99,9 @@ def test_installs_into_the_project_pass(command: str, tmp_path: Path, monkeypatc
         ({"package.json": '{"workspaces": ["apps/*"]}', "apps/web/.git/HEAD": ""}, False),
     ],
 )
-def test_only_a_workspaces_member_sees_it(above: dict[str, str], is_member: bool, tmp_path: Path) -> None:
+def test_workspace_root_is_shared_only_with_a_workspace_member(
+    above: dict[str, str], is_member: bool, tmp_path: Path
+) -> None:
     package = tmp_path / "apps/web"
     write_files(tmp_path, {**above, "apps/web/package.json": "{}", "apps/web/src/index.js": ""})
     root = find_install_target(["npm", "ci"], {}, str(package / "src"), "/home/ada").root

@@ -95,7 +95,7 @@ def test_a_file_that_a_filter_decrypts_stays_hidden(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-def test_files_that_differ_are_named(machine: Isolated) -> None:
+def test_sandbox_warns_of_files_that_it_empties_or_redacts(machine: Isolated) -> None:
     commit_files(machine, {".npmrc": "//registry.npmjs.org/:_authToken=${NPM_TOKEN}\n", ".env.test": "A=1\n"})
     write_files(machine.directory, {".env": "TOKEN=madeUp\n", ".env.local": "", ".netrc": "madeUp"})
     assert run_sandboxed(machine, "true") == (
@@ -106,7 +106,7 @@ def test_files_that_differ_are_named(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-def test_contain_shows_committed_files_and_names_hidden_ones(machine: Isolated) -> None:
+def test_contain_shows_committed_dotenv_files_and_lists_hidden_ones(machine: Isolated) -> None:
     files = {"web/.env.test": "A=1\n", "api/.env.test": "B=2\n", "web/factorywager.toml": '[project]\nname = "web"\n'}
     commit_files(machine, {**files, ".gitignore": ".env\n"})
     write_files(machine.directory, {"api/.env": "TOKEN=madeUp\n"})
@@ -178,7 +178,7 @@ def test_an_install_that_would_differ_is_rejected(
 
 
 @pytest.mark.long
-def test_nothing_advises_to_keep_or_allow_what_a_script_did(machine: Isolated) -> None:
+def test_sandbox_warnings_never_suggest_allowing_a_blocked_action(machine: Isolated) -> None:
     local = Registry(machine, machine.directory, "local.test", is_private=False)
     proxied = f"curl -sv {local.url} 2>&1; curl -s http://{local.host}"
     done = machine.run(*SANDBOX, "sh", "-c", f"echo note >> ~/.zshrc; {proxied}")

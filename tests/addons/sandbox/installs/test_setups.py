@@ -28,7 +28,7 @@ def _load_node_settings(home: Path, environment: dict[str, str]) -> tuple[Regist
     return registries, {value: [server.host for server in servers] for _, value, servers in logins}
 
 
-def test_each_of_yarns_tokens_stays_with_its_registry(tmp_path: Path) -> None:
+def test_each_yarn_token_is_allowed_only_for_its_registry(tmp_path: Path) -> None:
     settings = """\
 npmAuthToken: madeUpTop  # was madeUpOld
 httpsProxy: http://proxy.test
@@ -56,7 +56,7 @@ npmRegistryServer: https://main.test
     assert "proxy.test" not in registries.home_files[".yarnrc.yml"]
 
 
-def test_buns_and_corepacks_tokens_stay_with_their_registries(tmp_path: Path) -> None:
+def test_bun_and_corepack_tokens_are_allowed_only_for_their_registries(tmp_path: Path) -> None:
     settings = '[install.scopes]\ncorp = { url = "https://corp.test", username = "ada", password = "$PASSWORD" }\n'
     write_files(tmp_path, {".bunfig.toml": f'{settings}other = "https://ada:madeUpOther@other.test"\n'})
     environment = {"PASSWORD": "madeUpCorp", "COREPACK_NPM_REGISTRY": "https://a.test", "COREPACK_NPM_TOKEN": "madeUpA"}
@@ -83,7 +83,7 @@ def test_yarns_pnp_packages_stay_in_the_project(tmp_path: Path, settings: str, e
         "pip install -e ../library",
     ],
 )
-def test_what_would_be_missing_outside_is_rejected(
+def test_install_that_uses_a_path_outside_the_project_is_rejected(
     command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     write_files(tmp_path, {"shop/file": "", "library/file": ""})
@@ -103,7 +103,7 @@ def test_buns_own_settings_work(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-def test_pip_reads_the_files_that_the_user_names(machine: Isolated) -> None:
+def test_pip_can_read_outside_files_given_in_arguments_or_settings(machine: Isolated) -> None:
     registry = Registry(machine, machine.directory)
     activate(machine, machine.directory / ".venv")
     write_files(machine.home, {"lists/constraints.txt": "reporter<2\n", "lists/other.txt": "", "wheels/file": ""})
@@ -144,7 +144,7 @@ def test_npms_scripts_get_no_setting_of_the_broker(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-def test_other_tools_keep_their_channels(machine: Isolated) -> None:
+def test_condarc_keeps_its_channels_without_credentials(machine: Isolated) -> None:
     write_files(machine.home, {".condarc": f"channels:\n  - https://ada:{TOKEN}@conda.test/corp\n"})
     assert "https://conda.test/corp" in run_script(machine, "cat ~/.condarc")
 
