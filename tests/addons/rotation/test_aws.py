@@ -1,4 +1,4 @@
-"""Access keys and secrets of AWS are rotated, on a double that checks signatures and policies and allows two keys."""
+"""Rotation of AWS access keys and secrets, on a mock that checks signatures and policies and allows two keys."""
 
 from __future__ import annotations
 
@@ -158,7 +158,7 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
 @pytest.mark.parametrize("kind", ["a key", "a secret"])
-def test_killed_before_every_step(server: Moto, kind: str, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(server: Moto, kind: str, undo: bool) -> None:
     steps = drawn()
     target = User(server, {}) if kind == "a key" else Managed(server)
     assert campaign(target, undo=undo, steps=steps) == len(steps)
@@ -166,7 +166,7 @@ def test_killed_before_every_step(server: Moto, kind: str, undo: bool) -> None:
 
 @pytest.mark.parametrize("ahead", [-240, 240])  # seconds; AWS refuses requests from clocks that are further off
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_a_key_whose_answer_was_lost_does_not_stay_if_the_clock_is_wrong(
+def test_key_from_a_lost_response_is_deleted_despite_clock_skew(
     server: Moto, monkeypatch: pytest.MonkeyPatch, ahead: int, undo: bool
 ) -> None:
     user = User(server, {})
@@ -189,7 +189,7 @@ def test_a_key_whose_answer_was_lost_does_not_stay_if_the_clock_is_wrong(
     assert user.keys() == [json.loads(stored(ref))["AccessKeyId"]]
 
 
-def test_a_url_follows_the_secret_that_aws_rotates(server: Moto) -> None:
+def test_stored_url_gets_the_password_that_secrets_manager_rotated(server: Moto) -> None:
     secret = Managed(server)
     first = json.loads(secret.renew())["password"]
     ref = store("url", f"postgresql://app:{first}@db.example/shop?a=b")
@@ -199,7 +199,7 @@ def test_a_url_follows_the_secret_that_aws_rotates(server: Moto) -> None:
     assert stored(ref) == f"postgresql://app:{now['password']}@db.example/shop?a=b"
 
 
-def test_a_secret_that_aws_does_not_rotate(server: Moto) -> None:
+def test_rotate_fails_if_secrets_manager_cannot_rotate_the_secret(server: Moto) -> None:
     secret, mine = Managed(server), rotations()
     ref = store("secret", secret.renew())
     for options, kind, message in (
@@ -218,7 +218,7 @@ def test_a_secret_that_aws_does_not_rotate(server: Moto) -> None:
     assert run(mine.journals()) == []
 
 
-def test_an_account_that_asks_too_often_has_not_been_refused(server: Moto, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_throttling_is_not_treated_as_a_rejected_key(server: Moto, monkeypatch: pytest.MonkeyPatch) -> None:
     body = b"<ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>"
 
     def answer(connection: socket.socket) -> None:  # too long a wait for a test
@@ -240,7 +240,7 @@ def test_an_account_that_asks_too_often_has_not_been_refused(server: Moto, monke
         throttling.stop()
 
 
-def test_a_profile_stays_one(server: Moto) -> None:
+def test_rotation_keeps_the_format_of_an_aws_profile(server: Moto) -> None:
     said = json.loads(User(server, {}).renew())
     lines = "aws_access_key_id = {}\naws_secret_access_key = {}\nregion = eu-central-1\n"
     ref = store("profile", lines.format(said["AccessKeyId"], said["SecretAccessKey"]))
@@ -250,7 +250,7 @@ def test_a_profile_stays_one(server: Moto) -> None:
     assert said["SecretAccessKey"] not in stored(ref)
 
 
-def test_what_cannot_be_rotated(server: Moto) -> None:
+def test_rotate_fails_with_two_keys_no_permission_or_an_invalid_key(server: Moto) -> None:
     user, mine = User(server, {}), rotations()
     first = user.renew()
     assert user.accepts(_json(user.iam.create_access_key(UserName="app")["AccessKey"]))  # one that is in use

@@ -1,4 +1,4 @@
-"""Requests to AWS about access keys: for which region they are signed, and that a busy AWS is asked again."""
+"""Requests to AWS about access keys: the signing region, and retries while AWS is busy."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def accepts(server: WebServer, value: str, environment: dict[str, str]) -> bool:
     return run(run(drivers.make("aws", means)).verify(Secret(value)))
 
 
-def test_aws_is_asked_again_while_it_is_busy(served: Callable[..., WebServer]) -> None:
+def test_request_is_retried_while_aws_is_busy(served: Callable[..., WebServer]) -> None:
     server = served(busy=2)
     assert accepts(server, json.dumps(KEY), {})
     assert len(server.requests) == 3

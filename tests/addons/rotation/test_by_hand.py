@@ -1,4 +1,4 @@
-"""A person makes the new value and removes the old one; the issuer is asked whether both has happened."""
+"""The user creates the new value and revokes the old one; the driver checks both with the issuer."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def _rotations(answer: str | None) -> Rotations:
     return Rotations(operations(), drivers.make, os.environ, NOW, ask=ask)
 
 
-def test_made_typed_and_removed(issuer: Issuer) -> None:
+def test_rotation_finishes_once_the_new_value_works_and_the_old_is_revoked(issuer: Issuer) -> None:
     ref = store("github", OLD)
     task = RotationTask(ref, "by-hand", {"check": f"{issuer.url}/user"})
     mine = _rotations(NEW)
@@ -68,7 +68,7 @@ def test_made_typed_and_removed(issuer: Issuer) -> None:
     assert run(mine.resume(journal)).stage is Stage.DONE
 
 
-def test_nobody_may_be_asked_and_an_issuer_that_says_neither(issuer: Issuer) -> None:
+def test_rotate_changes_nothing_if_it_cannot_prompt_or_verify(issuer: Issuer) -> None:
     ref = store("github", OLD)
     task = RotationTask(ref, "by-hand", {"check": issuer.url})
     mine = _rotations(None)
@@ -81,20 +81,20 @@ def test_nobody_may_be_asked_and_an_issuer_that_says_neither(issuer: Issuer) -> 
     assert (stored(ref), run(mine.journals())) == (OLD, [])
 
 
-def test_an_issuer_that_asks_for_a_moment_is_asked_again(issuer: Issuer) -> None:
+def test_check_is_retried_if_the_issuer_is_temporarily_busy(issuer: Issuer) -> None:
     issuer.valid, issuer.later = {NEW}, 2
     ref = store("github", OLD)
     assert run(_rotations(NEW).rotate(RotationTask(ref, "by-hand", {"check": issuer.url}))).stage is Stage.DONE
     assert (issuer.later, stored(ref)) == (0, NEW)
 
 
-def test_the_old_value_is_not_a_new_one() -> None:
+def test_rotate_fails_if_the_new_value_equals_the_old() -> None:
     ref = store("github", OLD)
     with pytest.raises(ConflictError, match="the same as the old one"):
         run(_rotations(OLD).rotate(RotationTask(ref, "by-hand", {})))
 
 
-def test_a_value_that_was_typed_wrongly_is_taken_back(issuer: Issuer) -> None:
+def test_undo_restores_the_old_value_after_a_manual_rotation(issuer: Issuer) -> None:
     ref = store("github", OLD)
     mine = _rotations(NEW)
     run(mine.rotate(RotationTask(ref, "by-hand", {})))
@@ -105,7 +105,7 @@ def test_a_value_that_was_typed_wrongly_is_taken_back(issuer: Issuer) -> None:
     assert (stored(ref), run(mine.journals())) == (OLD, [])
 
 
-def test_what_the_issuer_refuses_by_now_does_not_come_back(issuer: Issuer) -> None:
+def test_undo_fails_once_the_issuer_rejects_the_old_value(issuer: Issuer) -> None:
     ref = store("github", OLD)
     mine = _rotations(NEW)
     issuer.valid.add(NEW)

@@ -77,7 +77,7 @@ def _stored(machine: Machine) -> str:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) -> None:
+def test_rotate_fails_while_another_machine_rotates_the_secret(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:
         journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
@@ -93,7 +93,7 @@ def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) ->
     assert run(one.operations.internally("a test").list(ROTATIONS_SERVICE)) == []
 
 
-def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Machine, Machine], door: Door) -> None:
+def test_resume_and_undo_fail_after_another_machine_takes_over(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:
         journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
@@ -109,7 +109,9 @@ def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Mach
     assert door.accepts(now)
 
 
-def test_a_claim_without_a_number_is_read_and_a_later_one_is_not(machines: tuple[Machine, Machine], door: Door) -> None:
+def test_claim_without_a_format_version_is_read_and_a_newer_one_rejected(
+    machines: tuple[Machine, Machine], door: Door
+) -> None:
     one, other = machines
     claim, internally = (
         Ref(ROTATIONS_SERVICE, "com.example.shared/login"),
@@ -129,7 +131,9 @@ def test_a_claim_without_a_number_is_read_and_a_later_one_is_not(machines: tuple
         assert run(rotations.resume(journal, waits=False)).stage is Stage.DONE
 
 
-def test_two_engines_have_rotations_of_their_own(server: Development, machines: tuple[Machine, Machine]) -> None:
+def test_each_openbao_mount_has_separate_rotation_journals(
+    server: Development, machines: tuple[Machine, Machine]
+) -> None:
     """One user works with the secrets of a test system, and with those of the real one."""
     server.api("POST", "sys/mounts/staging", {"type": "kv", "options": {"version": "2"}})
     eventually(lambda: server.api("GET", "staging/config")[0] == 200, "the engine is mounted")

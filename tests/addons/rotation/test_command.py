@@ -1,4 +1,4 @@
-"""The command `rotate`, with and without a project's file."""
+"""The `rotate` command, with and without a manifest."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFi
     assert capfd.readouterr().err == "Restored the old value of PLAIN.\n"
 
 
-def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_due_rotates_due_secrets_and_lists_those_that_need_attention(capfd: pytest.CaptureFixture[str]) -> None:
     _project("2020-01-31")
     assert main(["rotate", "--plan", "--json"]) == 0
     planned = {each["variable"]: each for each in json.loads(capfd.readouterr().out)["planned"]}
@@ -87,7 +87,7 @@ def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.C
     assert stored(Ref("shop", "door")) == stored(Ref("shop", "plain")) == "made-up"
 
 
-def test_a_project_says_how_one_value_is_rotated(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_uses_the_driver_declared_in_the_manifest(capfd: pytest.CaptureFixture[str]) -> None:
     _project("2999-01-31")
     assert main(["rotate", "--due", "--quiet"]) == EXIT_NEEDS_ATTENTION
     assert stored(Ref("shop", "session-key")) == "made-up"  # not due
@@ -97,7 +97,7 @@ def test_a_project_says_how_one_value_is_rotated(capfd: pytest.CaptureFixture[st
     assert "run `fw allow`" in capfd.readouterr().err
 
 
-def test_one_at_a_time_from_the_command_line(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_status_and_undo_work_without_a_manifest(capfd: pytest.CaptureFixture[str]) -> None:
     _store("com.factorywager.cli", token="made-up", github="ghp_" + "a" * 36)
     line = ["rotate", "token", "--driver", "generated", "--with", "kind=hex", "--with", "length=16"]
     assert main(line) == 0
@@ -149,19 +149,19 @@ def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str]
         ["token", "--driver", "generated", "--with", "kind=rsa"],
     ],
 )
-def test_lines_that_make_no_sense(line: list[str]) -> None:
+def test_rotate_rejects_invalid_option_combinations(line: list[str]) -> None:
     _store("com.factorywager.cli", token="made-up")
     assert main(["rotate", *line]) == 2
     assert stored(Ref("com.factorywager.cli", "token")) == "made-up"
 
 
-def test_a_store_that_forgets(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_fails_on_the_memory_store(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
     assert main(["rotate", "token", "--driver", "generated"]) == 2
     assert "cannot keep a record of the rotation" in capfd.readouterr().err
 
 
-def test_a_window_may_go_past_midnight() -> None:
+def test_time_window_can_span_midnight() -> None:
     from datetime import datetime
 
     at = {hour: datetime(2027, 1, 31, hour) for hour in (0, 4, 12, 23)}
@@ -179,7 +179,7 @@ def test_the_audit_log_shows_why_other_entries_were_read(capfd: pytest.CaptureFi
     assert " rotate (searched for copies of token)" in capfd.readouterr().out
 
 
-def test_an_entry_that_would_keep_the_old_value_is_named(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_warns_of_another_entry_that_contains_the_old_value(capfd: pytest.CaptureFixture[str]) -> None:
     _store(
         "com.factorywager.cli",
         database_url="postgresql://app:made-up@example.com/shop",
@@ -199,8 +199,8 @@ def test_an_entry_that_would_keep_the_old_value_is_named(capfd: pytest.CaptureFi
 
 
 @pytest.mark.parametrize("line", ["rotate jwt-signing-key", "rotate jwt-signing-key --driver generated"])
-def test_a_signing_key_stays_one(line: str) -> None:
-    """Its readers decode hexadecimal digits."""
+def test_rotated_jwt_signing_key_keeps_its_hex_format(line: str) -> None:
+    """Programs that use the key decode it as hexadecimal."""
     assert main(["generate-jwt"]) == 0
     first = stored(Ref(_CLI, "jwt-signing-key"))
     assert main(line.split()) == 0
@@ -211,7 +211,7 @@ def test_a_signing_key_stays_one(line: str) -> None:
     assert len(stored(Ref(_CLI, "jwt-signing-key"))) == 40
 
 
-def test_a_declared_field_is_what_changes() -> None:
+def test_rotate_changes_only_the_declared_json_field() -> None:
     Path("factorywager.toml").write_text(
         '[project]\nname = "shop"\n[secrets.API_KEY]\nfield = "/keys/api"\nrotate = { driver = "generated" }\n'
     )
@@ -223,7 +223,7 @@ def test_a_declared_field_is_what_changes() -> None:
     assert now == first
 
 
-def test_a_document_is_never_replaced_by_a_password(capfd: pytest.CaptureFixture[str]) -> None:
+def test_generated_driver_rejects_a_value_without_exactly_one_password(capfd: pytest.CaptureFixture[str]) -> None:
     texts = {
         "several": '{"api_key": "made-up-4711", "password": "made-up-4712"}',
         "none": '{"host": "example.com", "port": 5432}',
@@ -245,7 +245,7 @@ def test_a_document_is_never_replaced_by_a_password(capfd: pytest.CaptureFixture
     assert (len(now["api_key"]), now["password"]) == (32, "made-up-4712")
 
 
-def test_a_person_types_the_secret_within(tmp_path: Path) -> None:
+def test_by_hand_driver_replaces_only_the_token_in_a_json_value(tmp_path: Path) -> None:
     _store(_CLI, account='{"user": "bot", "token": "made-up-4711"}')
     typed = tmp_path / "typed"
     typed.write_text("made-up-4712\n")

@@ -1,4 +1,4 @@
-"""A program of the user's rotates what it alone knows, as in docs/reference/rotation.md."""
+"""The `command` driver runs the user's own rotation program, as in docs/reference/rotation.md."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class GuidesDoor:
 
 
 @pytest.mark.long
-def test_the_guides_program(program: Path) -> None:
+def test_example_program_from_the_docs_rotates_and_undoes(program: Path) -> None:
     ref = store("login", "first")
     mine = rotations()
     journal = run(mine.rotate(RotationTask(ref, "command", {"command": str(program)})))
@@ -68,7 +68,7 @@ class TestTheGuidesProgram(DriverConformance):
 @pytest.mark.long
 @pytest.mark.timeout(1500)  # each rotation starts the program a dozen times
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(program: Path, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(program: Path, undo: bool) -> None:
     steps = drawn()
     assert campaign(GuidesDoor(program), undo=undo, steps=steps) == len(steps)
 
@@ -84,7 +84,9 @@ def test_killed_before_every_step(program: Path, undo: bool) -> None:
         ('echo \'{"verbs": ["install", "mint"]}\'; [ $1 != mint ]', PlatformError, "the target is unknown"),
     ],
 )
-def test_a_program_that_fails(program: Path, script: str, kind: type[Exception], message: str) -> None:
+def test_rotate_keeps_the_old_value_if_the_program_fails(
+    program: Path, script: str, kind: type[Exception], message: str
+) -> None:
     program.write_text(f"#!/bin/sh\n{script}\n")
     ref = store("login", "first")
     mine = rotations()
@@ -94,7 +96,7 @@ def test_a_program_that_fails(program: Path, script: str, kind: type[Exception],
     assert bool(run(mine.journals())) == ("the target is unknown" in message)
 
 
-def test_no_program(tmp_path: Path) -> None:
+def test_rotate_fails_if_the_program_is_not_set_or_missing(tmp_path: Path) -> None:
     ref = store("login", "first")
     mine = rotations()
     with pytest.raises(ArgumentValueError, match="needs a command"):

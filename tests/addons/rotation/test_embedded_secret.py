@@ -1,4 +1,4 @@
-"""A rotation replaces the password within what an entry holds, and every other byte stays."""
+"""A rotation replaces the password inside a stored value, and keeps every other byte."""
 
 from __future__ import annotations
 
@@ -86,7 +86,9 @@ def test_only_the_password_changes(server: Postgres, form: str) -> None:
 
 
 @pytest.mark.long
-def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd: pytest.CaptureFixture[str]) -> None:
+def test_copies_of_the_password_are_reported_and_updated_with_also(
+    server: Postgres, capfd: pytest.CaptureFixture[str]
+) -> None:
     ref = store("database", FORMS["AWS's document"].format(port=server.port, password=FIRST))
     copies = {
         "bare": FIRST,
@@ -121,7 +123,9 @@ def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd
 
 
 @pytest.mark.long
-def test_which_of_several_passwords(server: Postgres, capfd: pytest.CaptureFixture[str]) -> None:
+def test_value_with_several_passwords_requires_the_member_option(
+    server: Postgres, capfd: pytest.CaptureFixture[str]
+) -> None:
     admin = {"host": "127.0.0.1", "port": server.port, "admin_user": ADMIN.user, "admin_password": ADMIN.password}
     text = json.dumps({**admin, "app_user": "app", "app_password": FIRST})
     ref = store("database", text)
@@ -147,7 +151,9 @@ def test_which_of_several_passwords(server: Postgres, capfd: pytest.CaptureFixtu
         ('{"username": "app", "password": "made-up"}', {}, "does not contain a server address"),
     ],
 )
-def test_refused_before_any_change(text: str, options: dict[str, Any], message: str) -> None:
+def test_rotate_rejects_an_unusable_value_before_changing_anything(
+    text: str, options: dict[str, Any], message: str
+) -> None:
     store("admin", "postgresql://admin:made-up@127.0.0.1:1/postgres")
     ref = store("database", text)
     mine = rotations()

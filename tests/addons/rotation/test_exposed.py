@@ -37,7 +37,7 @@ def is_in_status(user) -> bool:
 
 @pytest.mark.parametrize("name", [pytest.param("alice", marks=pytest.mark.smoke), "carol"])
 @pytest.mark.long
-def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, name: str) -> None:
+def test_yes_replaces_and_pushes_but_revoking_needs_no_wait(team: Offboarding, name: str) -> None:
     user = getattr(team, name)
     team.push(user)
     assert is_in_status(user)
@@ -52,7 +52,7 @@ def test_it_replaces_and_pushes_and_revokes_only_when_told(team: Offboarding, na
 
 
 @pytest.mark.long
-def test_without_a_terminal_or_yes_it_only_lists(team: Offboarding) -> None:
+def test_exposed_only_lists_secrets_without_a_terminal_or_yes(team: Offboarding) -> None:
     files = team.alice.read_files()
     for options, status in (("", 22), ("--no-wait", 22), ("--dry-run", 0), ("--dry-run --yes --no-wait", 0)):
         done = team.alice.fw(f"{EXPOSED} {options}")
@@ -100,7 +100,7 @@ def test_a_value_that_another_secret_has_is_not_revoked(team: Offboarding) -> No
 
 
 @pytest.mark.long
-def test_a_user_enters_values_and_declines_the_push_at_first(manual: Offboarding) -> None:
+def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) -> None:
     first = [("[1/2] API_KEY:", "g"), ("session key?", "y")]
     first += [("[2/2]", "e"), ("New value for API_KEY (", NEW), ("Make 1 change", "n")]
     status, screen = answer(manual.alice, EXPOSED, *first, ("Revoke the old value", "y"))
@@ -135,7 +135,7 @@ def test_only_the_option_selects_a_profile(team: Offboarding) -> None:
 
 
 @pytest.mark.long
-def test_it_asks_before_a_password_is_changed_in_place(team: Offboarding) -> None:
+def test_exposed_asks_before_a_rotation_that_causes_downtime(team: Offboarding) -> None:
     (team.root / "single").touch()
     assert "cannot be rotated without downtime" in team.alice.fw(FINISH).err
     assert answer(team.alice, FINISH, ("now?", "n"))[0] == 22
@@ -175,7 +175,7 @@ def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> No
 
 
 @pytest.mark.long
-def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> None:
+def test_exposed_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.share()
     team.carol.git("pull -q")
@@ -188,7 +188,7 @@ def test_it_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> No
 
 @pytest.mark.parametrize("is_hidden", [pytest.param(False, marks=pytest.mark.smoke), True])
 @pytest.mark.long
-def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: bool) -> None:
+def test_exposed_is_unfinished_until_the_teammates_own_hosts_are_updated(team: Offboarding, is_hidden: bool) -> None:
     if is_hidden:  # her copy then counts as a value of her own, which wins over the team's
         shutil.rmtree(next(team.alice.home.rglob("team-copies")))
     team.carol.do(FINISH)
@@ -199,7 +199,7 @@ def test_a_teammate_is_told_of_their_own_hosts(team: Offboarding, is_hidden: boo
 
 
 @pytest.mark.long
-def test_a_plain_rotation_that_is_waiting_is_named(team: Offboarding) -> None:
+def test_exposed_suggests_resume_for_a_waiting_ordinary_rotation(team: Offboarding) -> None:
     team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
     team.push(team.alice)
     done = team.alice.fw(FINISH)
@@ -217,14 +217,14 @@ def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) 
 
 
 @pytest.mark.long
-def test_an_older_branch_is_not_called_finished(team: Offboarding) -> None:
+def test_exposed_fails_on_an_older_branch_and_suggests_a_merge(team: Offboarding) -> None:
     team.alice.git("checkout -qb old HEAD~1")
     done = team.alice.fw(FINISH)
     assert (done.status, FINISHED in done.err, "git merge" in done.err, team.valid) == (12, False, True, {LIVE})
 
 
 @pytest.mark.long
-def test_a_conflict_is_named_and_stays_listed_when_resolved(team: Offboarding) -> None:
+def test_merge_conflict_is_reported_and_the_secret_stays_listed_once_resolved(team: Offboarding) -> None:
     team.carol.do("set API_KEY --store team", DEVELOPMENT)
     team.carol.share()
     team.alice.do("set API_KEY --store team", NEW)
@@ -243,7 +243,7 @@ def test_a_copy_of_an_exposed_value_is_listed(team: Offboarding) -> None:
 
 
 @pytest.mark.long
-def test_an_outsider_is_told_who_must_do_a_profile(team: Offboarding) -> None:
+def test_exposed_lists_the_members_who_can_rotate_a_restricted_profile(team: Offboarding) -> None:
     team.alice.do("team restrict production")
     team.alice.share()
     team.carol.git("pull -q")
@@ -281,7 +281,7 @@ def test_a_rotation_that_a_restriction_interrupts_can_be_finished(team: Offboard
 
 
 @pytest.mark.long
-def test_an_unfinished_removal_is_named(tmp_path: Path) -> None:
+def test_exposed_reports_an_unfinished_member_removal(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     team.alice.do("team restrict production bob")
     team.alice.share()
@@ -320,7 +320,7 @@ def test_every_app_of_a_monorepo_is_covered_from_any_folder(tmp_path: Path) -> N
 
 @pytest.mark.release
 @pytest.mark.long
-def test_it_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
+def test_exposed_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
     saved = shutil.copytree(team.root, tmp_path_factory.mktemp("saved") / "root", symlinks=True)
     for writes in itertools.count(1):
         if not run_killed(team.alice, f"{FINISH} {PRODUCTION}", writes):
@@ -336,12 +336,12 @@ def test_it_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp_path
 
 
 @pytest.mark.parametrize("options", ["--leaked", "--all", "--undo", "--due", "--overlap 1h", "--driver generated"])
-def test_options_that_do_not_fit_are_rejected(command: CommandLine, options: str) -> None:
+def test_exposed_rejects_incompatible_options(command: CommandLine, options: str) -> None:
     assert command("rotate", "--exposed", *options.split()).status == 2
 
 
 @pytest.mark.long
-def test_a_team_file_without_a_project_is_covered(command: CommandLine) -> None:
+def test_exposed_works_on_a_team_file_without_a_manifest(command: CommandLine) -> None:
     begin(command)
     assert command("team", "remove", "bob").status == 0
     assert command("rotate", "--exposed").status == 22

@@ -124,7 +124,7 @@ def test_the_app_can_log_in_at_every_moment(shop: Shop) -> None:
     shop.check_finished()
 
 
-def test_it_goes_on_after_a_denied_push_and_a_kill(shop: Shop) -> None:
+def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: Shop) -> None:
     machine, host = shop.machine, shop.machine.host
     for faults in (host.denied, host.dropped):
         faults.add("DATABASE_URL")
@@ -166,7 +166,7 @@ def test_a_second_url_of_the_database_gets_the_password_too(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
-def test_one_role_is_changed_only_after_a_question(shop: Shop) -> None:
+def test_single_role_password_changes_only_after_confirming_downtime(shop: Shop) -> None:
     command = (*EXPOSED, "DATABASE_URL", *PRODUCTION, "--driver", "postgresql", "--yes", "--no-wait")
     done = shop.machine.run(*command)
     assert (done.status, "roles=FIRST" in done.err, shop.logs_in(shop.leaked)) == (22, True, True), done

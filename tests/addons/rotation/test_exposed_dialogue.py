@@ -25,7 +25,7 @@ def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -
     assert "Replaced API_KEY (production)." in screen
 
 
-def test_a_value_of_another_format_is_questioned(tmp_path: Path) -> None:
+def test_value_of_another_format_needs_confirmation(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     old = "SK" + "3f9a1c7e5b2d8046" * 2
     team.alice.push_value(old)
@@ -43,7 +43,7 @@ def test_the_menu_accepts_only_a_letter_or_its_word(manual: Offboarding) -> None
     assert (status, screen.count("SK015b"), read_value(manual.alice)) == (22, 1, LIVE), screen
 
 
-def test_a_development_value_is_rejected_for_its_readers(manual: Offboarding) -> None:
+def test_shared_development_value_is_rejected_for_a_restricted_profile(manual: Offboarding) -> None:
     manual.alice.do("team restrict production")
     manual.alice.do("set API_KEY --store team", NEW)
     assert "that value is exposed too" in manual.alice.fw(REPLACE, NEW).err
@@ -51,7 +51,7 @@ def test_a_development_value_is_rejected_for_its_readers(manual: Offboarding) ->
 
 
 @pytest.mark.parametrize("is_pushed", [True, False])
-def test_an_undo_names_the_host_that_has_the_undone_value(manual: Offboarding, is_pushed: bool) -> None:
+def test_undo_reports_the_host_that_has_the_undone_value(manual: Offboarding, is_pushed: bool) -> None:
     if is_pushed:
         manual.alice.fw(REPLACE, NEW)
     else:
@@ -61,7 +61,7 @@ def test_an_undo_names_the_host_that_has_the_undone_value(manual: Offboarding, i
     assert ("(profile production) may still have the value of API_KEY" in done.err) == is_pushed, done
 
 
-def test_an_identifier_leaves_the_checklist_as_a_setting(manual: Offboarding) -> None:
+def test_secret_redeclared_as_public_is_removed_from_the_checklist(manual: Offboarding) -> None:
     alice = manual.alice
     for options in (f"{PRODUCTION} --store team", PRODUCTION, "--store team", "--undeclare"):
         alice.do(f"delete API_KEY {options}")

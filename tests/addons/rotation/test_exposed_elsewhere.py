@@ -91,13 +91,13 @@ def test_a_previous_version_that_a_host_has_is_listed(load):
     assert b"is deployed" in alice.fw("status").out
 
 
-def test_a_deployed_value_that_cannot_be_judged_is_named(load):
+def test_checklist_reports_a_deployed_value_that_it_cannot_check(load):
     alice = load(deploy_token_on_branch, abandon_branch).alice
     alice.do(f"delete pay-token {PRODUCTION} --yes")
     assert "PAY_TOKEN" in alice.read_checklist(PRODUCTION)[1]
 
 
-def test_a_secret_that_the_team_has_deleted_counts_while_deployed(load):
+def test_secret_deleted_by_the_team_is_listed_while_deployed(load):
     team = load()
     team.declare('[secrets.PAY_TOKEN]\nname = "payments"\nrequired = false')
     team.alice.do(f"set PAY_TOKEN {IN_TEAM}", PAY)
@@ -125,7 +125,7 @@ def test_an_exposed_copy_is_listed_unless_the_team_s_value_wins(load, is_outdate
     assert ("production/api-key" in alice.read_checklist()[0]) != is_outdated
 
 
-def test_an_undeclared_copy_is_listed_if_it_counts_as_the_user_s(load):
+def test_undeclared_copy_is_listed_only_if_the_user_set_it(load):
     team = load()
     team.alice.share(PAY, name="pay-token")
     remove_bob(team)
@@ -135,7 +135,7 @@ def test_an_undeclared_copy_is_listed_if_it_counts_as_the_user_s(load):
     assert TOKEN in team.alice.read_checklist()[0]
 
 
-def test_a_restriction_alone_exposes_a_copy(load):
+def test_restricting_a_profile_marks_a_copy_of_its_old_value_as_exposed(load):
     team = load()
     team.alice.do("team restrict production carol")
     replace_in_team(team)
@@ -178,8 +178,8 @@ def test_deploying_an_exposed_value_warns(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_deployed_value_counts_although_another_entry_may_have_it(load):
-    """Every member may know a development value, so it is exposed only as that of a restricted profile."""
+def test_deployed_restricted_value_is_listed_even_if_development_has_it_too(load):
+    """Every member may know a development value, so it is exposed only as the value of a restricted profile."""
     team = load()
     team.alice.do("team restrict production")
     team.declare("[secrets.PAY_TOKEN]\n[secrets.MAIL_TOKEN]")

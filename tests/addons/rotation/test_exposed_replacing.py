@@ -86,7 +86,7 @@ def test_a_profile_in_the_environment_hides_no_secret(team):
     assert team.alice.fw(f"{EXPOSED} --dry-run", FACTORYWAGER_PROFILE="production").out.count(b"API_KEY") == 2
 
 
-def test_a_mistyped_name_is_not_called_finished(team):
+def test_exposed_fails_for_an_unknown_secret_name(team):
     assert team.alice.fw(f"{FINISH} API_KYE").status == 3
 
 
@@ -218,7 +218,7 @@ def test_an_untrusted_manifest_chooses_no_target(team):
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
 
 
-def test_an_interrupted_replacement_is_resumed_and_then_held(team):
+def test_interrupted_replacement_resumes_and_keeps_the_old_value_valid(team):
     team.is_target_down = True
     assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait").err
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
@@ -227,13 +227,13 @@ def test_an_interrupted_replacement_is_resumed_and_then_held(team):
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
 
-def test_a_value_whose_copy_was_not_updated_is_still_to_replace(team):
+def test_secret_stays_in_the_replace_step_if_its_copy_was_not_updated(team):
     with patch.object(TeamMirror, "update", side_effect=UnavailableError("locked")):
         team.alice.fw(REPLACE)
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
 
 
-def test_an_interrupted_undo_is_not_ready_to_revoke(tmp_path_factory):
+def test_secret_returns_to_the_replace_step_after_an_interrupted_undo(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob, declare_drivers, replace_values)
     with patch.object(TeamStore, "set_many", side_effect=UnavailableError("locked")):
         assert team.alice.fw(f"rotate --undo --yes {PRODUCTION}").status != 0

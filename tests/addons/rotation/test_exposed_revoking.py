@@ -92,12 +92,12 @@ def test_at_a_terminal_the_answer_decides_on_revoking(load, answer):
     assert (LIVE in team.valid) == (answer == "n")
 
 
-def test_a_generated_value_is_done_only_when_the_user_says_so(load):
+def test_generated_value_stays_unfinished_until_the_user_confirms(load):
     alice = load().alice
     assert alice.answer(f"{EXPOSED} API_KEY", "r", "n").status == NEEDS_ATTENTION
 
 
-def test_what_changes_during_the_question_is_not_revoked(load):
+def test_old_value_reused_during_the_prompt_is_not_revoked(load):
     team = load(replace_values)
     team.alice.answer(EXPOSED, lambda: team.carol.do(f"set second {IN_TEAM}", LIVE), "y")
     assert LIVE in team.valid
@@ -105,7 +105,7 @@ def test_what_changes_during_the_question_is_not_revoked(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_what_became_ready_during_the_question_is_not_revoked(load):
+def test_value_pushed_during_the_prompt_is_not_revoked(load):
     team = load(decline_push)
     team.alice.do("set API_KEY --store team", DEVELOPMENT)
     team.alice.answer(EXPOSED, "r", "n", team.alice.push, "y")
@@ -125,7 +125,7 @@ def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_entered_value_is_done_when_the_user_has_revoked_it(tmp_path_factory):
+def test_entered_value_is_finished_once_the_user_confirms_the_revocation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
     assert alice.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
     with patch.object(revoking, "revoke_at_issuer", wraps=revoking.revoke_at_issuer) as revoke:
@@ -134,7 +134,7 @@ def test_an_entered_value_is_done_when_the_user_has_revoked_it(tmp_path_factory)
     assert alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y").status == 0
 
 
-def test_a_revocation_that_the_user_has_recorded_counts(tmp_path_factory):
+def test_secret_revoke_done_finishes_the_exposed_rotation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
     alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
     assert alice.fw(f"{FINISH} {PRODUCTION}").status == 0
@@ -170,7 +170,7 @@ def test_a_declined_push_keeps_the_old_value_valid(load):
     assert (team.deployed, LIVE in team.valid, steps, "fw push" in problems) == (LIVE, True, {KEY: "deploy"}, True)
 
 
-def test_the_host_still_counts_when_the_removed_member_is_back(load):
+def test_deploy_step_remains_after_the_removed_member_is_added_again(load):
     alice = load(decline_push).alice
     alice.do(f"team add bob {SOMEBODY}")
     assert alice.read_checklist()[0] == {KEY: "deploy"}
@@ -245,7 +245,7 @@ def test_a_host_that_cannot_be_compared_keeps_the_old_value_valid(load):
 
 
 @pytest.mark.parametrize("options", ["", "--store team"])
-def test_the_hosts_of_both_stores_count(load, options):
+def test_checklist_includes_hosts_with_either_store_selected(load, options):
     team = load(decline_push)
     assert team.alice.read_checklist(options)[0] == {KEY: "deploy"}
 
@@ -304,7 +304,7 @@ def test_a_value_that_is_built_from_a_development_one_is_not_pushed(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_host_whose_variable_is_no_longer_declared_counts(load):
+def test_old_value_stays_valid_while_a_host_has_an_undeclared_variable_with_it(load):
     team = load()
     manifest = team.manifest.read_text()
     team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
@@ -326,19 +326,19 @@ def test_an_older_checkout_is_rejected(tmp_path_factory):
 
 
 @pytest.mark.parametrize("is_hidden", [False, True], ids=["outdated copy", "copy that counts as her own"])
-def test_a_host_that_lacks_a_teammate_s_rotation_is_named(load, is_hidden):
+def test_checklist_reports_a_host_that_lacks_a_teammates_rotation(load, is_hidden):
     team = load(finish_as_carol)
     if is_hidden:
         team.alice.forget_copies()
     assert "tee" in team.alice.read_checklist()[1]
 
 
-def test_a_host_that_cannot_be_compared_is_named_at_the_end(load):
+def test_exposed_needs_attention_if_a_host_cannot_be_compared(load):
     assert load(finish, lose_host_folder).alice.fw(FINISH).status == NEEDS_ATTENTION
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
-def test_a_plain_rotation_that_has_not_revoked_yet_is_named(load, name):
+def test_exposed_suggests_resume_for_an_ordinary_rotation_in_its_overlap(load, name):
     team = load()
     user = getattr(team, name)
     user.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
@@ -346,20 +346,20 @@ def test_a_plain_rotation_that_has_not_revoked_yet_is_named(load, name):
     assert (done.status, "--resume" in done.err, LIVE in team.valid) == (NEEDS_ATTENTION, True, True)
 
 
-def test_a_conflict_of_an_entry_that_is_not_exposed_is_named(load):
+def test_checklist_reports_a_merge_conflict_in_an_unexposed_entry(load):
     team = load(finish)
     team.make_conflict()
     assert "team resolve" in team.alice.read_checklist()[1]
 
 
-def test_a_damaged_line_is_named_for_every_profile(load):
+def test_damaged_team_file_line_is_reported_with_a_profile_selected(load):
     team = load(finish)
     team.file.write_text(f"{team.file.read_text()}junk\n")
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert (done.status, "team repair" in done.err) == (NEEDS_ATTENTION, True)
 
 
-def test_a_profile_that_the_user_cannot_read_is_named(tmp_path_factory):
+def test_exposed_needs_attention_if_the_user_cannot_read_a_profile(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.alice.do("team restrict production")
     assert team.carol.fw(FINISH).status == team.carol.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
@@ -367,7 +367,7 @@ def test_a_profile_that_the_user_cannot_read_is_named(tmp_path_factory):
     assert team.alice.fw(FINISH).status != 0
 
 
-def test_a_profile_that_a_removed_member_can_still_read_is_named(tmp_path_factory):
+def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.alice.do("team restrict production bob")
     team.carol.fw("team remove bob")
@@ -376,7 +376,7 @@ def test_a_profile_that_a_removed_member_can_still_read_is_named(tmp_path_factor
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_rotation_in_a_profile_that_the_user_has_lost_is_named(load):
+def test_unfinished_rotation_is_reported_after_losing_access_to_its_profile(load):
     team = load()
     team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes")
     team.alice.do("team restrict production")
@@ -391,7 +391,7 @@ def test_status_lists_a_secret_until_its_old_value_is_revoked(load, steps, is_li
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
-def test_status_names_a_rotation_that_waits_for_a_host(load, name):
+def test_status_reports_a_rotation_that_waits_for_a_host(load, name):
     team = load()
     user = getattr(team, name)
     user.push()

@@ -60,7 +60,7 @@ def find_misread(keys):
 
 
 @pytest.mark.external
-def test_djangos_keys_are_one_secret(monkeypatch):
+def test_django_secret_keys_are_parsed_as_a_single_secret(monkeypatch):
     utils = pytest.importorskip("django.core.management.utils")
     monkeypatch.setattr("secrets.choice", random.Random(1).choice)
     keys = [prefix + utils.get_random_secret_key() for prefix in ("", "django-insecure-") for _ in range(150)]
@@ -68,20 +68,20 @@ def test_djangos_keys_are_one_secret(monkeypatch):
 
 
 @pytest.mark.parametrize("generator", GENERATORS)
-def test_other_keys_are_one_secret(generator):
+def test_keys_of_other_generators_are_parsed_as_a_single_secret(generator):
     chance = random.Random(1)
     assert find_misread(GENERATORS[generator](chance) for _ in range(150)) == []
 
 
 @pytest.mark.parametrize("options", [[], ["--leaked"]], ids=["planned", "leaked"])
 @pytest.mark.parametrize("key", KEYS[:4])
-def test_nothing_of_a_key_is_left(key, options):
+def test_rotate_replaces_the_whole_key_whatever_its_symbols(key, options):
     assert re.fullmatch("[A-Za-z0-9]{32}", rotate(key, *options))
 
 
 @pytest.mark.parametrize("holder", HOLDERS)
 @pytest.mark.parametrize("key", KEYS)
-def test_a_key_is_one_secret_within_a_longer_text(key, holder):
+def test_key_embedded_in_a_longer_text_is_replaced_as_a_whole(key, holder):
     write = HOLDERS[holder]
     assert find_misread([key]) == []
     assert replace_secret(Secret(write(key)), Secret("made-up-4711")).reveal() == write("made-up-4711")
@@ -116,7 +116,7 @@ def test_settings_without_a_password_are_not_replaced(text):
     assert rotate(text, status=2) == text
 
 
-def test_a_base64_key_stays_one():
+def test_rotated_base64_key_keeps_its_format_and_length():
     laravel = "base64:" + base64.b64encode(bytes(range(200, 216))).decode()
     prefix, _, key = rotate(laravel).partition(":")
     assert (prefix, len(base64.b64decode(key, validate=True))) == ("base64", 16)

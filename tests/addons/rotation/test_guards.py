@@ -64,7 +64,7 @@ def test_undo_keeps_the_new_value_if_the_old_one_does_not_work(door, task, monke
     assert door.accepts(stored(task.ref))
 
 
-def test_the_old_value_is_not_revoked_for_a_stored_one_that_does_not_work(door, task):
+def test_old_value_is_not_revoked_if_the_stored_value_does_not_work(door, task):
     old = stored(task.ref)
     mine = rotations(door.make)
     journal = run(mine.rotate(task._replace(overlap=UNTIL_DEPLOYED)))
@@ -74,7 +74,7 @@ def test_the_old_value_is_not_revoked_for_a_stored_one_that_does_not_work(door, 
     assert door.accepts(old)
 
 
-def test_new_credentials_do_not_replace_one_of_two_at_random():
+def test_replace_credentials_rejects_a_value_with_two_urls():
     with pytest.raises(ArgumentValueError):
         replace_credentials(TWO_URLS, Login("app", "newer"))
 
@@ -126,12 +126,12 @@ def check_rejected(value, options, message):
     ],
     ids=["changed", "changed alternating", "third user", "user and password", "two passwords"],
 )
-def test_a_password_that_may_be_another_is_not_replaced(queue, value, options, message):
+def test_rabbitmq_password_is_not_replaced_if_the_stored_one_does_not_match(queue, value, options, message):
     check_rejected(value, options, message)
     assert "PUT" not in queue.methods
 
 
-def test_a_server_that_would_forget_the_password_gets_none(queue):
+def test_rotate_fails_if_rabbitmq_has_only_ram_nodes(queue):
     queue.node_type = "ram"
     check_rejected(URL, {}, "only RAM nodes")
     assert "PUT" not in queue.methods

@@ -124,14 +124,14 @@ def test_a_host_is_affected_if_its_value_would_stop_working(shop, pushed, action
 @pytest.mark.parametrize(
     ("name", "fingerprint", "is_affected"), [("KEY", "other", False), ("KEY", UNKNOWN, True), ("URL", "other", True)]
 )
-def test_a_value_from_a_shell_counts_if_unconfirmed_or_built(shop, name, fingerprint, is_affected):
+def test_host_is_affected_by_a_shell_value_only_if_unconfirmed_or_composed(shop, name, fingerprint, is_affected):
     shop.declare(COMPOSED)
     shop.push()
     shop.edit_record(secrets={name: PushedSecret(fingerprint, None, "environment")})
     assert bool(find_hosts()) == is_affected
 
 
-def test_another_variable_with_the_old_value_counts(shop):
+def test_host_is_affected_if_another_variable_has_the_old_value(shop):
     shop.declare("KEY = {}\nOTHER = {}")
     shop.store(key=NEW, other=OLD)
     shop.push("--only OTHER")
@@ -140,7 +140,7 @@ def test_another_variable_with_the_old_value_counts(shop):
     assert not find_hosts(old="never pushed")
 
 
-def test_an_inherited_entry_counts_only_where_it_is_used(shop):
+def test_inherited_entry_affects_a_host_only_if_it_was_pushed(shop):
     inherited = Ref(DEVELOPMENT, "key")
     shop.store(DEVELOPMENT, key=NEW)
     shop.push()
@@ -152,14 +152,14 @@ def test_an_inherited_entry_counts_only_where_it_is_used(shop):
     assert not find_hosts("plan", None)
 
 
-def test_a_skipped_secret_may_have_any_value(shop):
+def test_host_is_affected_if_the_push_skipped_the_secret(shop):
     shop.host["KEY"] = "theirs"
     shop.store(key=NEW)
     shop.push("", 22)
     assert find_hosts()
 
 
-def test_a_built_value_counts_after_its_declaration_is_gone(shop):
+def test_host_is_affected_by_a_composed_value_that_is_no_longer_declared(shop):
     shop.declare(f"{COMPOSED}\nOTHER = {{}}")
     shop.push("--only URL")
     shop.declare("KEY = {}\nOTHER = {}")
@@ -179,7 +179,7 @@ def test_a_built_value_counts_after_its_declaration_is_gone(shop):
         ("KEY = {}\nPART = {}", KEY, False),
     ],
 )
-def test_a_record_without_entries_counts_for_the_likely_ones(shop, declared, ref, is_affected):
+def test_record_without_entries_is_matched_to_the_likely_entries(shop, declared, ref, is_affected):
     shop.declare(COMPOSED)
     shop.push("--only URL")
     shop.edit_record(entries={})
@@ -189,7 +189,7 @@ def test_a_record_without_entries_counts_for_the_likely_ones(shop, declared, ref
     assert bool(find_hosts(old=None, ref=ref)) == is_affected
 
 
-def test_an_entry_that_contains_the_password_counts(shop):
+def test_host_is_affected_if_another_entry_contains_the_password(shop):
     shop.declare("KEY = {}\nQUEUE = {}")
     shop.store(queue=URL.format(OLD))
     shop.push("--only QUEUE")
@@ -203,7 +203,7 @@ def test_an_entry_that_contains_the_password_counts(shop):
 
 
 @pytest.mark.parametrize("problem", ["record", "key", "folder"])
-def test_only_the_projects_own_unchecked_host_counts(shop, monkeypatch, tmp_path, problem):
+def test_uncheckable_host_is_affected_only_by_its_own_projects_secrets(shop, monkeypatch, tmp_path, problem):
     shop.store(key=NEW)
     shop.push()
     monkeypatch.chdir(tmp_path)
@@ -225,14 +225,14 @@ def test_a_moved_checkout_checks_its_own_record(shop, tmp_path):
     assert not find_hosts()
 
 
-def test_a_host_of_another_project_that_reads_the_entry_counts(shop, monkeypatch, tmp_path):
+def test_host_of_another_project_is_affected_if_it_uses_the_entry(shop, monkeypatch, tmp_path):
     shop.store("local.blog", key=NEW)
     shop.push()
     monkeypatch.chdir(tmp_path)
     assert find_hosts(ref=Ref("local.blog", "key"))
 
 
-def test_an_app_with_its_own_service_counts_the_roots_record(shop, monkeypatch):
+def test_app_with_its_own_service_checks_the_monorepo_roots_push_record(shop, monkeypatch):
     git(".", "init")
     shop.push()
     root = Path("factorywager.toml")
@@ -283,7 +283,7 @@ def test_the_check_wipes_the_values_and_the_key(shop, monkeypatch):
         (None, None, "profile", False),
     ],
 )
-def test_a_foreign_value_never_replaces_the_hosts_unasked(origin, fingerprint, pushed_origin, may_send):
+def test_inherited_or_shell_value_is_not_sent_over_a_profile_value(origin, fingerprint, pushed_origin, may_send):
     local = origin and SimpleNamespace(origin=origin, fingerprint=fingerprint)
     deployed = deployed_values.DeployedValue("KEY", PushedSecret("old", None, pushed_origin), set(), set(), local)
     assert deployed.may_send == may_send
@@ -315,7 +315,7 @@ def test_the_old_value_stays_valid_until_the_push(shop, target):
         ("--dry-run", None, 0, {OLD}),
     ],
 )
-def test_the_user_is_told_of_the_host_and_decides(shop, target, option, reply, status, valid):
+def test_rotate_warns_of_the_host_and_asks_before_revoking(shop, target, option, reply, status, valid):
     if reply is not None:
         shop.use_terminal(lambda: reply)
     shop.fw(f"{START} {option}", status)
@@ -329,7 +329,7 @@ def test_a_scheduled_rotation_waits_even_at_a_terminal(shop, target):
     assert target.valid == {OLD, NEW}
 
 
-def test_each_dry_run_names_the_host(shop, target):
+def test_each_dry_run_reports_the_affected_host(shop, target):
     make_due(shop)
     shop.fw(f"{DUE} --dry-run")
     assert "Example" in shop.messages
@@ -342,7 +342,7 @@ def test_each_dry_run_names_the_host(shop, target):
 @pytest.mark.parametrize(
     "facts", [Facts(), Facts(overlap=True, at_once=True), Facts(by_hand=True), Facts(answers=False)]
 )
-def test_a_value_that_would_end_at_once_is_not_rotated(shop, target, facts):
+def test_deployed_value_is_not_rotated_if_it_would_stop_working_at_once(shop, target, facts):
     target.facts = facts
     make_due(shop)
     shop.fw(DUE, 22)
@@ -359,7 +359,7 @@ def test_an_interrupted_rotation_asks_again_before_it_replaces(shop, target, fac
     assert target.valid == valid
 
 
-def test_a_value_that_no_target_ends_needs_no_push_first(shop, target):
+def test_no_push_is_required_if_the_rotation_revokes_nothing(shop, target):
     start_and_wait(shop)
     target.valid.remove(OLD)
     shop.fw(f"{ROTATE} --resume")
@@ -368,13 +368,13 @@ def test_a_value_that_no_target_ends_needs_no_push_first(shop, target):
 
 
 @pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
-def test_a_leaked_value_ends_without_waiting_for_a_host(shop, target, facts):
+def test_leaked_value_is_revoked_without_waiting_for_a_host(shop, target, facts):
     target.facts = facts
     shop.fw(f"{START} --leaked")
     assert target.valid == {NEW}
 
 
-def test_a_target_that_cannot_be_asked_waits_for_the_host(shop, target):
+def test_rotation_waits_for_the_host_if_the_target_cannot_verify_values(shop, target):
     target.facts, target.verify = Facts(overlap=True, answers=False), lambda _: answer(result=False)
     start_and_wait(shop)
     assert target.valid == {OLD, NEW}
@@ -419,7 +419,7 @@ def test_the_library_warns_unless_it_ignores_the_hosts(shop, target, facts):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_undo_to_an_exposed_value_names_the_host(shop, target):
+def test_undo_to_an_exposed_value_reports_the_host(shop, target):
     for line in (
         "team init ada",
         "team push KEY --profile production",

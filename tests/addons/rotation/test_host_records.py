@@ -54,7 +54,7 @@ def add_url(shop: Shop) -> Path:
 
 @pytest.mark.parametrize("change", ["no file", "renamed", "rewritten by 1.5.0"])
 @pytest.mark.long
-def test_a_built_value_counts_without_its_line(shop: Shop, change: str) -> None:
+def test_rotation_waits_for_a_composed_value_whose_dotenv_line_is_gone(shop: Shop, change: str) -> None:
     path = add_url(shop)
     text = path.read_text()
     shop.fw(f"push {VERCEL}")
@@ -79,7 +79,7 @@ def test_a_built_value_counts_without_its_line(shop: Shop, change: str) -> None:
 
 
 @pytest.mark.long
-def test_an_unrelated_built_value_does_not_count(shop: Shop) -> None:
+def test_rotation_does_not_wait_for_an_unrelated_composed_value(shop: Shop) -> None:
     path = shop.root / ".env.production"
     path.write_text("PAY_URL=https://app:${STRIPE_SECRET_KEY}@example.com\n")
     shop.fw(f"push {VERCEL}")
@@ -91,7 +91,7 @@ def test_an_unrelated_built_value_does_not_count(shop: Shop) -> None:
 
 @pytest.mark.parametrize("way", ["--force", "--forget"])
 @pytest.mark.long
-def test_a_host_where_everything_was_skipped_counts(shop: Shop, way: str) -> None:
+def test_rotation_waits_for_a_host_where_every_secret_was_skipped(shop: Shop, way: str) -> None:
     shop.set_on_host("MAIL_PASSWORD", MAIL)
     shop.set_on_host("STRIPE_SECRET_KEY", LIVE)
     shop.fw(f"push {VERCEL} --dry-run", 22)
@@ -108,7 +108,7 @@ def test_a_host_where_everything_was_skipped_counts(shop: Shop, way: str) -> Non
 
 
 @pytest.mark.long
-def test_a_secret_that_changed_on_the_host_counts(shop: Shop) -> None:
+def test_rotation_waits_if_the_secret_was_changed_on_the_host(shop: Shop) -> None:
     shop.fw(f"push {VERCEL}")
     rotate(shop)
     shop.fw("push --yes")
@@ -120,7 +120,7 @@ def test_a_secret_that_changed_on_the_host_counts(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_another_secret_with_the_password_counts(shop: Shop) -> None:
+def test_rotation_waits_for_another_secret_that_contains_the_password(shop: Shop) -> None:
     with (shop.root / ".env.production").open("a") as file:
         file.write(f"QUEUE_URL={URL.format(MAIL)}\n")
     shop.fw("import .env.production")
@@ -136,7 +136,7 @@ def test_another_secret_with_the_password_counts(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_due_names_other_profiles_and_their_commands(shop: Shop) -> None:
+def test_rotate_due_suggests_the_commands_for_other_profiles(shop: Shop) -> None:
     (shop.root / "factorywager.production.toml").write_text(
         "[secrets.MAIL_PASSWORD]\nexpires = 2020-01-01\n"
         f'rotate = {{ driver = "command", command = "{shop.bin}/open" }}\n'

@@ -74,7 +74,7 @@ def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> 
 
 
 @pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "script"])
-def test_ways_to_go_on_without_a_push(shop: Offboarding, way: str) -> None:
+def test_waiting_rotation_finishes_after_a_push_forget_or_override(shop: Offboarding, way: str) -> None:
     alice = shop.alice
     done = rotate_by_timer(shop)
     resume = f"{ROTATE} --resume --no-wait"
@@ -155,7 +155,7 @@ def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> N
     assert (done.status, "is damaged" in done.err, LIVE in shop.valid) == (22, True, True), done
 
 
-def test_it_waits_outside_of_the_project_too(shop: Offboarding) -> None:
+def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding) -> None:
     alice = shop.alice
     rotate_by_timer(shop)
     (row,) = json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]
@@ -169,7 +169,7 @@ def test_it_waits_outside_of_the_project_too(shop: Offboarding) -> None:
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("store", ["", "--store team"], ids=["own", "team"])
-def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store: str) -> None:
+def test_rotation_without_a_local_copy_waits_for_hosts_of_either_store(shop: Offboarding, store: str) -> None:
     carol = shop.carol
     shop.alice.share()
     carol.git("pull -q")
@@ -185,7 +185,7 @@ def test_a_member_without_a_copy_waits_for_either_store(shop: Offboarding, store
     assert shop.valid == {shop.deployed}
 
 
-def test_the_host_of_a_protected_value_is_named(shop: Offboarding) -> None:
+def test_rotate_warns_of_the_host_of_a_protected_value(shop: Offboarding) -> None:
     alice = shop.alice
     alice.prepare_protection()
     alice.do(f"protect API_KEY {PRODUCTION}")
@@ -195,7 +195,7 @@ def test_the_host_of_a_protected_value_is_named(shop: Offboarding) -> None:
     assert shop.valid == {shop.deployed}
 
 
-def test_the_host_of_an_inherited_and_composed_value_is_named(shop: Offboarding) -> None:
+def test_rotate_warns_of_the_host_of_an_inherited_composed_value(shop: Offboarding) -> None:
     alice = shop.alice
     alice.do(f"push command --forget {PRODUCTION}")
     with (alice.directory / "factorywager.toml").open("a") as file:
@@ -221,7 +221,7 @@ def test_a_dotenv_line_with_the_secret_is_waited_for(shop: Offboarding) -> None:
     assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
 
 
-def test_values_that_no_host_loses_are_not_waited_for(shop: Offboarding) -> None:
+def test_rotate_does_not_warn_if_no_deployed_value_is_revoked(shop: Offboarding) -> None:
     alice = shop.alice
     alice.do("set API_KEY --yes", "other8Zt3Wq5Ly1Mc")
     (shop.root / "door/other8Zt3Wq5Ly1Mc").touch()

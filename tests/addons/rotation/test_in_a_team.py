@@ -38,7 +38,7 @@ def rotate_as_carol(team: Offboarding) -> str:
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
 @pytest.mark.parametrize("change", ["key", "line"])
-def test_it_does_not_start_in_an_older_checkout(team: Offboarding, name: str, change: str) -> None:
+def test_rotate_fails_in_an_older_checkout(team: Offboarding, name: str, change: str) -> None:
     user = getattr(team, name)
     if change == "line":
         rotate_as_carol(team)
@@ -58,7 +58,7 @@ def test_an_outdated_copy_is_updated_first(team: Offboarding) -> None:
     assert read_both(team.alice) == team.valid == {current}
 
 
-def test_an_undo_does_not_make_an_outdated_value_win(team: Offboarding) -> None:
+def test_undo_needs_force_after_a_teammates_later_rotation(team: Offboarding) -> None:
     team.alice.do(f"{ROTATE} --driver generated")
     team.alice.share()
     team.carol.git("pull -q")

@@ -30,7 +30,7 @@ def read_steps(fw: CommandLine, *options: str) -> dict[str, str]:
     return {each["name"]: each["step"] for each in json.loads(fw(*ALL, "--json", *options).out)["checklist"]}
 
 
-def test_without_a_terminal_it_warns_lists_and_changes_nothing(fw: CommandLine) -> None:
+def test_leaked_all_only_warns_and_lists_without_a_terminal(fw: CommandLine) -> None:
     key = fw("get", "jwt-signing-key").out
     done = fw(*ALL)
     assert done.status == 22
@@ -41,7 +41,7 @@ def test_without_a_terminal_it_warns_lists_and_changes_nothing(fw: CommandLine) 
 
 
 @pytest.mark.long
-def test_yes_rotates_what_needs_no_input_once(fw: CommandLine) -> None:
+def test_yes_rotates_secrets_that_need_no_input_only_once(fw: CommandLine) -> None:
     keys = [fw("get", "jwt-signing-key").out]
     for _ in range(2):
         assert fw(*ALL, "--yes").status == 22
@@ -51,7 +51,7 @@ def test_yes_rotates_what_needs_no_input_once(fw: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_other_commands_tick_secrets_off(fw: CommandLine) -> None:
+def test_set_delete_and_revoke_advance_the_checklist(fw: CommandLine) -> None:
     fw(*ALL, "--yes")
     fw("set", "api-key", stdin=b"made-up-new")
     fw("delete", "fw://local.shop/stripe")
@@ -61,7 +61,7 @@ def test_other_commands_tick_secrets_off(fw: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
+def test_interactive_checklist_can_be_quit_and_resumed(fw: CommandLine) -> None:
     def answer(*dialogue: tuple[str, str]) -> int:
         terminal = at_terminal(fw, *ALL)
         for question, typed in dialogue:
@@ -83,7 +83,7 @@ def test_a_user_works_through_it_in_two_sittings(fw: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_protected_secret_is_ticked_off_after_one_prompt(command: CommandLine) -> None:
+def test_protected_secret_is_rotated_after_one_passphrase_prompt(command: CommandLine) -> None:
     secret = ("com.factorywager.cli", "jwt-signing-key")
     with closing(VaultStore()) as store:
         protect(store, *secret, "made-up-5Tg1")
@@ -108,5 +108,5 @@ def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "--due --yes"])
-def test_options_that_do_not_fit_are_rejected(command: CommandLine, line: str) -> None:
+def test_leaked_all_rejects_incompatible_options(command: CommandLine, line: str) -> None:
     assert command("rotate", *line.split()).status == 2

@@ -26,7 +26,7 @@ _EXAMPLE = {
 }
 
 
-def test_the_thumbprint_of_the_rfcs_example() -> None:
+def test_thumbprint_matches_the_rfc_example() -> None:
     assert thumbprint(_EXAMPLE) == "NzbLsXh8uDCcd-6MNwXF4W_7noWXFZAfHkxZsRGC9Xs"
 
 
@@ -51,7 +51,7 @@ console.log(JSON.stringify(keys.map((pem) => require("crypto").createPublicKey(p
 
 
 @pytest.mark.external
-def test_node_makes_the_same_public_keys() -> None:
+def test_public_jwk_matches_nodes_export() -> None:
     keys = {algorithm: new_signing_key(_pem(make())) for algorithm, make in _KEYS.items()}
     given = json.dumps([pem.decode() for pem in keys.values()])
     node = str(node_home() / "bin" / "node")
@@ -61,6 +61,6 @@ def test_node_makes_the_same_public_keys() -> None:
 
 
 @pytest.mark.parametrize("value", [b"made-up", _pem(ec.generate_private_key(ec.SECP256K1()))], ids=["text", "curve"])
-def test_what_signs_no_tokens(value: bytes) -> None:
+def test_new_signing_key_rejects_text_and_unsupported_curves(value: bytes) -> None:
     with pytest.raises(CorruptError, match="to be a private signing key"):
         new_signing_key(value)

@@ -1,4 +1,4 @@
-"""A key that signs tokens is announced, signs, and goes when its last token has expired."""
+"""A new signing key is published before it signs; the old key is removed when its last token has expired."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ class TestConformance(DriverConformance):
         return KeySet(path)
 
 
-def test_a_key_keeps_what_people_have_added_and_the_next_one_its_algorithm(path: Path) -> None:
+def test_rotation_keeps_custom_jwk_fields_and_the_algorithm(path: Path) -> None:
     target = KeySet(path)
     ref = store("signing", target.renew())
     document = json.loads(path.read_text())
@@ -100,7 +100,7 @@ def test_a_key_keeps_what_people_have_added_and_the_next_one_its_algorithm(path:
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(path: Path, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(path: Path, undo: bool) -> None:
     steps = drawn()
     assert campaign(KeySet(path), _unannounced, undo=undo, steps=steps) == len(steps)
 
@@ -113,7 +113,7 @@ def _unannounced(name: str, means: Means) -> Flow[Driver]:
     return made
 
 
-def test_a_server_of_keys_that_does_not_answer_has_not_said_no(path: Path) -> None:
+def test_unavailable_jwks_url_is_not_treated_as_a_rejected_key(path: Path) -> None:
     status = ["200 OK"]
 
     def answer(connection: socket.socket) -> None:
@@ -135,7 +135,7 @@ def test_a_server_of_keys_that_does_not_answer_has_not_said_no(path: Path) -> No
         server.stop()
 
 
-def test_announced_then_signing_then_gone(path: Path) -> None:
+def test_new_key_is_published_before_use_and_the_old_removed_after_expiry(path: Path) -> None:
     first = _key()
     path.write_text(json.dumps({"keys": [_FOREIGN, public_jwk(first.encode())], "more": 1}))
     ref = store("signing", first)
@@ -153,7 +153,7 @@ def test_announced_then_signing_then_gone(path: Path) -> None:
     assert (stored(ref), _kids(path)) == (first, {_kid(first), _FOREIGN["kid"]})
 
 
-def test_a_leaked_key_is_gone_at_once_where_others_read_it(path: Path) -> None:
+def test_leaked_key_is_removed_from_the_published_jwks_at_once(path: Path) -> None:
     def answer(connection: object) -> None:
         body = path.read_bytes()
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(body) + body)  # type: ignore[attr-defined]
@@ -169,7 +169,7 @@ def test_a_leaked_key_is_gone_at_once_where_others_read_it(path: Path) -> None:
         server.stop()
 
 
-def test_what_cannot_be_used(path: Path) -> None:
+def test_rotate_fails_on_invalid_options_or_an_invalid_jwks_file(path: Path) -> None:
     ref = store("signing", _key())
     mine = rotations()
     for options, message in (

@@ -89,7 +89,7 @@ def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.Capt
     assert "Leaked secrets that have been replaced" in capfd.readouterr().out
 
 
-def test_a_person_may_say_that_a_value_has_leaked(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_leaked_records_the_leak_until_the_secret_is_purged(capfd: pytest.CaptureFixture[str]) -> None:
     assert main(["rotate", "old", "--driver", "generated", "--leaked"]) == 0
     (replaced,) = _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"]
     assert (replaced["name"], replaced["where"]) == ("old", "marked as leaked")
@@ -97,7 +97,7 @@ def test_a_person_may_say_that_a_value_has_leaked(capfd: pytest.CaptureFixture[s
     assert _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"] == []
 
 
-def test_a_list_shows_what_is_due_and_what_is_under_way(capfd: pytest.CaptureFixture[str]) -> None:
+def test_list_shows_due_and_unfinished_rotations(capfd: pytest.CaptureFixture[str]) -> None:
     Path("jwks.json").write_text('{"keys": []}')
     subprocess.run(
         [require("openssl")[0], "genpkey", "-algorithm", "ed25519", "-out", "key.pem"], check=True, timeout=60
@@ -117,7 +117,7 @@ def test_a_list_shows_what_is_due_and_what_is_under_way(capfd: pytest.CaptureFix
     assert "  due 2" in table
 
 
-def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
+def test_leak_record_without_a_format_version_is_read_and_a_newer_one_rejected() -> None:
     ref, where = Ref(SERVICE, "old"), "notes:1"
     run(leaks.record_leaks(operations(), {ref: where}, 1))
 
@@ -137,7 +137,7 @@ def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
         run(leaks.list_leaks(operations()))
 
 
-def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
+def test_earlier_leak_stays_recorded_after_the_next_value_leaks() -> None:
     ref = Ref(SERVICE, "old")
     values = ["made-up-9Xc4bY81", "made-up-second", "made-up-third"]
     for number, value in enumerate(values[:2]):
@@ -160,7 +160,7 @@ def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
     assert known() == [("notes:2", True, False), ("notes:1", False, False)]  # the revoked one is over
 
 
-def test_an_environment_was_seen_by_nobody_else() -> None:
+def test_process_command_line_is_a_leak_but_its_environment_is_not() -> None:
     ref = Ref(SERVICE, "old")
     found = [
         Finding(ScanTarget("process", f"/proc/7/{part}"), "plain", None, 0, (ref,), "f", "i")

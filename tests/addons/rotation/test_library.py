@@ -1,4 +1,4 @@
-"""`Rotation`, in both facades."""
+"""`Rotation`, in the blocking and the async API."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from factorywager.system.files.lock import FileLock
 from harness.process import WAIT_TIMEOUT, eventually
 
 
-def test_in_a_program() -> None:
+def test_blocking_api_rotates_reports_status_and_undoes() -> None:
     store("key", "made-up")
     with blocking.Secrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE) as secrets:
         rotation = blocking.Rotation(secrets)
@@ -34,7 +34,7 @@ def test_in_a_program() -> None:
         assert (secrets.get("key"), rotation.status("key")) == ("made-up", [])
 
 
-def test_in_asyncio_with_a_person() -> None:
+def test_async_api_gets_a_manual_value_from_the_ask_callback() -> None:
     async def work() -> str | None:
         secrets = AsyncSecrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE)
         done = await Rotation(secrets).rotate("key", "by-hand", ask=lambda question: Secret("typed"))
@@ -45,10 +45,10 @@ def test_in_asyncio_with_a_person() -> None:
     assert asyncio.run(work()) == "typed"
 
 
-def test_a_canceled_rotation_keeps_others_out_until_its_call_has_ended(
+def test_canceled_rotation_holds_the_lock_until_its_thread_ends(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A thread cannot be stopped: what it installs late would lock everybody out if it was undone before."""
+    """A thread cannot be stopped: a value that it installs after an undo would lock everybody out."""
     begun, answered = threading.Event(), threading.Event()
 
     def install(driver: Generated, new: Secret, old: Secret | None) -> Flow[None]:

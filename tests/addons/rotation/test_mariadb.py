@@ -75,7 +75,7 @@ def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Databa
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", _SMOKE, indirect=True)
-def test_rotated_and_taken_back(server: Database) -> None:
+def test_rotate_changes_the_password_and_undo_restores_it(server: Database) -> None:
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
@@ -96,7 +96,7 @@ def test_rotated_and_taken_back(server: Database) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("server", EVERY, indirect=True)
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(server: Database, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(server: Database, undo: bool) -> None:
     steps = drawn()
     assert campaign(server, undo=undo, steps=steps) == len(steps)
 
@@ -113,15 +113,15 @@ def test_sessions_end_after_a_leak(server: Database) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Database) -> None:
+def test_connection_limit_is_not_treated_as_a_rejected_password(server: Database) -> None:
     query = "select id from information_schema.processlist where user = 'root'"
     held_off(server, partial(full, server.session, query))
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", EVERY, indirect=True)
-def test_a_password_that_has_expired(server: Database) -> None:
-    """MySQL refuses it with an error of its own."""
+def test_expired_password_can_be_rotated(server: Database) -> None:
+    """MySQL rejects an expired password with a separate error."""
     ref = store("login", server.renew())
     with server.session() as session:
         session.query("alter user app@localhost password expire")
@@ -131,7 +131,7 @@ def test_a_password_that_has_expired(server: Database) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", EVERY, indirect=True)
-def test_a_password_that_others_have_set_does_not_end_early(server: Database) -> None:
+def test_password_set_by_someone_else_stays_valid_during_the_overlap(server: Database) -> None:
     """The entry is outdated, as on a machine that was off for a while."""
     first, third = server.renew(), server.renew()
     ref = store("login", first)
@@ -144,7 +144,7 @@ def test_a_password_that_others_have_set_does_not_end_early(server: Database) ->
 
 
 @pytest.mark.long
-def test_taking_back_leaves_the_password_that_others_have_set(server: Database) -> None:
+def test_undo_keeps_a_password_set_by_someone_else(server: Database) -> None:
     first, third = server.renew(), server.renew()
     ref = store("login", first)
 
@@ -162,8 +162,8 @@ def test_taking_back_leaves_the_password_that_others_have_set(server: Database) 
 
 
 @pytest.mark.long
-def test_a_user_with_an_account_for_each_host(server: Database) -> None:
-    """Those with the entry's password follow, and others stay as they are."""
+def test_rotate_changes_every_host_account_that_has_the_same_password(server: Database) -> None:
+    """Accounts with another password or plugin stay unchanged."""
     url = server.renew()
     ref = store("login", url)
     with server.session() as session:
@@ -186,8 +186,8 @@ def test_a_user_with_an_account_for_each_host(server: Database) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> None:
-    """It wants to look at each new password itself (simple_password_check), and gets none."""
+def test_rotate_changes_nothing_if_the_server_rejects_hashed_passwords(server: Database) -> None:
+    """simple_password_check needs each new password in plaintext, which the driver never sends."""
     url = server.renew()
     with server.session() as session:
         session.query("install soname 'simple_password_check'")
@@ -204,7 +204,7 @@ def test_a_server_that_refuses_hashes_is_left_as_it_was(server: Database) -> Non
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_what_cannot_be_rotated(server: Database) -> None:
+def test_rotate_fails_without_permission_or_for_an_unknown_user_or_plugin(server: Database) -> None:
     url = server.renew()
     mine = rotations()
     with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* denied"):
@@ -221,7 +221,7 @@ def test_what_cannot_be_rotated(server: Database) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_what_a_new_password_would_change_besides(server: Database) -> None:
+def test_rotate_fails_on_a_read_only_server_or_a_passwordless_account(server: Database) -> None:
     url = server.renew()
     ref = store("login", url)
     mine, task = rotations(), RotationTask(ref, "mariadb", server.options)

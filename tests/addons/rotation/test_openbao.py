@@ -87,12 +87,12 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(credential: Credential, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(credential: Credential, undo: bool) -> None:
     steps = drawn()
     assert campaign(credential, undo=undo, steps=steps) == len(steps)
 
 
-def test_a_server_that_is_sealed_has_not_said_no(server: Development, credential: Credential) -> None:
+def test_sealed_server_is_not_treated_as_a_rejected_credential(server: Development, credential: Credential) -> None:
     @contextmanager
     def busy() -> Iterator[None]:
         assert server.api("PUT", "sys/seal")[0] == 204
@@ -104,7 +104,7 @@ def test_a_server_that_is_sealed_has_not_said_no(server: Development, credential
     held_off(credential, busy)
 
 
-def test_a_new_token_may_what_the_old_one_might(server: Development) -> None:
+def test_new_token_has_the_policies_and_settings_of_the_old_one(server: Development) -> None:
     credential = Credential(server, "token")
     ref = store("token", credential.renew())
     run(rotations().rotate(RotationTask(ref, "openbao", {})))
@@ -118,7 +118,7 @@ def test_a_new_token_may_what_the_old_one_might(server: Development) -> None:
     }
 
 
-def test_a_token_of_a_role_stays_one(server: Development) -> None:
+def test_rotated_token_keeps_its_role(server: Development) -> None:
     limits = {"token_bound_cidrs": ["127.0.0.1/32"], "renewable": True}
     policy = _POLICY.replace("create-orphan", "create/*")
     assert server.api("POST", "sys/policies/acl/maker-of-role", {"policy": policy})[0] == 204
@@ -137,8 +137,8 @@ def test_a_token_of_a_role_stays_one(server: Development) -> None:
         assert (now["role"], now["bound_cidrs"]) == ("app", ["127.0.0.1"])
 
 
-def test_a_token_that_may_not_make_another_one_like_itself(server: Development) -> None:
-    """One that is renewed for ever needs an admin, and a rotation would use up the other one."""
+def test_rotate_fails_if_the_token_cannot_create_an_equivalent_one(server: Development) -> None:
+    """A periodic token needs an admin, and a rotation would use up a token with few uses left."""
     tokens = {}
     for name, limit in {"periodic": {"period": "1h"}, "limited": {"num_uses": 20}, "ending": {"num_uses": 5}}.items():
         _, made = server.api("POST", "auth/token/create", {"policies": ["maker"], **limit})
@@ -173,7 +173,7 @@ def test_a_new_secret_id_has_the_limits_of_the_old_one(server: Development) -> N
     }
 
 
-def test_after_a_leak_the_tokens_of_a_role_end(server: Development) -> None:
+def test_leak_rotation_revokes_tokens_issued_for_the_secret_id(server: Development) -> None:
     credential = Credential(server, "secret id")
     first = credential.renew()
     token = credential.log_in(first)
@@ -182,7 +182,7 @@ def test_after_a_leak_the_tokens_of_a_role_end(server: Development) -> None:
     assert Api(server.port, token or "")("GET", "auth/token/lookup-self")[0] == 403
 
 
-def test_what_cannot_be_rotated(server: Development) -> None:
+def test_rotate_fails_without_permission_or_for_an_unknown_role_or_login_token(server: Development) -> None:
     credential = Credential(server, "secret id")
     first = credential.renew()
     ref, mine = store("id", first), rotations()

@@ -58,7 +58,7 @@ def test_a_scheduled_job_resumes_only_an_unprotected_value(monkeypatch):
     assert (work.resumable, work.skipped) == ([plain], [protected])
 
 
-def test_a_value_that_the_target_made_comes_back_only_until_it_is_revoked(tmp_path):
+def test_undo_restores_a_target_issued_value_only_until_it_is_revoked(tmp_path):
     door = Door(tmp_path / "door", Facts(overlap=True, mints=True))
     old = door.renew()
     task = RotationTask(store("login", old), "door", {}, overlap=3600)
@@ -72,7 +72,7 @@ def test_a_value_that_the_target_made_comes_back_only_until_it_is_revoked(tmp_pa
     assert stored(task.ref) != old
 
 
-def test_a_target_that_revokes_at_once_is_asked_before_an_undo(tmp_path):
+def test_undo_verifies_the_old_value_if_the_target_revokes_at_once(tmp_path):
     door = Door(tmp_path / "door", Facts(overlap=True, mints=True, at_once=True))
     old = door.renew()
     task = RotationTask(store("login", old), "door", {}, overlap=3600)

@@ -95,7 +95,7 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.long
 @pytest.mark.parametrize("way", [pytest.param(way, marks=[pytest.mark.smoke] * (way == "by itself")) for way in _WAYS])
-def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
+def test_rotate_changes_the_password_and_undo_restores_it(server: Postgres, way: str) -> None:
     role = Role(server, _WAYS[way])
     first = role.renew()
     ref = store("login", first)
@@ -123,7 +123,7 @@ def test_rotated_and_taken_back(server: Postgres, way: str) -> None:
 )
 @pytest.mark.parametrize("is_option", [False, True])
 @pytest.mark.external
-def test_the_server_that_psql_reaches_is_changed(server, address, is_option):
+def test_rotate_changes_the_server_that_psql_would_connect_to(server, address, is_option):
     password = parse_login(Role(server, {}).renew()).password
     folder = str(server.socket_folder)
     with socket.socket() as closed:
@@ -143,7 +143,7 @@ def test_the_server_that_psql_reaches_is_changed(server, address, is_option):
 
 
 @pytest.mark.external
-def test_a_socket_of_another_machine_leaves_the_tcp_address(server, tmp_path):
+def test_rotate_falls_back_to_tcp_if_the_urls_socket_is_missing(server, tmp_path):
     ref = store("login", f"{Role(server, {}).renew()}?host={tmp_path}/project:region:name")
     run(rotations().rotate(RotationTask(ref, "postgresql", {})))
     assert _psql(stored(ref).partition("?")[0])
@@ -170,20 +170,20 @@ def _psql(url: str) -> bool:
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_when_the_server_has_just_heard_of_the_new_password(server: Postgres, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_just_after_the_password_change(server: Postgres, undo: bool) -> None:
     assert campaign(Role(server, _WAYS["by another"]), undo=undo, steps=(7,)) == 1
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
 @pytest.mark.parametrize("way", _WAYS)
-def test_killed_before_every_step(server: Postgres, way: str, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(server: Postgres, way: str, undo: bool) -> None:
     steps = drawn()
     assert campaign(Role(server, _WAYS[way]), undo=undo, steps=steps) == len(steps)
 
 
 @pytest.mark.long
-def test_a_password_alone_and_the_url_that_holds_it(server: Postgres) -> None:
+def test_rotate_updates_a_bare_password_and_the_url_that_contains_it(server: Postgres) -> None:
     url = Role(server, {}).renew()
     ref, other = store("password", parse_login(url).password), store("url", url)
     without = server.url(Login("app", "")).replace(":@", "@")
@@ -210,14 +210,14 @@ def test_sessions_outlive_a_password_unless_it_leaked(server: Postgres) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Postgres) -> None:
+def test_connection_limit_is_not_treated_as_a_rejected_password(server: Postgres) -> None:
     query = "select pid from pg_stat_activity where backend_type = 'client backend'"
     held_off(Role(server, _WAYS["by another"]), partial(full, server.session, query))
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres, undo: bool) -> None:
+def test_resume_and_undo_need_force_after_a_concurrent_password_change(server: Postgres, undo: bool) -> None:
     role = Role(server, _WAYS["by another"])
     ref = store("login", role.renew())
 
@@ -240,7 +240,7 @@ def test_somebody_else_changes_the_password_while_it_is_rotated(server: Postgres
 
 
 @pytest.mark.long
-def test_a_url_with_a_host_name_and_a_port(server: Postgres) -> None:
+def test_rotate_works_on_a_url_with_a_host_name_and_port(server: Postgres) -> None:
     first = Role(server, {}).renew().replace("127.0.0.1", "localhost")
     ref = store("url", first)
     assert main(["--store", "vault", "rotate", "url", "--service", SERVICE]) == 0
@@ -248,7 +248,7 @@ def test_a_url_with_a_host_name_and_a_port(server: Postgres) -> None:
 
 
 @pytest.mark.long
-def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
+def test_rotate_verifies_the_certificate_if_the_url_has_verify_full(server: Postgres) -> None:
     role = Role(server, {})
     login = parse_login(role.renew())
     trusted = f"?sslmode=verify-full&sslrootcert={server.authority.file}"
@@ -263,8 +263,10 @@ def test_a_url_that_demands_the_right_certificate(server: Postgres) -> None:
 
 
 @pytest.mark.long
-def test_what_store_db_has_stored_names_its_driver(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its user and its database have characters that a URL has to encode."""
+def test_rotate_infers_the_driver_from_stored_database_settings(
+    server: Postgres, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The user and the database have characters that a URL has to encode."""
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     server.query("create role \"me@corp\" login password 'made-up'", 'create database "shop/eu"')
     place = f"127.0.0.1:{server.port}/shop%2Feu"
@@ -287,7 +289,7 @@ def test_what_store_db_has_stored_names_its_driver(server: Postgres, monkeypatch
 
 
 @pytest.mark.long
-def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
+def test_admin_can_rotate_if_the_stored_password_is_outdated(server: Postgres) -> None:
     role = Role(server, _WAYS["by another"])
     ref = store("login", role.renew())
     third = role.renew()  # the server refuses what is stored, which is found out before anything is done
@@ -303,7 +305,7 @@ def test_somebody_else_has_changed_the_password(server: Postgres) -> None:
         ({"admin": "nothing"}, "secret not found"),
     ],
 )
-def test_options_that_say_too_little(options: dict[str, Any], message: str) -> None:
+def test_rotate_rejects_incomplete_options(options: dict[str, Any], message: str) -> None:
     ref = store("password", "made-up")
     with pytest.raises(Exception, match=message):
         run(rotations().rotate(RotationTask(ref, "postgresql", options)))
@@ -311,7 +313,7 @@ def test_options_that_say_too_little(options: dict[str, Any], message: str) -> N
 
 
 @pytest.mark.long
-def test_one_who_may_not_change_the_password(server: Postgres) -> None:
+def test_rotate_changes_nothing_if_the_admin_lacks_permission(server: Postgres) -> None:
     role = Role(server, {"admin": "other"})
     first = role.renew()
     store("other", Role(server, {"roles": ["app_a"]}).renew())
@@ -322,7 +324,9 @@ def test_one_who_may_not_change_the_password(server: Postgres) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rotate_changes_nothing_if_the_server_rejects_hashed_passwords(
+    server: Postgres, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Neon's error is mocked, with the text that its users report."""
     role = Role(server, {})
     first = role.renew()
@@ -344,8 +348,8 @@ def test_a_server_that_rejects_hashed_passwords(server: Postgres, monkeypatch: p
 
 
 @pytest.mark.external
-def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
-    """No login is left that could: the rotation stays, and names what it needs."""
+def test_rotate_fails_if_the_server_rejects_all_known_credentials(server: Postgres) -> None:
+    """No credentials are left that could change the password."""
     role = Role(server, {})
     ref = store("login", role.renew())
     role.renew()
@@ -355,7 +359,9 @@ def test_a_role_that_may_not_change_its_password_back(server: Postgres) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(("demanded", "begins"), [("md5", "md5"), ("scram-sha-256", "SCRAM-SHA-256$4096:")])
-def test_the_server_chooses_how_it_keeps_a_password(server: Postgres, demanded: str, begins: str) -> None:
+def test_new_password_hash_follows_the_servers_password_encryption(
+    server: Postgres, demanded: str, begins: str
+) -> None:
     """As with psql's ``\\password``; unless a login by such a password would be refused (pg_hba.conf)."""
     server.allow(demanded)
     server.query("alter system set password_encryption = 'md5'", "select pg_reload_conf()")
@@ -372,7 +378,7 @@ def test_the_server_chooses_how_it_keeps_a_password(server: Postgres, demanded: 
 
 
 @pytest.mark.long
-def test_a_role_without_a_password_gets_none(server: Postgres) -> None:
+def test_rotate_fails_for_a_role_without_a_password(server: Postgres) -> None:
     role = Role(server, {"admin": "admin"})
     ref = store("login", role.renew())
     server.query("alter role app password null")
@@ -383,8 +389,8 @@ def test_a_role_without_a_password_gets_none(server: Postgres) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("asks", [True, False], ids=["auth_query", "auth_file"])
-def test_through_a_pooler(server: Postgres, asks: bool) -> None:
-    """PgBouncer refuses a password with a code of its own; from a file, it knows the old one only."""
+def test_rotate_through_pgbouncer_works_with_auth_query_but_not_auth_file(server: Postgres, asks: bool) -> None:
+    """PgBouncer rejects a password with its own error code; with `auth_file`, it knows only the old password."""
     login = parse_login(Role(server, {}).renew())
     with server.pooled(login, asks=asks) as url:
         ref = store("login", url)
@@ -412,7 +418,7 @@ def test_a_password_that_a_pooler_does_not_know_is_not_lost(server: Postgres) ->
 
 
 @pytest.mark.long
-def test_a_standby_is_noticed_before_anything_is_done() -> None:
+def test_rotate_fails_on_a_standby_before_changing_anything() -> None:
     standby = Postgres(standby=True)
     try:
         ref, mine = store("login", standby.url(ADMIN)), rotations()

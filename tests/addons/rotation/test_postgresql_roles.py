@@ -1,4 +1,4 @@
-"""Roles with settings and limits of their own, and servers that are more than one, as PostgreSQL's users have them."""
+"""Rotation of PostgreSQL roles with their own settings and limits, and with poolers and standbys."""
 
 from __future__ import annotations
 
@@ -59,8 +59,10 @@ def accepts(server: Postgres, login: Login, port: int | None = None) -> bool:
 
 @pytest.mark.parametrize("setting", ["default_transaction_read_only = on", "role = owner"])
 @pytest.mark.parametrize("leaked", [False, True])
-def test_settings_that_would_forbid_the_change(server: Postgres, setting: str, leaked: bool) -> None:
-    """As roles have them that only read, or whose tables are to belong to somebody else."""
+def test_rotate_works_for_a_role_with_read_only_or_set_role_defaults(
+    server: Postgres, setting: str, leaked: bool
+) -> None:
+    """Read-only roles have such settings, as do roles whose tables belong to another role."""
     server.query(f"alter role app set {setting}")
     ref = store("login", server.url(FIRST))
     assert run(rotations().rotate(RotationTask(ref, "postgresql", {}, leaked=leaked))).stage is Stage.DONE
@@ -68,8 +70,8 @@ def test_settings_that_would_forbid_the_change(server: Postgres, setting: str, l
 
 
 @pytest.mark.parametrize("options", [{}, {"admin": "admin"}])
-def test_programs_that_use_all_connections_of_a_role(server: Postgres, options: dict[str, Any]) -> None:
-    """The server counts them when it has accepted the password."""
+def test_rotate_works_for_a_role_at_its_connection_limit(server: Postgres, options: dict[str, Any]) -> None:
+    """The server checks the limit after it has accepted the password."""
     server.query("alter role app connection limit 1")
     store("admin", server.url(ADMIN))
     ref = store("login", server.url(FIRST))
@@ -84,8 +86,8 @@ def test_programs_that_use_all_connections_of_a_role(server: Postgres, options: 
     assert accepts(server, parse_login(stored(ref)))
 
 
-def test_a_role_whose_time_is_over(server: Postgres) -> None:
-    """It refuses every password, so a new one would help nobody."""
+def test_rotate_fails_with_a_hint_if_the_role_has_expired(server: Postgres) -> None:
+    """The server rejects every password of an expired role, so a new one would not help."""
     server.query("alter role app valid until '2020-01-01'")
     store("admin", server.url(ADMIN))
     ref, mine = store("login", server.url(FIRST)), rotations()
@@ -95,8 +97,8 @@ def test_a_role_whose_time_is_over(server: Postgres) -> None:
     assert (run(mine.journals()), accepts(server, FIRST)) == ([], True)
 
 
-def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
-    """The role ends its own; of two that take turns, the one that goes has no password any more."""
+def test_ending_sessions_needs_pg_signal_backend_only_with_alternating_roles(server: Postgres) -> None:
+    """A single role ends its own sessions; the retired one of two alternating roles has no password left to do so."""
     boss = Login("boss", "made-up-boss")
     server.query(f"create role boss login createrole password '{verifier(boss.password)}'")
     server.query("create role other login in role owner")
@@ -122,14 +124,14 @@ def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
         server.query("drop role boss", "drop role other")
 
 
-def test_sessions_that_a_pooler_keeps_after_a_leak(server: Postgres) -> None:
+def test_leak_rotation_warns_that_a_pooler_may_keep_sessions(server: Postgres) -> None:
     with server.pooled(FIRST, asks=True, mode="transaction") as url:
         ref = store("login", url)
         with pytest.warns(BestPracticeWarning, match=r"127.0.0.1:\d+ is a connection pooler and may keep sessions"):
             run(rotations().rotate(RotationTask(ref, "postgresql", {}, leaked=True)))
 
 
-def test_a_standby_hears_of_a_new_password_later(server: Postgres) -> None:
+def test_rotate_works_with_a_lagging_standby(server: Postgres) -> None:
     with server.followed(delay=1) as port:
         first = f"postgresql://app:{FIRST.password}@127.0.0.1:{port}/postgres"
         both = f"postgresql://app:{FIRST.password}@127.0.0.1:{port},127.0.0.1:{server.port}/postgres"
@@ -143,7 +145,7 @@ def test_a_standby_hears_of_a_new_password_later(server: Postgres) -> None:
             mine.close()
 
 
-def test_a_refusal_after_the_change_does_not_mean_that_nothing_was_changed(server: Postgres) -> None:
+def test_rotation_can_be_resumed_if_login_fails_after_the_password_change(server: Postgres) -> None:
     """The next of two roles has its new password already when it turns out that it may not log in."""
     server.query(f"create role other login password '{verifier(FIRST.password)}'", "alter role app nologin")
     server.query("alter system set password_encryption = 'md5'")

@@ -20,7 +20,7 @@ def alice(tmp_path: Path) -> Colleague:
     return import_project(tmp_path)
 
 
-def test_undo_does_not_pass_over_a_later_rotation(alice: Colleague) -> None:
+def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> None:
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     before = (read_value(alice, ""), read_value(alice))
@@ -51,7 +51,7 @@ def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: s
     assert (done.status, UNDO_PRODUCTION in done.err) == (3, True), done
 
 
-def test_status_and_resume_name_another_profiles_rotation(tmp_path: Path) -> None:
+def test_status_and_resume_report_another_profiles_rotation(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     team.declare_drivers()
     team.remove_bob()
@@ -63,7 +63,7 @@ def test_status_and_resume_name_another_profiles_rotation(tmp_path: Path) -> Non
     assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
 
 
-def test_it_names_the_file_of_a_restricted_profile(tmp_path: Path) -> None:
+def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) -> None:
     alice = Offboarding(tmp_path).alice
     alice.do("team restrict production carol")
     for line in (ROTATE, "rotate --undo"):

@@ -168,7 +168,7 @@ def user(server: Server, request: pytest.FixtureRequest) -> User:
     return User(server, request.param)
 
 
-def test_what_else_the_server_knows_of_the_user_stays(server: Server) -> None:
+def test_rotate_keeps_the_users_tags_and_hashing_algorithm(server: Server) -> None:
     user = User(server)
     first, mine = user.renew(), rotations()
     for algorithm in ("sha512", "md5", "sha256"):
@@ -182,7 +182,7 @@ def test_what_else_the_server_knows_of_the_user_stays(server: Server) -> None:
         assert (now["tags"], now["hashing_algorithm"]) == (["monitoring", "policymaker"], said["hashing_algorithm"])
 
 
-def test_a_user_without_a_password_gets_none(server: Server) -> None:
+def test_rotate_fails_for_a_user_without_a_password(server: Server) -> None:
     user = User(server)
     ref = store("login", user.renew())
     server.api("PUT", "users/app", {"password_hash": "", "tags": ""})
@@ -205,12 +205,12 @@ def test_connections_end_after_a_leak(server: Server, user: User) -> None:
 
 
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(user: User, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(user: User, undo: bool) -> None:
     steps = drawn()
     assert campaign(user, undo=undo, steps=steps) == len(steps)
 
 
-def test_the_old_user_of_two_stays_as_long_as_it_is_connected(server: Server) -> None:
+def test_old_alternating_user_stays_valid_while_it_is_connected(server: Server) -> None:
     user = User(server, ("app_a", "app_b"))
     first = user.renew()
     ref, mine = store("login", first), rotations()
@@ -227,7 +227,7 @@ def test_the_old_user_of_two_stays_as_long_as_it_is_connected(server: Server) ->
     assert (user.accepts(first), user.accepts(stored(ref))) == (False, True)
 
 
-def test_a_user_who_may_not_connect_once_more_is_rotated(server: Server) -> None:
+def test_rotate_works_for_a_user_at_the_connection_limit(server: Server) -> None:
     """The server counts connections after the login, and that is all that a rotation needs."""
     user = User(server)
     ref = store("login", user.renew())
@@ -239,7 +239,7 @@ def test_a_user_who_may_not_connect_once_more_is_rotated(server: Server) -> None
     assert user.accepts(stored(ref))
 
 
-def test_an_administrator_by_itself(server: Server) -> None:
+def test_administrator_can_rotate_its_own_password(server: Server) -> None:
     server.api("PUT", "users/boss", {"password": "made-up", "tags": "administrator"})
     first = server.url(Login("boss", "made-up"))
     ref, user, mine = store("login", first), User(server), rotations()
@@ -248,7 +248,7 @@ def test_an_administrator_by_itself(server: Server) -> None:
 
 
 @pytest.mark.release
-def test_a_server_that_remembers_logins() -> None:
+def test_rotate_works_on_a_server_that_caches_logins() -> None:
     server = Server(remembers=2000)
     try:
         user = User(server)
@@ -260,7 +260,7 @@ def test_a_server_that_remembers_logins() -> None:
         server.stop()
 
 
-def test_what_cannot_be_rotated(server: Server) -> None:
+def test_rotate_fails_without_permission_or_for_an_unknown_user(server: Server) -> None:
     user = User(server)
     url = user.renew()
     mine = rotations()

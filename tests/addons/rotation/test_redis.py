@@ -112,7 +112,7 @@ class TestConformance(DriverConformance):
 
 
 @pytest.mark.smoke
-def test_rotated_and_kept_by_a_server_that_starts_anew(server: Server) -> None:
+def test_rotated_password_survives_a_restart_and_can_be_undone(server: Server) -> None:
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
@@ -132,12 +132,12 @@ def test_rotated_and_kept_by_a_server_that_starts_anew(server: Server) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(server: Server, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(server: Server, undo: bool) -> None:
     steps = drawn()
     assert campaign(server, undo=undo, steps=steps) == len(steps)
 
 
-def test_both_are_valid_and_sessions_end_after_a_leak(server: Server) -> None:
+def test_both_passwords_work_during_the_overlap_and_a_leak_ends_sessions(server: Server) -> None:
     first = server.renew()
     ref = store("login", first)
     mine = rotations()
@@ -151,7 +151,7 @@ def test_both_are_valid_and_sessions_end_after_a_leak(server: Server) -> None:
             session.command("PING")
 
 
-def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server) -> None:
+def test_connection_limit_is_not_treated_as_a_rejected_password(server: Server) -> None:
     @contextmanager
     def busy() -> Iterator[None]:
         with server.session() as session:
@@ -185,8 +185,10 @@ def other(program: str, tmp_path: Path) -> Iterator[Callable[..., str]]:
 FIRST = "made-up-4711"
 
 
-def test_a_server_that_would_forget_the_change(other: Callable[..., str], capfd: pytest.CaptureFixture[str]) -> None:
-    """As most compose files start it."""
+def test_rotate_fails_if_the_server_would_lose_the_password_on_restart(
+    other: Callable[..., str], capfd: pytest.CaptureFixture[str]
+) -> None:
+    """Most compose files start the server this way."""
     url = other("--requirepass", FIRST)
     ref = store("cache", url)
     for more in (["--dry-run"], [], ["--leaked"]):
@@ -198,7 +200,9 @@ def test_a_server_that_would_forget_the_change(other: Callable[..., str], capfd:
 
 
 @pytest.mark.parametrize("where", ["file", "command line"])
-def test_a_server_with_a_configuration_of_its_own(other: Callable[..., str], tmp_path: Path, where: str) -> None:
+def test_rotate_saves_the_new_password_in_the_config_file(
+    other: Callable[..., str], tmp_path: Path, where: str
+) -> None:
     config = tmp_path / "redis.conf"
     config.write_text(f"requirepass {FIRST}\n" if where == "file" else "maxclients 100\n")
     url = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
@@ -222,7 +226,7 @@ WORKER = "user worker on >made-up ~* +@all"
     ],
     ids=["include", "wildcard", "default user", "command line"],
 )
-def test_a_rewrite_that_would_stop_the_server_from_starting(
+def test_rotate_fails_if_config_rewrite_would_break_a_restart(
     other: Callable[..., str], tmp_path: Path, main_line: str, included: str, words: list[str]
 ) -> None:
     config, text = tmp_path / "redis.conf", f"requirepass {FIRST}\n{main_line.format(tmp_path)}\n"
@@ -236,7 +240,7 @@ def test_a_rewrite_that_would_stop_the_server_from_starting(
     assert _client(other(str(config), *words))
 
 
-def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
+def test_config_with_includes_is_rewritten_only_on_a_local_server(
     other: Callable[..., str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     config = tmp_path / "redis.conf"
@@ -252,7 +256,7 @@ def test_users_in_the_main_file_are_rewritten_only_if_that_can_be_seen(
         run(mine.rotate(RotationTask(ref, "redis", {})))
 
 
-def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path) -> None:
+def test_rotate_fails_if_the_config_file_is_not_writable(other: Callable[..., str], tmp_path: Path) -> None:
     config = tmp_path / "redis.conf"
     config.write_text(f"requirepass {FIRST}\n")
     url = other(str(config))
@@ -264,7 +268,7 @@ def test_a_file_that_cannot_be_written(other: Callable[..., str], tmp_path: Path
     assert (stored(ref), _client(url)) == (url, True)
 
 
-def test_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) -> None:
+def test_rotate_fails_for_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) -> None:
     mine = rotations()
     (tmp_path / "redis.conf").write_text("")
     url = other(str(tmp_path / "redis.conf"))
@@ -272,8 +276,8 @@ def test_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) ->
         run(mine.rotate(RotationTask(store("open", url), "redis", {})))
 
 
-def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
-    """Redis copies keys to a replica, and no users: after a failover, it would refuse a new password."""
+def test_rotate_fails_with_replication_or_cluster(other: Callable[..., str]) -> None:
+    """Redis replicates keys but not users: after a failover, the replica would reject the new password."""
     mine = rotations()
     first = other("--requirepass", FIRST)
     port = first.rpartition(":")[2].partition("/")[0]
@@ -305,7 +309,7 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
             run(mine.rotate(RotationTask(store(name, url), "redis", {})))
 
 
-def test_no_such_user_and_no_right_to_change_one(server: Server) -> None:
+def test_rotate_fails_without_permission_or_for_an_unknown_user(server: Server) -> None:
     url = server.renew()
     mine = rotations()
     with pytest.raises(ConflictError, match="user nobody not found"):

@@ -1,4 +1,4 @@
-"""Old values end at their issuer, if it revokes what it is sent.  The issuer is always a double on this machine."""
+"""Old values are revoked through their issuer's revocation API. The issuer is always a mock on this machine."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def issuer(request: pytest.FixtureRequest) -> Iterator[Issuer]:
 
 
 @pytest.mark.parametrize("issuer", ISSUERS, indirect=True)
-def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.FixtureRequest) -> None:
+def test_token_is_found_in_a_value_and_revoked_at_its_issuer(issuer: Issuer, request: pytest.FixtureRequest) -> None:
     name = request.node.callspec.params["issuer"]
     (token,) = issuer.valid
     login = base64.b64encode(f"user:{token}".encode()).decode()
@@ -50,12 +50,12 @@ def test_an_issuer_revokes_what_it_is_sent(issuer: Issuer, request: pytest.Fixtu
 
 
 @pytest.mark.parametrize("value", ["made-up-9Xc4bY81", "sk_live_" + "a1B2" * 6, "xoxb-1234567890-abcdefABCDEFabcdef"])
-def test_what_no_issuer_revokes_is_sent_to_nobody(value: str) -> None:
-    """Slack would take the bot of a bot's token out of its channels, and the new token is of the same bot."""
+def test_value_without_a_supported_issuer_is_never_sent_for_revocation(value: str) -> None:
+    """Revoking a Slack bot token would remove the bot from its channels, and the new token is of the same bot."""
     assert revocation.find_secrets(Secret(value), None).issued == []
 
 
-def test_an_address_without_tls_is_one_on_this_machine() -> None:
+def test_issuer_url_needs_tls_unless_it_is_loopback() -> None:
     assert parse_issuer_url("http://127.0.0.1:8080/") == "http://127.0.0.1:8080"
     assert parse_issuer_url("https://gitlab.example.com") == "https://gitlab.example.com:443"
     assert parse_issuer_url("https://example.com:8443/tools/gitlab/") == "https://example.com:8443/tools/gitlab"
@@ -104,15 +104,17 @@ _LOGIN = base64.b64encode(f"user:{GITHUB}".encode()).decode()
     "present",
     [f"{GITHUB}\n\n", f"//npm.example.com/:_authToken={GITHUB}", f'{{"auths": {{"ghcr.io": {{"auth": "{_LOGIN}"}}}}}}'],
 )
-def test_a_credential_that_is_still_in_use_is_not_old(present: str, leaked: CommandLine, issuer: Issuer) -> None:
-    """Only what stands around it was changed."""
+def test_revoke_fails_if_the_current_value_still_contains_the_token(
+    present: str, leaked: CommandLine, issuer: Issuer
+) -> None:
+    """Only the text around the token was changed."""
     assert leaked("set", "token", stdin=present.encode()).status == 0
     assert leaked("revoke", "token", "--at", issuer.url, "--yes").status == 12
     assert issuer.requests == []
     assert b"old value" not in leaked("scan", "notes").out
 
 
-def test_a_value_that_was_restored_is_not_old(leaked: CommandLine, issuer: Issuer) -> None:
+def test_restored_value_is_not_marked_as_revoked(leaked: CommandLine, issuer: Issuer) -> None:
     assert leaked("restore", "token", "1").status == 0
     done = leaked("revoke", "token", "--done")
     assert done.status == 0
@@ -136,7 +138,7 @@ def test_a_person_is_asked_before_anything_is_sent(
 
 
 @pytest.mark.parametrize("refuses", [0, 503])
-def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, issuer: Issuer) -> None:
+def test_leak_rotation_offers_to_revoke_the_old_value(refuses: int, command: CommandLine, issuer: Issuer) -> None:
     assert command("set", "token", stdin=GITHUB.encode()).status == 0
     issuer.refuses = refuses
     line = [sys.executable, "-m", "factorywager", "rotate", "token", "--leaked", "--at", issuer.url]
@@ -230,7 +232,7 @@ def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: 
 
 
 @pytest.mark.long
-def test_a_token_that_stays_in_use_does_not_protect_the_other(command: CommandLine, gitlab: Issuer) -> None:
+def test_revoke_skips_a_token_still_in_use_and_revokes_the_other(command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
     assert (done.status, gitlab.valid) == (12, {READ})
@@ -246,13 +248,13 @@ def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, 
 
 @pytest.mark.parametrize("other", [PASSWORD, "sk_live_" + "a1B2" * 6])
 @pytest.mark.parametrize("form", ["{} {}", "{},{}", "{}\n{}", '["{}", "{}"]', "TOKEN={}\nSECRET={}"])
-def test_a_secret_that_no_issuer_revokes_is_noticed(form: str, other: str) -> None:
+def test_find_secrets_also_returns_secrets_that_no_issuer_can_revoke(form: str, other: str) -> None:
     issued, others = revocation.find_secrets(Secret(form.format(READ, other)), None)
     assert ([each.credential for each in issued], len(others)) == ([READ], 1)
 
 
 @pytest.mark.long
-def test_replacing_one_secret_of_a_leaked_value_names_the_others(command: CommandLine) -> None:
+def test_rotating_one_secret_of_a_leaked_value_warns_of_the_others(command: CommandLine) -> None:
     assert command("set", "ci", stdin=json.dumps({"token": READ, "password": PASSWORD}).encode()).status == 0
     done = command("rotate", "ci", "--leaked", "--driver", "generated", "--with", "member=password")
     assert done.status == 0, done.err

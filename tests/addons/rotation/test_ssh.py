@@ -130,8 +130,8 @@ class TestConformance(DriverConformance):
         return server
 
 
-def test_a_key_that_may_only_start_one_command(server: Server) -> None:
-    """It runs whenever the key logs in, so that happens once."""
+def test_rotate_fails_for_a_key_with_a_forced_command(server: Server) -> None:
+    """The forced command runs at every login, so the driver logs in only once."""
     first = server.renew()
     runs = server.folder / "runs"
     server.keys.write_text(server.keys.read_text().replace("restrict,", f'restrict,command="echo deployed >> {runs}",'))
@@ -143,7 +143,7 @@ def test_a_key_that_may_only_start_one_command(server: Server) -> None:
 
 
 @pytest.mark.long
-def test_rotated_and_taken_back(server: Server) -> None:
+def test_rotate_replaces_the_key_and_undo_restores_it(server: Server) -> None:
     first = server.renew()
     ref = store("key", first)
     mine = rotations()
@@ -171,13 +171,13 @@ def test_after_a_leak_sessions_end(server: Server) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(server: Server, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(server: Server, undo: bool) -> None:
     steps = drawn()
     assert campaign(server, undo=undo, steps=steps) == len(steps)
 
 
 @pytest.mark.long
-def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server) -> None:
+def test_connection_limit_is_not_treated_as_a_rejected_key(server: Server) -> None:
     @contextmanager
     def busy() -> Iterator[None]:
         with ExitStack() as stack:
@@ -194,7 +194,7 @@ def test_a_server_that_takes_no_more_connections_has_not_said_no(server: Server)
 
 
 @pytest.mark.long
-def test_what_cannot_be_rotated(server: Server) -> None:
+def test_rotate_fails_for_an_invalid_host_or_a_rejected_key(server: Server) -> None:
     first = server.renew()
     mine = rotations()
     with pytest.raises(ArgumentValueError, match="server that the key logs in to"):
@@ -212,8 +212,8 @@ def test_what_cannot_be_rotated(server: Server) -> None:
 
 @pytest.mark.parametrize("shell", ["sh", "bash"])
 @pytest.mark.parametrize("script", ["_ADD", "_REMOVE"])
-def test_a_server_without_room_keeps_every_key(tmp_path: Path, script: str, shell: str) -> None:
-    """A file that cannot be written whole must not take the place of the one by which everybody logs in."""
+def test_authorized_keys_is_unchanged_if_the_disk_is_full(tmp_path: Path, script: str, shell: str) -> None:
+    """A partly written file must not replace the one that everybody logs in with."""
     keys = tmp_path / "authorized_keys"
     before = "".join(f"ssh-ed25519 {each} made up\n" for each in ("old", "valid", *map(str, range(500))))
     keys.write_text(before)
@@ -226,8 +226,8 @@ def test_a_server_without_room_keeps_every_key(tmp_path: Path, script: str, shel
 
 
 @pytest.mark.parametrize("script", ["_ADD", "_REMOVE"])
-def test_a_link_and_the_rights_of_its_file_stay(tmp_path: Path, script: str) -> None:
-    """As of a file that is kept with others of the user's."""
+def test_editing_authorized_keys_keeps_its_symlink_and_permissions(tmp_path: Path, script: str) -> None:
+    """For example, the file is kept with the user's other dotfiles."""
     (tmp_path / "kept").mkdir()
     file, link = tmp_path / "kept" / "keys", tmp_path / "authorized_keys"
     file.write_text("ssh-ed25519 old made up\nssh-ed25519 valid made up\n")

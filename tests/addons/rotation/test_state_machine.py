@@ -111,7 +111,7 @@ _FACTS = {
 
 
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_some_steps(tmp_path: Path, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_selected_steps(tmp_path: Path, undo: bool) -> None:
     door = Door(tmp_path / "door", _FACTS["replaces"])
     assert campaign(door, door.make, undo=undo, steps=(7, 9)) == 2
 
@@ -120,13 +120,13 @@ def test_killed_before_some_steps(tmp_path: Path, undo: bool) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
 @pytest.mark.parametrize("kind", _FACTS)
-def test_killed_before_every_step(tmp_path: Path, kind: str, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(tmp_path: Path, kind: str, undo: bool) -> None:
     door = Door(tmp_path / "door", _FACTS[kind])
     steps = drawn()
     assert campaign(door, door.make, undo=undo, steps=steps) == len(steps)
 
 
-def test_a_target_that_refuses_the_value_is_left_as_it_was(door: Door) -> None:
+def test_rotate_changes_nothing_if_the_target_rejects_the_new_value(door: Door) -> None:
     first = door.renew()
     ref = store("login", first)
     door.trouble = {"before install": ConflictError("too short for this target")}
@@ -141,7 +141,7 @@ def test_a_target_that_refuses_the_value_is_left_as_it_was(door: Door) -> None:
 
 @pytest.mark.parametrize("at", ["before install", "after install"])
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_nobody_knows_what_the_target_did(door: Door, at: str, undo: bool) -> None:
+def test_rotation_can_be_resumed_or_undone_after_a_target_timeout(door: Door, at: str, undo: bool) -> None:
     first = door.renew()
     ref = store("login", first)
     door.trouble = {at: DeadlineError("the target did not answer")}
@@ -162,7 +162,7 @@ def test_nobody_knows_what_the_target_did(door: Door, at: str, undo: bool) -> No
     assert door.accepts(stored(ref))
 
 
-def test_both_values_are_valid_for_as_long_as_the_overlap_says(tmp_path: Path) -> None:
+def test_both_values_stay_valid_until_the_overlap_ends(tmp_path: Path) -> None:
     door = Door(tmp_path / "door", Facts(overlap=True, settling=60))
     first = door.renew()
     ref = store("login", first)
@@ -184,7 +184,7 @@ def test_both_values_are_valid_for_as_long_as_the_overlap_says(tmp_path: Path) -
     assert (journal.stage, door.accepts(first), door.accepts(stored(ref))) == (Stage.DONE, False, True)
 
 
-def test_an_old_value_that_somebody_has_restored_does_not_end(tmp_path: Path) -> None:
+def test_resume_does_not_revoke_an_old_value_that_was_restored(tmp_path: Path) -> None:
     door = Door(tmp_path / "door", Facts(overlap=True))
     first = door.renew()
     ref = store("login", first)
@@ -215,7 +215,7 @@ def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path:
     assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
 
 
-def test_every_entry_that_holds_the_value_follows(door: Door) -> None:
+def test_also_updates_every_listed_entry_and_undo_restores_them(door: Door) -> None:
     first = door.renew()
     ref = store("login", first)
     texts = {"copy": first, "url": f"https://me:{first}@example.com/a?b=c#d"}
@@ -235,7 +235,7 @@ def test_every_entry_that_holds_the_value_follows(door: Door) -> None:
         run(mine.rotate(_task(ref, also=("other",))))
 
 
-def test_a_value_that_leaked_cannot_come_back(door: Door) -> None:
+def test_rotation_of_a_leaked_value_cannot_be_undone(door: Door) -> None:
     ref = store("login", door.renew())
     mine = rotations(door.make)
     journal = run(mine.rotate(_task(ref, leaked=True)))
@@ -244,7 +244,7 @@ def test_a_value_that_leaked_cannot_come_back(door: Door) -> None:
     assert door.accepts(stored(ref))
 
 
-def test_a_value_that_the_target_refuses_already_is_replaced(door: Door) -> None:
+def test_rotate_works_if_the_target_already_rejects_the_old_value(door: Door) -> None:
     door.renew()
     ref = store("login", "an outdated one")
     run(rotations(door.make).rotate(_task(ref)))
@@ -290,7 +290,7 @@ def test_undoing_does_not_lose_the_only_value_that_a_target_has(door: Door) -> N
 
 @pytest.mark.parametrize("answers", [False, True], ids=["silent", "answers"])
 @pytest.mark.parametrize("done", [False, True], ids=["interrupted", "done"])
-def test_a_target_that_does_not_take_the_old_value_back(tmp_path: Path, done: bool, answers: bool) -> None:
+def test_rotation_can_be_resumed_if_the_target_rejects_the_undo(tmp_path: Path, done: bool, answers: bool) -> None:
     door = Door(tmp_path / "door", Facts(answers=answers))
     first = door.renew()
     ref = store("login", first)
@@ -310,7 +310,7 @@ def test_a_target_that_does_not_take_the_old_value_back(tmp_path: Path, done: bo
     assert door.accepts(stored(ref))
 
 
-def test_two_rotations_of_one_entry_at_once(door: Door) -> None:
+def test_concurrent_rotations_of_one_entry_leave_a_valid_value(door: Door) -> None:
     ref = store("login", door.renew())
     both = [fork(lambda: run(rotations(door.make).rotate(_task(ref)))) for _ in range(2)]
     assert [status_of(pid) for pid in both] == [0, 0]

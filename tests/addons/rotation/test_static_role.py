@@ -99,26 +99,26 @@ class TestConformance(DriverConformance):
 
 
 @pytest.mark.parametrize("undo", [False, True], ids=["resume", "undo"])
-def test_killed_before_every_step(role: Role, undo: bool) -> None:
+def test_rotation_recovers_from_a_kill_at_any_step(role: Role, undo: bool) -> None:
     steps = drawn()
     assert campaign(role, undo=undo, steps=steps) == len(steps)
 
 
-def test_a_password_alone(role: Role) -> None:
+def test_rotate_works_on_a_bare_password(role: Role) -> None:
     ref = store("password", parse_login(role.renew()).password)
     run(rotations().rotate(RotationTask(ref, "openbao", role.options)))
     assert role.accepts(role.postgres.url(Login("app", stored(ref))))
 
 
-def test_what_the_server_has_replaced_by_itself_is_taken_over(role: Role) -> None:
+def test_rotate_adopts_a_password_that_openbao_already_rotated(role: Role) -> None:
     ref = store("login", role.renew())
     now = role.renew()
     run(rotations().rotate(RotationTask(ref, "openbao", role.options)))
     assert stored(ref) == now
 
 
-def test_the_database_refuses_what_the_server_asks_for(role: Role) -> None:
-    """The server goes on with it by itself; the rotation waits, and takes over what has become of it."""
+def test_rotation_can_be_resumed_after_the_database_rejects_the_change(role: Role) -> None:
+    """OpenBao retries by itself; the rotation waits, and stores the resulting password."""
     first = role.renew()
     ref = store("login", first)
 
@@ -148,7 +148,9 @@ def test_sessions_end_after_a_leak(role: Role) -> None:
             session.query("select 1")
 
 
-def test_what_cannot_be_rotated(role: Role, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rotate_fails_without_permission_or_with_invalid_role_options(
+    role: Role, monkeypatch: pytest.MonkeyPatch
+) -> None:
     first = role.renew()
     ref, mine = store("password", parse_login(first).password), rotations()
     for options, message in (

@@ -96,7 +96,7 @@ def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, comman
     check_finished(alice)
 
 
-def test_a_branch_whose_value_is_revoked_and_unused_is_done(team: Offboarding) -> None:
+def test_branch_secret_is_finished_once_it_is_revoked_and_unused(team: Offboarding) -> None:
     alice = team.alice
     offboard_beside_branch(team)
     alice.do(f"set pay-token {PRODUCTION} --yes", NEW)
@@ -106,7 +106,7 @@ def test_a_branch_whose_value_is_revoked_and_unused_is_done(team: Offboarding) -
     check_finished(alice)
 
 
-def test_a_deleted_secret_counts_while_a_host_has_it(team: Offboarding) -> None:
+def test_deleted_secret_is_listed_while_a_host_has_it(team: Offboarding) -> None:
     alice, carol = team.alice, team.carol
     deploy_token(team)
     carol.git("pull -q")
@@ -122,7 +122,7 @@ def test_a_deleted_secret_counts_while_a_host_has_it(team: Offboarding) -> None:
     assert b"an exposed value is deployed" in carol.fw("status").out
 
 
-def test_a_deployed_secret_that_was_never_shared_does_not_count(team: Offboarding) -> None:
+def test_deployed_secret_that_was_never_shared_is_not_listed(team: Offboarding) -> None:
     alice = team.alice
     alice.do("project add PAY_TOKEN --optional")
     alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", PAY)
@@ -132,7 +132,7 @@ def test_a_deployed_secret_that_was_never_shared_does_not_count(team: Offboardin
     check_finished(alice)
 
 
-def test_a_host_that_cannot_be_checked_keeps_it_unfinished(team: Offboarding) -> None:
+def test_exposed_stays_unfinished_if_a_host_cannot_be_checked(team: Offboarding) -> None:
     team.remove_bob()
     team.push(team.alice)
     team.alice.do(FINISH)
@@ -149,7 +149,7 @@ def test_status_lists_exposed_values_beside_a_damaged_push_record(team: Offboard
     assert b"`fw rotate --exposed`" in team.alice.fw("status").out
 
 
-def test_an_outdated_copy_does_not_count_but_an_override_does(team: Offboarding) -> None:
+def test_exposed_override_is_listed_but_an_outdated_copy_is_not(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
     team.carol.do(FINISH)
@@ -162,7 +162,7 @@ def test_an_outdated_copy_does_not_count_but_an_override_does(team: Offboarding)
     check_finished(alice)
 
 
-def test_it_advises_no_push_of_a_personal_value(team: Offboarding) -> None:
+def test_exposed_does_not_suggest_pushing_a_personal_value(team: Offboarding) -> None:
     team.remove_bob()
     team.push(team.alice)
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)

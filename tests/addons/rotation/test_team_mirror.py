@@ -79,7 +79,7 @@ def test_a_personal_value_and_the_team_s_do_not_replace_each_other(load):
     assert alice.read_own("") == own
 
 
-def test_a_member_without_a_copy_gets_none(load):
+def test_rotation_creates_no_local_copy_for_a_member_without_one(load):
     carol = load().carol
     assert "own value" not in carol.fw(f"{FINISH} {PRODUCTION}").err
     assert carol.read() != LIVE
@@ -142,7 +142,7 @@ def test_no_rotation_starts_in_an_older_checkout(load, store):
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
-def test_no_rotation_starts_if_the_team_file_takes_no_write(tmp_path_factory, store):
+def test_rotate_fails_if_the_team_file_cannot_be_written(tmp_path_factory, store):
     team = load_team(tmp_path_factory, declare_drivers)
     team.alice.do("team restrict production bob")
     team.carol.fw("team remove bob")
@@ -178,7 +178,7 @@ def test_an_undo_takes_the_latest_rotation_of_both_stores(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_undo_does_not_pass_over_another_profile_s_rotation(load):
+def test_undo_does_not_skip_another_profiles_later_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT
     assert PRODUCTION in alice.fw("rotate --undo").err
@@ -224,7 +224,7 @@ def test_an_undo_keeps_a_later_value_unless_it_is_forced(load):
     assert alice.read_own("") == OTHER
 
 
-def test_undoing_to_an_exposed_value_names_the_host(load):
+def test_undo_to_an_exposed_value_reports_the_host(load):
     assert "that you have just replaced" in load(replace_values).alice.fw(UNDO).err
 
 

@@ -44,7 +44,7 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
     assert '"--store=vault"' in service.read_text()
 
 
-def test_cron_runs_the_line(project: CommandLine) -> None:
+def test_generated_crontab_line_runs_successfully(project: CommandLine) -> None:
     line = project("rotate", "--install-timer", "cron").out.decode().rstrip("\n")
     assert line.startswith("17 * * * * ")
     assert "%" not in line.replace(r"\%", "")
@@ -53,7 +53,7 @@ def test_cron_runs_the_line(project: CommandLine) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_launchd_gets_a_list_of_words(project: CommandLine) -> None:
+def test_launchd_program_arguments_run_successfully(project: CommandLine) -> None:
     agent = plistlib.loads(project("rotate", "--install-timer", "launchd").out)
     environment = _of_a_scheduler(project) | agent["EnvironmentVariables"]
     done = subprocess.run(agent["ProgramArguments"], env=environment, cwd=agent["WorkingDirectory"], check=False)
@@ -62,8 +62,8 @@ def test_launchd_gets_a_list_of_words(project: CommandLine) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["cron", "systemd"])
-def test_a_scheduler_works_on_the_store_of_the_shell(project: CommandLine, kind: str) -> None:
-    """It has none of the shell's variables, and without them would find nothing due in another store."""
+def test_timer_uses_the_store_of_the_shell_that_installed_it(project: CommandLine, kind: str) -> None:
+    """A timer has none of the shell's variables, and without them would look in another store."""
     project.env["FACTORYWAGER_HOME"] = str(project.directory / "50 % \\ home")
     due = '[secrets.TOKEN]\nexpires = "2020-01-31"\nrotate = { driver = "generated" }\n'
     with (project.directory / "factorywager.toml").open("a") as file:
@@ -125,7 +125,7 @@ def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: s
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_schedule", [pytest.param(True, marks=pytest.mark.smoke), False])
-def test_undoing_an_import_names_the_timer_if_it_still_rotates(command: CommandLine, has_schedule: bool) -> None:
+def test_import_undo_warns_if_a_timer_still_rotates_secrets(command: CommandLine, has_schedule: bool) -> None:
     (command.directory / ".env").write_text("DB_PASSWORD=made-up-7Qx2Lm9Kp\n")
     assert command("import", "--yes").status == 0
     schedule = 'rotate_after = "30d"\nrotate = { driver = "generated" }\n' if has_schedule else ""

@@ -77,7 +77,7 @@ VERIFY = "--ssl-verify-server-cert --ssl-ca="
         ("localhost", "ssl-fingerprint=00", "--ssl-fingerprint=00", "not a supported TLS option"),
     ],
 )
-def test_the_same_verdict_as_mariadbs_client(
+def test_rotate_accepts_the_same_tls_setups_as_the_mariadb_client(
     host: str,
     options: str,
     flags: str,
@@ -109,7 +109,7 @@ def test_the_same_verdict_as_mariadbs_client(
         ("mysql://app:{password}@localhost:{port}/shop", "mysql://app@localhost:{port}/?sslmode=verify-full"),
     ],
 )
-def test_tls_options_count_in_every_form_of_entry(
+def test_tls_options_apply_in_every_connection_string_format(
     value: str, url: str, mariadb: Database, files: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
     fields = {**files, "port": mariadb.port, "password": parse_login(mariadb.renew()).password}
@@ -117,7 +117,7 @@ def test_tls_options_count_in_every_form_of_entry(
     check_rotation(value.format(**fields), "not trusted", capfd, "--driver", "mariadb", *options)
 
 
-def test_the_users_option_file_counts(
+def test_rotate_applies_the_tls_options_in_my_cnf(
     mariadb: Database, files: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
     text = f'[mysqldump]\nssl-ca={files["ca"]}\n[client]\nssl-ca = "{files["other"]}"\nssl-verify-server-cert\n'
@@ -151,7 +151,7 @@ def redis(files: dict[str, str], tmp_path: Path) -> Iterator[int]:
         ("ssl_cert_reqs=nope", "--nope", "unsupported value"),
     ],
 )
-def test_the_same_verdict_as_redis_cli(
+def test_rotate_accepts_the_same_tls_setups_as_redis_cli(
     options: str, flags: str, error: str, redis: int, files: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
     url = f"rediss://default:made-up-4711@localhost:{redis}/0"
