@@ -40,7 +40,7 @@ def key(command: CommandLine) -> str:
 
 
 @pytest.mark.long
-def test_a_passphrase_brings_everything_back(command: CommandLine, new: CommandLine) -> None:
+def test_passphrase_backup_restores_values_and_history(command: CommandLine, new: CommandLine) -> None:
     for value in (b"one", b"two"):
         assert command("set", "token", stdin=value).status == 0
     made = command("vault", "backup", "file", "--json", stdin=_PHRASE)
@@ -86,7 +86,9 @@ def test_age_opens_the_file_without_this_program(command: CommandLine, key: str)
     )
 
 
-def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLine, new: CommandLine, key: str) -> None:
+def test_rotation_can_be_undone_after_a_restore_on_another_computer(
+    command: CommandLine, new: CommandLine, key: str
+) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
@@ -101,8 +103,8 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_three_computers_become_one(command: CommandLine, tmp_path: Path) -> None:
-    """Each has a key of its own, by which undoing knows a file again."""
+def test_backups_of_three_computers_merge_and_keep_their_undo_records(command: CommandLine, tmp_path: Path) -> None:
+    """Each computer has its own key, which an undo uses to recognize a file."""
     (command.directory / "key").write_text(f"{KEY}\n")
     home = Path(command.env["HOME"])
     for number in range(3):
@@ -135,7 +137,7 @@ def test_a_folder_without_a_project_file_keeps_its_service(command: CommandLine,
     assert new("get", "api-token").out == b"made_up_token_123456\n"
 
 
-def test_records_whose_key_is_lost_can_be_opened_again(command: CommandLine) -> None:
+def test_restore_recovers_undo_records_whose_key_was_lost(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0
     back_up(command)
@@ -153,7 +155,9 @@ def test_records_whose_key_is_lost_can_be_opened_again(command: CommandLine) -> 
     assert command("get", "token").out == b"one\n"
 
 
-def test_records_that_stay_closed_cost_no_entry(command: CommandLine, new: CommandLine) -> None:
+def test_restore_writes_secrets_even_if_the_rotation_records_are_damaged(
+    command: CommandLine, new: CommandLine
+) -> None:
     for computer in (command, new):
         assert computer("set", "token", stdin=b"one").status == 0
         assert computer("rotate", "token", "--driver", "generated").status == 0
@@ -167,7 +171,7 @@ def test_records_that_stay_closed_cost_no_entry(command: CommandLine, new: Comma
     assert new("get", "other").out == b"two\n"
 
 
-def test_newer_values_stay_and_are_named(command: CommandLine, key: str) -> None:
+def test_restore_keeps_and_lists_newer_values(command: CommandLine, key: str) -> None:
     for name in ("same", "changed", "gone"):
         assert command("set", name, stdin=b"old").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
@@ -181,7 +185,7 @@ def test_newer_values_stay_and_are_named(command: CommandLine, key: str) -> None
     assert command("get", "gone").out == b"old\n"
 
 
-def test_a_file_that_is_there_is_replaced_only_on_demand(command: CommandLine, key: str) -> None:
+def test_backup_overwrites_an_existing_file_only_with_force(command: CommandLine, key: str) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     (command.directory / "file").write_text("somebody's")
     refused = command("vault", "backup", "file", "--to", key)
@@ -192,7 +196,9 @@ def test_a_file_that_is_there_is_replaced_only_on_demand(command: CommandLine, k
 
 
 @pytest.mark.external
-def test_nothing_is_written_where_it_cannot_be_whole(command: CommandLine, key: str, small_disk: Path) -> None:
+def test_backup_leaves_no_partial_file_on_a_full_disk_or_missing_directory(
+    command: CommandLine, key: str, small_disk: Path
+) -> None:
     assert command("set", "token", stdin=os.urandom(200_000).hex().encode()).status == 0
     fill(small_disk, 100_000)
     full = command("vault", "backup", f"{small_disk}/file", "--to", key)
@@ -203,7 +209,7 @@ def test_nothing_is_written_where_it_cannot_be_whole(command: CommandLine, key: 
 
 
 @pytest.mark.external
-def test_a_home_that_cannot_be_written_to_can_be_saved(command: CommandLine, key: str, small_disk: Path) -> None:
+def test_backup_works_with_a_read_only_home(command: CommandLine, key: str, small_disk: Path) -> None:
     command.env["FACTORYWAGER_HOME"] = f"{small_disk}/home"
     assert command("set", "token", stdin=b"one").status == 0
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
@@ -219,8 +225,8 @@ def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, k
     assert "no secrets to back up" in done.err
 
 
-def test_who_has_nothing_but_a_key_for_teams_keeps_it(command: CommandLine, new: CommandLine, key: str) -> None:
-    """A colleague who reads the team's file has no other entry, and could read nothing on a new computer."""
+def test_backup_with_only_a_team_key_restores_that_key(command: CommandLine, new: CommandLine, key: str) -> None:
+    """A teammate who only reads the team file has no other entry, and needs this key on a new computer."""
     public = command("team", "key").out
     made = command("vault", "backup", "file", "--to", key)
     assert (made.status, made.err) == (0, "Backed up 1 secret from the vault to file.\n")
@@ -229,7 +235,7 @@ def test_who_has_nothing_but_a_key_for_teams_keeps_it(command: CommandLine, new:
     assert new("team", "key").out == public
 
 
-def test_a_key_for_teams_that_stays_is_named(command: CommandLine, new: CommandLine, key: str) -> None:
+def test_restore_keeps_and_lists_a_newer_team_key(command: CommandLine, new: CommandLine, key: str) -> None:
     assert command("team", "key").status == command("vault", "backup", "file", "--to", key).status == 0
     other = new("team", "key").out
     done = new("vault", "restore", "file", "--key", "key")
@@ -237,7 +243,7 @@ def test_a_key_for_teams_that_stays_is_named(command: CommandLine, new: CommandL
     assert new("team", "key").out == other
 
 
-def test_no_backup_goes_for_one_whose_words_nobody_has_read(command: CommandLine, key: str) -> None:
+def test_keep_removes_no_backup_if_the_new_sheet_is_printed_as_json(command: CommandLine, key: str) -> None:
     (command.directory / "folder").mkdir()
     assert command("set", "token", stdin=b"made-up").status == 0
     assert command("vault", "backup", "folder", "--to", key).status == 0
@@ -323,7 +329,7 @@ def test_a_recovery_sheet_is_read_however_it_was_saved(command: CommandLine, new
         assert done.status == 0, (how, done.err)
 
 
-def test_who_has_too_few_sheets_reads_how_many_are_needed(command: CommandLine) -> None:
+def test_restore_with_too_few_sheets_reports_how_many_more_are_needed(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     first, *_ = command("vault", "backup", "file", "--split", "2/3").out.decode().split("\n\n\n")
     for text in (first, first * 2):
@@ -360,7 +366,7 @@ def test_the_newest_backup_of_a_folder_is_restored(command: CommandLine, key: st
 
 
 @pytest.mark.external
-def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) -> None:
+def test_backup_timer_runs_unattended(command: CommandLine, key: str) -> None:
     folder = command.directory / 'it\'s "50 %" $HOME'
     folder.mkdir()
     assert command("set", "token", stdin=b"one").status == 0
@@ -374,7 +380,7 @@ def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) 
     assert command("vault", "restore", f"{folder}/{made}", "--key", "key").status == 0
 
 
-def test_a_timer_says_at_once_what_it_could_not_do(command: CommandLine, key: str) -> None:
+def test_install_timer_warns_if_the_vault_needs_a_passphrase(command: CommandLine, key: str) -> None:
     (command.directory / "phrase").touch(0o600)
     (command.directory / "phrase").write_text("made up phrase")
     file = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(command.directory / "phrase")}

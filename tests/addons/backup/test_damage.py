@@ -48,7 +48,7 @@ def test_a_file_with_a_changed_byte_is_refused(saved: Path, tmp_path: Path) -> N
         _refuse(saved, data[:at] + changed + data[at + 1 :], tmp_path / "new")
 
 
-def test_a_file_with_something_behind_it_is_refused(saved: Path, tmp_path: Path) -> None:
+def test_backup_with_trailing_data_is_rejected(saved: Path, tmp_path: Path) -> None:
     _refuse(saved, saved.read_bytes() + b"\n", tmp_path / "new")
 
 
@@ -57,7 +57,7 @@ def test_no_name_and_no_value_is_in_the_file(saved: Path) -> None:
     assert not [text for text in (SERVICE, "token", "three") if text.encode() in data]
 
 
-def test_an_entry_that_cannot_be_read_is_named_and_costs_only_itself(tmp_path: Path) -> None:
+def test_unreadable_entry_is_reported_and_the_rest_is_backed_up(tmp_path: Path) -> None:
     computer = Computer(tmp_path / "old")
     for name in ("lost", "token"):
         computer.put(name, "one", "two")

@@ -1,4 +1,4 @@
-"""A backup is a file of age, and a recovery sheet one of SLIP-0039: other programs open what this one makes."""
+"""A backup is an age file, and a recovery sheet is SLIP-0039: other programs can open both."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def pair(request: pytest.FixtureRequest, tmp_path: Path) -> tuple[Path, str]:
 
 
 @pytest.mark.external
-def test_age_opens_what_is_encrypted_to_a_key_and_back(pair: tuple[Path, str], tmp_path: Path) -> None:
+def test_key_encryption_interoperates_with_age_in_both_directions(pair: tuple[Path, str], tmp_path: Path) -> None:
     (age,) = require("age")
     path, public = pair
     recipient, (identity,) = parse_recipient(public), read_identities(path.read_bytes(), "key", list, pytest.fail)
@@ -67,7 +67,7 @@ def test_age_opens_what_is_encrypted_to_a_key_and_back(pair: tuple[Path, str], t
         assert unsealed(done.stdout, identity) == text
 
 
-def test_age_opens_what_a_passphrase_encrypts_and_back() -> None:
+def test_rage_decrypts_a_passphrase_file_and_a_wrong_passphrase_fails() -> None:
     phrase = keys.Passphrase(b"made up", work_factor=10)
     assert pyrage.passphrase.decrypt(sealed(b"text", phrase), "made up") == b"text"
     with pytest.raises(AuthenticationError):
@@ -75,7 +75,7 @@ def test_age_opens_what_a_passphrase_encrypts_and_back() -> None:
 
 
 @pytest.mark.long
-def test_a_passphrase_costs_who_guesses_a_second() -> None:
+def test_passphrase_reads_rage_files_and_uses_scrypt_work_factor_18() -> None:
     theirs = pyrage.passphrase.encrypt(b"text", "made up")
     assert unsealed(theirs, keys.Passphrase(b"made up")) == b"text"
     assert keys.Passphrase(b"made up").wrap(bytes(16)).arguments[2] == "18"
@@ -128,7 +128,7 @@ def test_a_header_that_would_take_all_memory_is_refused() -> None:
 
 
 @pytest.mark.parametrize("text", ["x", "age1qqq", "ssh-rsa AAAA", str(keys.PrivateKey(bytes(32)))])
-def test_what_is_no_public_key_is_refused_without_a_word_of_it(text: str) -> None:
+def test_invalid_recipient_is_rejected_without_echoing_it(text: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         parse_recipient(text)
     assert len(text) == 1 or text not in str(caught.value)
@@ -156,7 +156,7 @@ def test_sheets_of_another_program_are_read() -> None:
 
 
 @pytest.mark.parametrize(("needed", "count"), [(1, 1), (2, 2), (2, 3), (3, 5), (16, 16)])
-def test_as_many_sheets_as_are_needed_are_enough(needed: int, count: int) -> None:
+def test_any_threshold_of_sheets_recovers_the_secret(needed: int, count: int) -> None:
     secret = os.urandom(16)
     made = [" ".join(sheet.words) for sheet in sheets.split_secret(secret, needed, count)]
     assert len(made) == count

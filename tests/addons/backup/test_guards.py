@@ -142,7 +142,7 @@ def test_only_a_newer_record_replaces_the_current_one():
     assert (merging.merge_record(older, newer), merging.merge_record(newer, older)) == (newer, None)
 
 
-def test_every_batch_is_restored_and_a_conflict_needs_attention(computer, monkeypatch):
+def test_restore_writes_every_batch_and_exits_22_on_a_conflict(computer, monkeypatch):
     monkeypatch.setattr("factorywager.addons.backup.restorer._MAX_BATCH_ENTRIES", 2)
     save(*(lines.BackupEntry(make_entry(Ref(SERVICE, name), "misdated", 2999)) for name in ("a", "b", "token")))
     assert (fw_store("restore saved --key key").status, len(computer.histories())) == (22, 3)
@@ -154,14 +154,14 @@ def test_a_value_that_cannot_be_written_is_not_reported_as_restored(computer, mo
     assert (restorer.outcomes, [error.name for error in restorer.failed]) == ({}, ["token"])
 
 
-def test_a_folder_gets_its_service_back_unless_it_has_one(computer):
+def test_restore_sets_a_folders_service_only_if_it_has_none(computer):
     for service in ("dry", "first", "second"):
         computer.restore(save(lines.BackupFolder(os.getcwd(), service)), dry_run=service == "dry")
     assert find_folder_service(os.getcwd()) == "first"
     assert list(BackupCollector(computer.operations).collect_items())[-1] == (os.getcwd(), "first")
 
 
-def test_a_lost_store_s_backup_stays_and_a_cut_index_is_ignored(computer, monkeypatch):
+def test_retention_detects_lost_entries_and_ignores_a_truncated_index(computer, monkeypatch):
     monkeypatch.setattr(retention, "_GRACE", -60)
     retention.write_index("old", ["a", "b"])
     assert retention._has_lost_entries("old", retention._read_index("old"), set())

@@ -40,7 +40,7 @@ def mistype(key: str) -> str:
 
 
 @pytest.mark.long
-def test_identity_files_that_age_accepts(command: CommandLine) -> None:
+def test_restore_accepts_the_identity_files_that_age_accepts(command: CommandLine) -> None:
     (other, _), (text, public) = create_age_key(), create_age_key()
     assert back_up(command, public).status == 0
     for contents in (
@@ -56,7 +56,7 @@ def test_identity_files_that_age_accepts(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_identity_files_that_age_rejects(command: CommandLine) -> None:
+def test_restore_rejects_the_identity_files_that_age_rejects(command: CommandLine) -> None:
     (other, _), (text, public) = create_age_key(), create_age_key()
     line, ssh = text.split()[-1], create_ssh_key(command.directory / "id")
     create_ssh_key(command.directory / "ecdsa", "-t", "ecdsa")
@@ -100,7 +100,7 @@ def test_a_key_given_in_place_of_a_file_is_not_shown(command: CommandLine) -> No
 
 @pytest.mark.long
 @pytest.mark.parametrize("options", [(), RSA, (*RSA, "-m", "PEM"), (*RSA, "-m", "PKCS8")], ids=" ".join)
-def test_ssh_keys_in_each_format(command: CommandLine, options: tuple[str, ...]) -> None:
+def test_restore_accepts_ssh_keys_in_each_format(command: CommandLine, options: tuple[str, ...]) -> None:
     key = command.directory / "key"
     create_ssh_key(key, *options)
     assert back_up(command, "key.pub").status == 0
@@ -125,7 +125,7 @@ def test_ssh_keys_in_each_format(command: CommandLine, options: tuple[str, ...])
     ],
     ids=" ".join,
 )
-def test_a_key_with_a_passphrase(command: CommandLine, kind: tuple[str, ...]) -> None:
+def test_restore_asks_for_the_passphrase_of_an_encrypted_key(command: CommandLine, kind: tuple[str, ...]) -> None:
     key = command.directory / "key"
     if kind[0] == "age":
         (other, _), (text, public) = create_age_key(), create_age_key()
@@ -169,7 +169,7 @@ def test_a_recipient_list_skips_the_keys_that_age_skips(command: CommandLine) ->
 
 
 @pytest.mark.long
-def test_recipients_that_age_rejects(command: CommandLine) -> None:
+def test_backup_rejects_the_recipients_that_age_rejects(command: CommandLine) -> None:
     text, public = create_age_key()
     ssh, ecdsa = create_ssh_key(command.directory / "id"), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
     off_curve = base64.b64encode(base64.b64decode(ssh.split()[1])[:-32] + (2).to_bytes(32, "little")).decode()
@@ -231,7 +231,7 @@ def test_an_armored_backup_is_restored(command: CommandLine, armored: str) -> No
 
 
 @pytest.mark.long
-def test_armor_that_age_rejects(command: CommandLine, armored: str) -> None:
+def test_restore_rejects_the_armor_that_age_rejects(command: CommandLine, armored: str) -> None:
     begin, first, *rest = armored.splitlines()
     for lines in (
         [begin, first, *rest[:-1]],

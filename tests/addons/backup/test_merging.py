@@ -72,7 +72,7 @@ def _model(here: list[Value], there: list[Value]) -> tuple[RestoreOutcome, list[
 
 
 @given(_HISTORIES, _HISTORIES)
-def test_the_later_value_stays_and_the_other_is_in_the_history(here: list[Value], there: list[Value]) -> None:
+def test_merge_keeps_the_later_value_and_puts_the_other_in_the_history(here: list[Value], there: list[Value]) -> None:
     fate, made = merge_entry(_whole(here), _whole(there))
     expected, texts = _model(here, there)
     assert (fate, _texts(_whole(here) if made is None else made)) == (expected, texts)
@@ -84,7 +84,7 @@ def _history() -> list[Value]:
     return [Value(minute, random.choice(_TEXTS)) for minute in sorted(random.sample(range(16), random.randint(1, 10)))]
 
 
-def test_a_vault_has_then_what_the_rule_says(tmp_path: Path) -> None:
+def test_restore_into_a_vault_matches_the_merge_model(tmp_path: Path) -> None:
     histories = [(_history(), _history()) for _ in range(often(500))]
     one, other = Computer(tmp_path / "one"), Computer(tmp_path / "other")
     for at, computer in enumerate((one, other)):
@@ -115,7 +115,7 @@ def test_restore_keeps_the_older_value_if_the_newer_has_a_full_history(tmp_path:
     assert target.histories() == {_REF: ["only-copy", *map(str, range(4, 13))]}
 
 
-def test_a_store_that_keeps_whole_seconds_is_not_newer_within_one() -> None:
+def test_values_within_one_second_conflict_if_the_store_has_whole_seconds() -> None:
     there = _whole([Value(1, "a")])
     assert there.current is not None
     date = there.current.written
@@ -124,13 +124,13 @@ def test_a_store_that_keeps_whole_seconds_is_not_newer_within_one() -> None:
     assert merge_entry(here, there).fate is RestoreOutcome.CONFLICT
 
 
-def test_a_value_without_a_date_stays() -> None:
+def test_existing_value_without_a_date_is_a_conflict() -> None:
     assert (
         merge_entry(FullEntry(_REF, Former(Secret("b"), None)), _whole([Value(1, "a")])).fate is RestoreOutcome.CONFLICT
     )
 
 
-def test_a_value_that_cannot_be_read_any_more_is_brought_back() -> None:
+def test_merge_restores_a_value_that_became_unreadable() -> None:
     made = merge_entry(
         FullEntry(_REF, None, [Former(Secret("a"), _FIRST)], _FIRST, unreadable_count=1), _whole([Value(1, "b")])
     )

@@ -14,6 +14,6 @@ SECTION = parts("../guides/backup.md")["Open a backup without FactoryWager"]
 
 
 @pytest.mark.long
-def test_the_page_s_commands(command: CommandLine) -> None:
+def test_commands_in_the_backup_guide_work(command: CommandLine) -> None:
     require("age")
     replay_guide("".join(re.findall(r"^```console\n(.*?)^```", SECTION, re.M | re.S)), command)

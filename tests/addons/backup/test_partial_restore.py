@@ -1,4 +1,4 @@
-"""A restore brings back all that it can, and names the rest."""
+"""A restore writes all that it can, and reports the rest."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _SERVICES = ["com.example.a", "com.example.b", "com.example.c"]
 
 
 @pytest.mark.external
-def test_an_ambiguous_entry_stays_and_a_lost_one_comes_back(keyring: GnomeKeyring, tmp_path: Path) -> None:
+def test_restore_skips_an_ambiguous_entry_and_restores_the_lost_ones(keyring: GnomeKeyring, tmp_path: Path) -> None:
     command = CommandLine(tmp_path)
     entries = [bun_attributes(service, name) for service in _SERVICES for name in ("one", "two")]
     with keyring.start().raw() as raw:
@@ -52,7 +52,7 @@ def _prepare_failure(tmp_path: Path, error: type[StoreError], services: list[str
 
 
 @pytest.mark.parametrize(("error", "failed"), [(AccessDeniedError, _SERVICES[1:2]), (CanceledError, _SERVICES[1:])])
-def test_a_failed_service_is_named(tmp_path: Path, error: type[StoreError], failed: list[str]) -> None:
+def test_restore_reports_the_services_that_failed(tmp_path: Path, error: type[StoreError], failed: list[str]) -> None:
     new = _prepare_failure(tmp_path, error, _SERVICES[1:2])
     restorer = new.restore(tmp_path / "file")
     assert [failure.service for failure in restorer.failed] == failed
@@ -60,6 +60,6 @@ def test_a_failed_service_is_named(tmp_path: Path, error: type[StoreError], fail
     assert len(restorer.outcomes) == len(_SERVICES) - len(failed)
 
 
-def test_a_store_that_takes_nothing_gives_one_error(tmp_path: Path) -> None:
+def test_restore_raises_one_error_if_every_write_is_denied(tmp_path: Path) -> None:
     with pytest.raises(AccessDeniedError):
         _prepare_failure(tmp_path, AccessDeniedError, _SERVICES).restore(tmp_path / "file")

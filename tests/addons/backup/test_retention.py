@@ -105,7 +105,7 @@ def test_the_last_backup_of_a_single_lost_entry_stays_for_ninety_days(command: C
         assert _list(command) == {latest, *kept}
 
 
-def test_an_earlier_deletion_does_not_excuse_a_loss(command: CommandLine) -> None:
+def test_keep_retains_the_backup_of_a_lost_entry_that_was_once_deleted(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     assert command("delete", _NAMES[0]).status == 0
@@ -117,7 +117,7 @@ def test_an_earlier_deletion_does_not_excuse_a_loss(command: CommandLine) -> Non
 
 
 @pytest.mark.parametrize("words", ["purge db-password --yes", "rename db-password database"])
-def test_what_a_command_removed_keeps_no_extra_backup(command: CommandLine, words: str) -> None:
+def test_keep_retains_no_extra_backup_after_purge_or_rename(command: CommandLine, words: str) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     assert command(*words.split()).status == 0
@@ -125,7 +125,7 @@ def test_what_a_command_removed_keeps_no_extra_backup(command: CommandLine, word
     assert _list(command) == {latest}
 
 
-def test_what_a_killed_backup_left_is_removed(command: CommandLine) -> None:
+def test_temporary_file_of_a_killed_backup_is_removed(command: CommandLine) -> None:
     _fill(command, "one")
     first = _back_up(command)
     killed, running, foreign = f"{first}.{'a' * 16}", f"{first}.{'b' * 16}", f"{first}.copy"

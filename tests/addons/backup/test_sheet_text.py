@@ -57,7 +57,7 @@ def sheet() -> sheets.Sheet:
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_a_sheet_is_found(sheet: sheets.Sheet, layout: str) -> None:
+def test_recovery_sheet_is_found_in_any_layout(sheet: sheets.Sheet, layout: str) -> None:
     for title in TITLES:
         assert find_sheets(title + LAYOUTS[layout](sheet.words) + END) == ([sheet], None), title
 

@@ -75,7 +75,7 @@ REJECTED = {
 
 
 @pytest.mark.parametrize("case", REJECTED)
-def test_an_error_has_our_text_and_no_cause(case: str) -> None:
+def test_sheet_error_has_no_chained_exception_that_could_quote_words(case: str) -> None:
     """The library's errors quote words, so none may stay attached to ours."""
     lines, (error_class, message) = REJECTED[case]
     with pytest.raises(error_class) as caught:
@@ -98,7 +98,7 @@ def test_a_wrong_word_is_located_in_each_position() -> None:
         assert locate_error(indexes) == position
 
 
-def test_a_missing_library_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_new_sheets_fails_if_shamir_mnemonic_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "shamir_mnemonic", None)
     with pytest.raises(UnavailableError, match="shamir-mnemonic package is required"):
         new_sheets(1, 1)

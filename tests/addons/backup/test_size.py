@@ -35,7 +35,7 @@ def test_many_entries_take_linear_time_and_little_memory(tmp_path: Path) -> None
         check_linear_time(prepare, 10_000)
 
 
-def test_a_large_value_takes_its_own_size_a_few_times(tmp_path: Path) -> None:
+def test_large_value_needs_less_than_ten_times_its_size_in_memory(tmp_path: Path) -> None:
     def measure() -> None:
         computer = Computer(tmp_path / "old")
         run(computer.operations.set(Ref(SERVICE, "large"), Secret(b"x" * (60 << 20))))

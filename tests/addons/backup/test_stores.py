@@ -49,7 +49,7 @@ def own_keyring(request: pytest.FixtureRequest, bus: Bus) -> Iterator[Daemon]:
 
 
 @pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED, pytest.param(Mode.PASSPHRASE, marks=pytest.mark.long)])
-def test_a_vault_of_each_key_mode(mode: Mode, tmp_path: Path) -> None:
+def test_backup_round_trips_for_each_vault_key_mode(mode: Mode, tmp_path: Path) -> None:
     def computer(name: str) -> Computer:
         made = Computer(tmp_path / name, os_store=ProcessMemory(), passphrase=lambda: Secret("made up"))
         vault = run(made.operations.serving(made.operations.terms()))
@@ -68,7 +68,9 @@ def test_a_vault_of_each_key_mode(mode: Mode, tmp_path: Path) -> None:
     assert run(new.operations.list()) == run(old.operations.list())  # with their dates
 
 
-def test_a_clock_that_was_ahead_makes_no_old_value_the_newest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_value_with_a_future_date_is_a_conflict_instead_of_the_newest(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     old, new = Computer(tmp_path / "old"), Computer(tmp_path / "new")
     with monkeypatch.context() as patched:
         ahead = time.time_ns() + 10**9 * 86_400 * 400
@@ -91,7 +93,7 @@ def test_a_clock_that_was_ahead_makes_no_old_value_the_newest(tmp_path: Path, mo
     assert old.histories()[Ref(SERVICE, "mine")] == ["five", "six"]
 
 
-def test_the_keys_of_this_program_come_along_where_something_needs_them(tmp_path: Path) -> None:
+def test_backup_includes_team_keys_but_not_unneeded_internal_keys(tmp_path: Path) -> None:
     old, new = Computer(tmp_path / "old"), Computer(tmp_path / "new")
     old.put("token", "one")
     keys = [Ref(TEAM_KEYS_SERVICE, "key"), Ref(VAULT_KEYS_SERVICE, "of-records"), Ref(AUDIT_SERVICE, "of-a-log")]
@@ -104,7 +106,7 @@ def test_the_keys_of_this_program_come_along_where_something_needs_them(tmp_path
 
 
 @pytest.mark.external
-def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(own_keyring: Daemon, tmp_path: Path) -> None:
+def test_keyring_history_is_restored_in_chronological_order(own_keyring: Daemon, tmp_path: Path) -> None:
     keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
     keyring.put("token", "one", "two")
     keyring.back_up(tmp_path / "file")
@@ -116,7 +118,7 @@ def test_the_first_value_of_a_keyring_s_entry_is_not_the_newest(own_keyring: Dae
 
 @pytest.mark.external
 @pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
-def test_from_the_vault_into_a_keyring_and_back(own_keyring: Daemon, tmp_path: Path) -> None:
+def test_backup_round_trips_from_the_vault_through_a_keyring(own_keyring: Daemon, tmp_path: Path) -> None:
     service = f"{SERVICE}.backup"
     vault, keyring = Computer(tmp_path / "vault"), Computer(tmp_path / "keyring", SecretServiceStore())
     again = Computer(tmp_path / "again")
@@ -140,7 +142,7 @@ def test_from_the_vault_into_a_keyring_and_back(own_keyring: Daemon, tmp_path: P
 
 
 @pytest.mark.external
-def test_a_value_that_a_store_cannot_take_costs_only_itself(request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_value_that_the_store_rejects_does_not_stop_the_restore(request: pytest.FixtureRequest, tmp_path: Path) -> None:
     enter_bus(request.getfixturevalue)
     service = f"{SERVICE}.bytes"
     vault, keyring = Computer(tmp_path / "vault"), Computer(tmp_path / "keyring", SecretServiceStore())
@@ -207,8 +209,10 @@ def test_a_store_without_a_history_keeps_its_value(tmp_path: Path) -> None:
     assert run(new.operations.get(Ref(SERVICE, "token"))).reveal() == "here"
 
 
-def test_a_shared_disk_that_knows_no_owners_and_no_links(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As a server's, mounted for all users, or a stick on macOS."""
+def test_backup_works_on_a_file_system_without_chmod_or_hard_links(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """For example a network share that is mounted for all users, or a USB stick on macOS."""
 
     def lacking(number: int) -> Callable[..., None]:
         def call(*_: object, **__: object) -> None:
@@ -281,7 +285,7 @@ def test_a_superseded_value_with_a_new_date_is_a_conflict(tmp_path: Path, monkey
     assert new.restore(friday).outcomes == {Ref(SERVICE, "token"): RestoreOutcome.CONFLICT}
 
 
-def test_a_value_that_came_back_has_its_later_date(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_value_that_was_set_again_wins_by_its_later_date(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first, second, third = _back_up_each_day(tmp_path, monkeypatch, "good", "mistake", "good")
     new = Computer(tmp_path / "new")
     for file in (first, third, second):

@@ -73,7 +73,7 @@ def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, k
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_only_the_timer_s_own_folder_counts(command: CommandLine) -> None:
+def test_status_checks_only_the_timers_own_backup_folder(command: CommandLine) -> None:
     folder = command.directory / "backups"
     folder.mkdir()
     assert command("set", "token", stdin=b"example-value").status == 0
@@ -91,7 +91,7 @@ def test_only_the_timer_s_own_folder_counts(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_an_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> None:
+def test_launch_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> None:
     assert command.on_a_mac("vault", "backup", ".", f"--to={KEY}", "--keep=5", "--install-timer").status == 0
     (path,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
     current = plistlib.loads(path.read_bytes())

@@ -1,4 +1,4 @@
-"""The doctor names the files of a project and of the user that cannot be read."""
+"""`doctor` reports the project's and the user's files that cannot be read."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 from harness.command_line import CommandLine
 
 
-def test_damaged_files_are_named(command: CommandLine) -> None:
+def test_doctor_reports_damaged_configuration_files(command: CommandLine) -> None:
     config = Path(command.env["HOME"], ".config/factorywager")
     config.mkdir(parents=True, exist_ok=True)
     files = {

@@ -42,7 +42,7 @@ def repository(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["factorywager.toml", "pyproject.toml"])
-def test_only_a_variable_that_was_never_declared_is_newer(repository, name):
+def test_variable_is_newer_only_if_this_branch_never_declared_it(repository, name):
     def declare(text):
         commit(repository, text.replace("[", "[tool.factorywager.") if name == "pyproject.toml" else text, name)
 
@@ -56,7 +56,7 @@ def test_only_a_variable_that_was_never_declared_is_newer(repository, name):
     assert "`git merge main`" in found["ADDED"]
 
 
-def test_a_squashed_branch_does_not_keep_a_variable(repository):
+def test_squash_merged_branch_does_not_block_pruning_a_variable(repository):
     commit(repository, HEAD)
     git(repository, "switch -c feature")
     commit(repository, f"{HEAD}[secrets.ADDED]\n")
@@ -67,7 +67,7 @@ def test_a_squashed_branch_does_not_keep_a_variable(repository):
     assert not find(repository)
 
 
-def test_another_app_s_manifest_does_not_count(repository):
+def test_declaration_in_another_apps_manifest_is_ignored(repository):
     commit(repository, HEAD)
     commit(repository, '[project]\nname = "api"\n[secrets.ADDED]\n', "api/factorywager.toml")
     commit(repository, '[project]\nname = "web"\n', "web/factorywager.toml")
@@ -78,7 +78,7 @@ def test_another_app_s_manifest_does_not_count(repository):
     assert not find(repository)
 
 
-def test_a_worktree_s_uncommitted_declaration_counts(repository):
+def test_uncommitted_declaration_in_another_worktree_is_found(repository):
     commit(repository, HEAD)
     git(repository, "worktree add ../second")
     (repository / "factorywager.toml").write_text(f"{HEAD}[secrets.ADDED]\n")
@@ -104,7 +104,7 @@ def test_a_declaration_that_is_not_committed_yet_is_not_newer(repository):
     assert list(find(repository, "ADDED", "ENTRY", "OTHER")) == ["OTHER"]
 
 
-def test_a_profile_s_manifest_on_another_branch_counts(repository):
+def test_declaration_in_a_profile_manifest_on_another_branch_is_found(repository):
     commit(repository, f"{HEAD}[profiles.production]\n")
     git(repository, "branch old")
     commit(repository, "[secrets.ADDED]\n", "factorywager.production.toml")
@@ -112,7 +112,7 @@ def test_a_profile_s_manifest_on_another_branch_counts(repository):
     assert find_newer_declarations(load_project(str(repository), ("production",), {}, __version__), ["ADDED"])
 
 
-def test_a_local_manifest_or_a_planted_repository_does_not_count(repository, monkeypatch):
+def test_declarations_in_a_local_manifest_or_planted_repository_are_ignored(repository, monkeypatch):
     commit(repository, HEAD)
     git(repository, "worktree add ../second")
     commit(repository.with_name("second"), "[secrets.ADDED]\n", "factorywager.local.toml")

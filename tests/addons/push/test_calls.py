@@ -111,7 +111,7 @@ def test_gh_gets_only_options_that_select_a_destination(arguments):
         ("-u --repos acme/shop", "--user=true", "--repos=acme/shop"),
     ],
 )
-def test_only_a_write_says_who_may_read_a_shared_secret(arguments, owner, sharing):
+def test_gh_gets_visibility_options_only_when_setting_a_secret(arguments, owner, sharing):
     host = make_host("github", arguments)
     destination = run(host.find_destination(Client(host, None), None))
     write, removal = (" ".join(call.arguments) for call in host.build_calls({"KEY": b"v", "OLD": None}))
@@ -163,7 +163,7 @@ def test_gh_is_pinned_to_the_repository_that_it_reports(arguments, variable, cal
         ("-R a/b/c/d", "", ArgumentValueError),
     ],
 )
-def test_without_an_answer_only_a_named_repository_is_used(arguments, server, address):
+def test_only_an_explicit_repository_is_used_if_gh_cannot_resolve_one(arguments, server, address):
     host = make_host("github", arguments)
     flow = host.find_destination(Client(host, None, GH_HOST=server), None)
     if isinstance(address, dict):
@@ -297,7 +297,7 @@ def test_a_cli_gets_neither_a_log_level_nor_the_passphrase(monkeypatch, name):
     assert name not in HostClient(make_host("command", "./deploy {name}"), ".", {}, 1, print).environment
 
 
-def test_a_commands_destination_is_its_text_and_its_folder():
+def test_command_destination_is_identified_by_its_arguments_and_folder():
     target = make_host("command", "deploy {name}").target
     targets = (target, target._replace(folder="api"), target._replace(arguments=("other", "{name}")))
     first, *others = (run(HOSTS["command"](each).find_destination(None, None)) for each in targets)

@@ -123,7 +123,7 @@ def test_an_older_branch_does_not_restore_its_lines(built):
     assert built.values == {"DB_PASSWORD": MAIL, "DATABASE_URL": URL.replace("db.example", "")}
 
 
-def test_a_scope_keeps_a_pushed_secret_away(pushed):
+def test_pushed_secret_outside_the_scope_is_reported_and_not_updated(pushed):
     manifest = pushed.root / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[scopes]\npay = ["STRIPE_SECRET_KEY"]\n')
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
@@ -136,7 +136,7 @@ def test_a_scope_keeps_a_pushed_secret_away(pushed):
     assert pushed.values["MAIL_PASSWORD"] == MAIL
 
 
-def test_a_command_s_row_forgets_a_secret_only_there(pushed):
+def test_forget_hint_for_a_command_target_affects_only_that_target(pushed):
     line = "push command --profile production --yes -- deploy {name}"
     pushed.fw(line)
     pushed.fw("delete MAIL_PASSWORD --undeclare --profile production")

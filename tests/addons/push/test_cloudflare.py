@@ -90,7 +90,7 @@ def test_an_old_wrangler_gets_the_options_as_they_were_typed(tmp_path, words, va
     assert list(host.arguments) == expected.split()
 
 
-def test_an_environment_may_name_the_top_level_worker(tmp_path):
+def test_wrangler_environment_may_use_the_top_level_workers_name(tmp_path):
     case = Case("", files={"wrangler.toml": 'name = "shop"\n[env.production]\nname = "shop"\n[env.staging]\n'})
     folder = case.write_files(tmp_path)
     assert find_destination(case, folder, "production")[1] == {"worker": "shop"}

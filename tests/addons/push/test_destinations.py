@@ -61,13 +61,13 @@ def test_another_destination_stops_the_push(pushed, line):
     assert (_list_writes(pushed), pushed.record.read_text()) == before
 
 
-def test_a_moved_project_is_pushed_after_the_hint(pushed):
+def test_push_to_a_new_repository_works_after_the_forget_hint(pushed):
     _follow_forget_hint(pushed, pushed.fw("push --yes", STOPPED, env=ELSEWHERE))
     assert "GitHub repository acme/blog (profile production)" in pushed.fw(f"{GITHUB} --force", env=ELSEWHERE)
 
 
 @pytest.mark.parametrize("arguments", ["", "-- --repo acme/shop"])
-def test_a_destination_gets_one_profile(pushed, arguments):
+def test_destination_accepts_only_one_profile(pushed, arguments):
     _add_staging(pushed)
     line = f"push github --profile staging --yes --force {arguments}"
     said = pushed.fw(line, STOPPED)
@@ -78,7 +78,7 @@ def test_a_destination_gets_one_profile(pushed, arguments):
     assert pushed.values["STRIPE_SECRET_KEY"] == STAGING
 
 
-def test_one_command_for_two_profiles_runs_only_when_named(shop):
+def test_command_shared_by_two_profiles_must_be_given_explicitly(shop):
     _add_staging(shop)
     shop.fw("push command --profile staging --yes -- deploy {name}")
     assert "from profile staging" in shop.fw("push command --profile production --yes -- deploy {name}")
@@ -87,7 +87,7 @@ def test_one_command_for_two_profiles_runs_only_when_named(shop):
 
 
 @pytest.mark.parametrize("host", ["github", "cloudflare"])
-def test_two_spellings_of_a_destination_share_what_they_know(shop, host):
+def test_two_spellings_of_a_destination_share_their_push_state(shop, host):
     plain = f"{host} --profile production --yes"
     spelled = f"{plain} -- {'--repo acme/shop' if host == 'github' else '--name shop'}"
     shop.fw(f"push {plain}")
@@ -128,7 +128,7 @@ def test_an_app_notices_that_another_overwrote_its_value(apps, host):
     assert apps.values == {"API_TOKEN": MAIL}
 
 
-def test_forget_in_one_app_keeps_the_others(apps):
+def test_forget_in_one_app_keeps_the_other_apps_targets(apps):
     for app in ("api", "web"):
         _run_in(apps, app, f"{GITHUB} --force")
     _run_in(apps, "api", "push github --forget")
@@ -137,7 +137,7 @@ def test_forget_in_one_app_keeps_the_others(apps):
     apps.fw("push --check", 3)
 
 
-def test_an_earlier_record_gains_its_destination(pushed):
+def test_push_adds_the_destination_to_a_record_that_lacks_one(pushed):
     _drop_destinations(pushed)
     pushed.fw("push --check")
     assert "destination" not in pushed.record.read_text()
@@ -163,13 +163,13 @@ def test_an_earlier_record_survives_a_teammates_push(pushed):
     assert pushed.values == PRODUCTION
 
 
-def test_another_spelling_warns_of_the_scope_that_it_lacks(empty):
+def test_other_spelling_of_a_target_warns_of_the_missing_scope(empty):
     empty.write_manifest('[secrets.KEY]\n[secrets.OTHER]\n[scopes]\nci = ["KEY"]\n', KEY=MAIL, OTHER=LIVE)
     empty.fw("push github --profile default --scope ci --yes")
     assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop")
 
 
-def test_pruning_the_last_secret_ends_the_target(empty):
+def test_pruning_the_last_secret_removes_the_target(empty):
     empty.write_manifest("[secrets.KEY]\n", KEY=MAIL)
     empty.fw("push github --profile default --yes")
     empty.write_manifest("")

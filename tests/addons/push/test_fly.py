@@ -32,7 +32,7 @@ def list_writes(shop):
 
 
 @pytest.mark.parametrize("words", ["--app a", "--app=a", "-a a", "-aa", "-a=a", "-a b --app a"])
-def test_the_option_comes_before_the_variable_and_the_file(tmp_path, words):
+def test_app_option_overrides_fly_app_and_fly_toml(tmp_path, words):
     assert pin_arguments(tmp_path, TOML, words, FLY_APP="variable") == "--app a"
 
 

@@ -18,7 +18,7 @@ def test_arguments_that_change_the_write_are_rejected(shop, arguments):
     assert not any("secret" in call["argv"] for call in shop.calls)
 
 
-def test_an_organization_that_1_5_recorded_is_updated(shop):
+def test_organization_target_recorded_by_version_1_5_is_updated(shop):
     shop.fw(f"{PUSH} --only MAIL_PASSWORD")
     document = json.loads(shop.record.read_text())
     (target,) = document["targets"]

@@ -67,7 +67,7 @@ def test_a_first_push_needs_the_files_that_may_set_a_part(shop, files, action):
     assert (shop.host["KEY"], plan(shop, "--only URL") in ("add", "unchanged")) == ("k", True)
 
 
-def test_a_missing_local_file_or_another_profiles_is_no_obstacle(shop):
+def test_push_works_without_a_local_or_other_profiles_dotenv_file(shop):
     shop.declare("KEY = {}", DOTENV.replace('".env",', '".env", ".env.production.local", ".env.staging",'))
     assert plan(shop) == "add"
 
@@ -105,7 +105,7 @@ def test_an_inherited_default_needs_the_file_that_may_replace_it(shop, tmp_path)
         (dict.fromkeys((".env", ".env.example"), "URL=${KEY}/${HOST}\n"), "update"),
     ],
 )
-def test_a_lost_file_or_a_typo_is_no_change_of_a_line(shop, files, action):
+def test_lost_dotenv_file_or_typo_is_planned_as_missing_not_update(shop, files, action):
     shop.push()
     write_files(files)
     assert plan(shop) == action
@@ -150,7 +150,7 @@ def test_only_a_stored_value_replaces_another_checkouts_lines(shop, tmp_path, ch
 
 @pytest.mark.parametrize(("folder", "action"), [(".", "older"), ("gone", "update")])
 @pytest.mark.parametrize("value", ["k", "new"])
-def test_the_same_lines_keep_their_checkout_while_it_exists(shop, tmp_path, folder, action, value):
+def test_unchanged_lines_stay_owned_by_their_checkout_while_it_exists(shop, tmp_path, folder, action, value):
     shop.push()
     move_lines(shop, tmp_path / folder)
     shop.store(key=value)
@@ -159,7 +159,7 @@ def test_the_same_lines_keep_their_checkout_while_it_exists(shop, tmp_path, fold
     assert plan(shop) == action
 
 
-def test_other_lines_with_the_same_value_take_nothing_over(shop, tmp_path):
+def test_different_lines_with_the_same_value_do_not_transfer_ownership(shop, tmp_path):
     shop.push()
     move_lines(shop, tmp_path)
     write_files({".env": "URL=${KEY}@live\n"})
@@ -192,7 +192,7 @@ def test_a_new_line_comes_only_from_the_checkout_that_pushed(shop, tmp_path):
     ("files", "is_other", "action"),
     [(EDITED, False, "update"), (EDITED, True, "older"), (NO_PRODUCTION, False, "missing")],
 )
-def test_a_record_without_lines_goes_by_the_last_checkout(shop, tmp_path, files, is_other, action):
+def test_record_without_lines_is_owned_by_the_last_checkout_that_pushed(shop, tmp_path, files, is_other, action):
     shop.push()
     drop_lines(shop)
     if is_other:
@@ -203,7 +203,7 @@ def test_a_record_without_lines_goes_by_the_last_checkout(shop, tmp_path, files,
     assert plan(shop) == ("unchanged" if action == "update" else action)
 
 
-def test_a_record_gains_its_lines_without_a_write(shop):
+def test_push_records_dotenv_lines_even_if_no_value_changed(shop):
     shop.push()
     drop_lines(shop)
     shop.push()
@@ -233,7 +233,7 @@ def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch, table):
     assert plan(shop) == "update"
 
 
-def test_a_url_that_the_user_set_on_the_host_stays_theirs(shop):
+def test_url_set_manually_on_the_host_is_overwritten_only_with_force(shop):
     shop.host["URL"] = "by hand"
     assert (shop.push(), shop.host) == ({"KEY": "add", "URL": "exists"}, {"KEY": "k", "URL": "by hand"})
     assert "URL" in shop.records[0].skipped  # so a rotation still names the host

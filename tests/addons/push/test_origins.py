@@ -98,7 +98,9 @@ def test_a_value_with_only_the_profiles_own_secrets_is_sent(shop, secrets, produ
         ('MORE = { deliver = "get" }\nX = {}', "X=${OWN}:${MORE}", "", "withheld", 0),
     ],
 )
-def test_any_other_value_is_skipped_and_fails_if_it_is_needed(shop, secrets, production, development, reason, status):
+def test_value_from_outside_the_profile_is_skipped_and_fails_if_needed(
+    shop, secrets, production, development, reason, status
+):
     write_project(shop, secrets, production, development)
     assert (shop.push("", status)["X"], shop.host) == (reason, {"OWN": "own"})
 
@@ -126,7 +128,7 @@ def test_a_file_that_development_reads_too_is_inherited(shop, path, action):
     assert shop.push()["X"] == action
 
 
-def test_a_scope_has_a_line_only_with_all_of_its_secrets(shop):
+def test_scope_includes_a_dotenv_line_only_if_it_has_all_its_secrets(shop):
     lines = f"BOTH=${{OWN}}:${{MORE}}\nONE=a:${{OWN}}\nAPI_TOKEN={PLAIN}"
     write_project(
         shop, 'MORE = {}\nX = { compose = "a:${OWN}" }', lines, tables='[scopes]\nweb = ["OWN"]\njob = ["X"]\n'
@@ -174,7 +176,7 @@ def test_a_protected_part_does_not_hide_a_missing_one(shop):
     assert shop.push("", 22)["X"] == "missing"
 
 
-def test_the_shell_fills_a_gap_but_replaces_no_default(shop, monkeypatch):
+def test_shell_fills_an_unset_variable_but_does_not_override_a_default(shop, monkeypatch):
     write_project(shop, production="X=${OWN}@${HOST:-live}\nGAP=${OWN}@${PORT}\nHALF=${GAP}/${NOWHERE}")
     monkeypatch.setenv("HOST", "local")
     monkeypatch.setenv("PORT", "80")
@@ -185,7 +187,7 @@ def test_the_shell_fills_a_gap_but_replaces_no_default(shop, monkeypatch):
 
 
 @pytest.mark.parametrize(("value", "origin"), [("dev", "inherited"), ("shell", "environment")])
-def test_a_value_is_the_shells_only_if_that_changes_it(shop, monkeypatch, value, origin):
+def test_origin_is_environment_only_if_the_shell_changes_the_value(shop, monkeypatch, value, origin):
     shop.declare(f"DEV = {SHELL}")
     monkeypatch.setenv("DEV", value)
     shop.push("--only DEV")
@@ -226,7 +228,7 @@ def read_values(names, profile="production"):
         return run(read_local_values(resolver, names, Fingerprints()))
 
 
-def test_each_part_is_the_profiles_own_inherited_or_unset(shop):
+def test_parts_of_a_value_are_classified_as_own_inherited_or_unset(shop):
     secrets = """
         SAME = { secret = false, default = "a" }
         CHANGED = { secret = false, default = "a" }
@@ -268,7 +270,7 @@ def test_an_examples_value_in_a_line_is_no_secret(shop):
     assert read_values(["X"])["X"].origin == "profile"
 
 
-def test_a_value_from_the_shell_or_a_shared_service_is_foreign(shop, monkeypatch):
+def test_value_from_the_shell_or_a_shared_service_is_not_the_profiles_own(shop, monkeypatch):
     source = '[sources.shared]\nkind = "store"\nservice = "local.shared"\n'
     shop.declare(f'OWN = {SHELL}\nKEY = {SHELL}\nX = {{ chain = ["shared"] }}', source)
     shop.store("local.shared", x="shared")

@@ -233,7 +233,7 @@ def test_a_host_without_a_list_gets_a_new_secret():
         ("file", "empty", "", "as a file (send it with --only KEY)"),
     ],
 )
-def test_a_row_says_what_is_overwritten_or_in_the_way(local, host, flags, detail):
+def test_step_detail_describes_what_is_overwritten_or_blocks_the_push(local, host, flags, detail):
     actual = _make_step(local, host, flags).detail
     assert detail in actual if detail else not actual
 
@@ -251,6 +251,6 @@ def test_a_row_says_what_is_overwritten_or_in_the_way(local, host, flags, detail
         ("profile", ["KEY"], [], ""),
     ],
 )
-def test_a_row_names_what_is_not_the_profiles_own(origin, secrets, inherited, detail):
+def test_step_detail_lists_parts_from_outside_the_profile(origin, secrets, inherited, detail):
     local = _make_local(origin, secrets=secrets, inherited=inherited)
     assert plan_step("KEY", local, None, {}, PushRequest(["KEY"], force=False, prune=False)).detail == detail

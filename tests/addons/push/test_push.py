@@ -70,7 +70,7 @@ def test_a_renamed_secret_is_added_and_its_old_name_pruned(empty):
     assert empty.values == {"NEW_KEY": MAIL}
 
 
-def test_an_inherited_value_needs_only_each_time(pushed):
+def test_inherited_value_is_pushed_only_with_the_only_option(pushed):
     pushed.fw(f"push {VERCEL} --only SESSION_SECRET")
     assert pushed.plan("--check")["SESSION_SECRET"] == "unchanged"
     assert "old value of SESSION_SECRET" in pushed.fw("set SESSION_SECRET", stdin="another-development-value")
@@ -87,7 +87,7 @@ def test_a_target_keeps_its_selection_and_arguments(shop):
     assert {call["argv"][-1] for call in shop.calls if "secret" in call["argv"]} == {"github.com/acme/shop"}
 
 
-def test_forget_leaves_the_host_alone(pushed):
+def test_forget_does_not_contact_or_change_the_host(pushed):
     calls = pushed.calls
     pushed.fw("push --forget", 2)
     assert "Would forget" in pushed.fw("push vercel --forget --dry-run")
@@ -288,7 +288,7 @@ def test_it_is_disabled_behind_the_broker(shop):
     assert shop.calls == []
 
 
-def test_a_damaged_or_newer_record_is_left_alone(pushed):
+def test_push_fails_on_a_damaged_or_newer_record_and_keeps_it(pushed):
     record = pushed.record
     assert record.stat().st_mode & 0o777 == 0o600
     for text, status in (('{"format": 2}', 10), ('{"format": 1, "targets": [{}]}', 14)):
@@ -299,7 +299,7 @@ def test_a_damaged_or_newer_record_is_left_alone(pushed):
 
 
 @pytest.mark.parametrize("line", ["cloudflare", "vercel --environment production --only STRIPE_SECRET_KEY"])
-def test_development_values_need_their_profiles_name(shop, line):
+def test_pushing_development_values_requires_an_explicit_profile(shop, line):
     assert "add --profile production" in shop.fw(f"push {line} --yes", 2)
     shop.write_manifest("[secrets.STRIPE_SECRET_KEY]\n")
     assert "--profile default" in shop.fw("push cloudflare --yes", 2)
@@ -325,7 +325,7 @@ def test_a_value_that_overflows_the_error_output_is_masked(empty):
     assert MAIL not in empty.fw("push command --only KEY --yes -- deploy {name}", 17)
 
 
-def test_a_name_that_github_rejects_keeps_it_out_of_date(empty):
+def test_push_check_fails_for_a_name_that_github_reserves(empty):
     empty.write_manifest("[secrets.GITHUB_KEY]\n[secrets.KEY]\n", GITHUB_KEY=SESSION, KEY=MAIL)
     assert empty.plan("github --profile default --yes", 22) == {"GITHUB_KEY": "unsupported", "KEY": "add"}
     assert "GitHub reserves" in empty.fw("push --check", 20)
@@ -340,7 +340,7 @@ def test_fly_gets_no_value_that_it_would_trim(empty):
     assert empty.values == {"PEM": key}
 
 
-def test_a_profile_that_inherits_nothing_is_found_again(empty):
+def test_target_is_remembered_for_a_profile_that_inherits_nothing(empty):
     empty.write_manifest("[secrets.KEY]\n[profiles.production]\n")
     empty.fw("set KEY --profile production", stdin=MAIL)
     empty.fw(f"push {VERCEL}")
@@ -366,7 +366,7 @@ def test_an_edited_line_neither_deletes_nor_replaces_the_secret(pushed, line, en
 
 
 @pytest.mark.long
-def test_it_says_that_it_waits_for_another_push(pushed):
+def test_push_prints_a_notice_while_waiting_for_another_push(pushed):
     with closing(FileLock(f"{pushed.record}.lock")) as other:
         assert other.try_acquire()
         output = pushed.fw("push --yes --timeout 2", DeadlineError.exit_status)

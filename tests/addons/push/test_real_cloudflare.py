@@ -53,7 +53,7 @@ def _set_live_key(machine: Deployment, value: str) -> None:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_wrangler_agrees_with_the_table_pinned_or_not(machine: Deployment, name: str) -> None:
+def test_wrangler_reaches_the_expected_worker_pinned_or_not(machine: Deployment, name: str) -> None:
     case = CASES[name]
     folder = case.write_files(machine.home / "case")
     account, worker = case.expected.split("/")
@@ -101,7 +101,7 @@ def test_a_renamed_worker_or_another_account_gets_nothing(shop: Deployment) -> N
     assert (shop.host.values, others) == ({"API_KEY": LIVE}, [{}, {}])
 
 
-def test_an_old_record_of_the_wrong_worker_stops_with_a_way_out(shop: Deployment) -> None:
+def test_old_record_of_the_wrong_worker_fails_with_a_forget_hint(shop: Deployment) -> None:
     staging = shop.host.add_worker("shop-staging")
     _push(shop, "cloudflare --profile staging --yes -- --env staging")
     (path,) = shop.home.rglob("pushes/*/*.json")

@@ -54,7 +54,7 @@ def test_a_changed_remote_or_variable_stops_the_push(machine: Deployment) -> Non
     assert machine.host.values == changed
 
 
-def test_a_repository_of_that_name_on_another_server_is_another(machine: Deployment) -> None:
+def test_same_repository_name_on_another_server_stops_the_push(machine: Deployment) -> None:
     class OtherServer(GitHub):
         domain = "other.test"
 
@@ -66,7 +66,7 @@ def test_a_repository_of_that_name_on_another_server_is_another(machine: Deploym
     assert other.written == []
 
 
-def test_a_record_of_1_5_gains_only_its_own_repository(machine: Deployment) -> None:
+def test_record_from_version_1_5_works_only_for_its_own_repository(machine: Deployment) -> None:
     _expect(machine.push("--yes"), 0)
     (path,) = (path for path in machine.read_user_files() if path.match("pushes/*/*.json"))
     document = json.loads(path.read_text())
@@ -120,7 +120,7 @@ def test_the_repository_is_the_one_that_gh_secret_uses(machine: Deployment) -> N
     assert machine.host.written == ["OTHER", "API_KEY"]
 
 
-def test_a_renamed_repository_is_the_same_and_its_successor_is_not(machine: Deployment) -> None:
+def test_push_follows_a_renamed_repository_but_not_a_new_one_with_the_old_name(machine: Deployment) -> None:
     _expect(machine.push("--yes"), 0)
     machine.host.repositories["globex/store"] = "R_shop"
     changed = _change_key(machine)
@@ -132,7 +132,7 @@ def test_a_renamed_repository_is_the_same_and_its_successor_is_not(machine: Depl
 
 @pytest.mark.release
 @pytest.mark.parametrize("has_graphql", [True, False])
-def test_no_spelling_gives_a_repository_a_second_profile(machine: Deployment, has_graphql: bool) -> None:
+def test_second_profile_is_rejected_however_the_repository_is_spelled(machine: Deployment, has_graphql: bool) -> None:
     _expect(machine.push("--yes", "--", "--env", "release"), 0, "acme/shop, environment release (profile production)")
     machine.host.has_graphql = has_graphql
     development = _change_key(machine, "default")

@@ -94,7 +94,7 @@ def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: V
     assert "project blog" in find_label()
 
 
-def test_a_custom_environment_has_two_names(machine: Deployment, host: Vercel) -> None:
+def test_custom_environment_name_and_id_are_the_same_destination(machine: Deployment, host: Vercel) -> None:
     machine.create_project({"API_KEY": KEY, "PLAIN": KEY})
     host.add_row("PLAIN", THEIRS, [], customEnvironmentIds=[Vercel.CUSTOM], type="plain")
     done = machine.push("--yes", "--force", "--environment", "qa")

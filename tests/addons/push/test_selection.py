@@ -234,7 +234,7 @@ def test_a_line_is_neither_changed_nor_pruned_without_its_file(shop, monkeypatch
     assert shop.push("--only URL --force --prune") == {"URL": "delete"}
 
 
-def test_a_secret_without_a_value_to_send_says_why(shop):
+def test_plan_explains_why_a_secret_has_no_value_to_send(shop):
     shop.declare("KEY = {}\nEDITED = {}\nUNSET = {}", f'{DOTENV}[scopes]\nweb = ["KEY"]\n')
     Path(".env.production").write_text("EDITED=made-up-4f7d2b9c\n# OTHER=fw://local.shop/production/other\n")
     shop.store(key="k")

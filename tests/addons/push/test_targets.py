@@ -40,7 +40,7 @@ def shop(tmp_path, monkeypatch, capfd):
         ({"profiles": ("production",), "folder": "api"}, False),
     ],
 )
-def test_a_rival_is_another_profile_on_the_same_host(fields, is_rival):
+def test_is_rival_is_true_only_for_another_profile_on_the_same_host(fields, is_rival):
     assert destinations.is_rival(TARGET, TARGET._replace(**fields)) == is_rival
 
 
@@ -57,7 +57,7 @@ def test_a_rival_is_another_profile_on_the_same_host(fields, is_rival):
         ({"A": None, "B": None}, {"A": None}, False, False),
     ],
 )
-def test_a_record_without_a_destination_must_fit_the_host(stamps, listing, force, is_plausible):
+def test_record_without_a_destination_must_match_the_hosts_listing(stamps, listing, force, is_plausible):
     secrets = {name: PushedSecret("f", stamp, "profile") for name, stamp in stamps.items()}
     record = PushRecord(TARGET, "", "", None, is_complete=True, secrets=secrets)
     assert destinations.is_plausible_destination(record, listing, force=force) == is_plausible
@@ -97,7 +97,7 @@ def test_a_second_profile_needs_its_own_destination(shop, stamps, is_recorded):
     shop.fw(f"{OTHER_PROFILE} -- --to=blog")
 
 
-def test_two_profiles_share_a_destination_if_their_names_differ(shop):
+def test_two_profiles_can_share_a_destination_if_their_secret_names_differ(shop):
     shop.declare("KEY = {}\nTEST_KEY = {}")
     shop.store(DEVELOPMENT, **{"test-key": "for tests"})
     shop.fw("push github --profile default --only TEST_KEY --yes")
@@ -123,7 +123,7 @@ def test_a_push_from_a_subfolder_continues_the_earlier_one(shop, monkeypatch):
     assert [each.target for each in shop.records] == [TARGET]
 
 
-def test_a_rival_keeps_its_recorded_destination(shop, monkeypatch):
+def test_conflict_check_uses_the_other_profiles_recorded_destination(shop, monkeypatch):
     shop.push()
     monkeypatch.setenv("PLACE", "blog")
     shop.host["KEY"] = "theirs"
@@ -131,7 +131,7 @@ def test_a_rival_keeps_its_recorded_destination(shop, monkeypatch):
     assert shop.host == {"KEY": "theirs"}
 
 
-def test_an_unproven_rival_stops_only_a_push_without_a_host(shop):
+def test_possible_profile_conflict_stops_only_a_push_without_a_host_argument(shop):
     shop.push()
     shop.edit_record(destination=None)
     shop.host["KEY"] = "theirs"
@@ -142,7 +142,7 @@ def test_an_unproven_rival_stops_only_a_push_without_a_host(shop):
 
 
 @pytest.mark.parametrize(("error", "value"), [(CanceledError, "live"), (PlatformError, "test")])
-def test_canceling_the_check_of_a_rival_stops_the_push(shop, monkeypatch, error, value):
+def test_canceling_the_profile_conflict_check_stops_the_push(shop, monkeypatch, error, value):
     def find_destination(host, *arguments):
         if host.target == TARGET:
             raise error("no answer")
@@ -156,7 +156,7 @@ def test_canceling_the_check_of_a_rival_stops_the_push(shop, monkeypatch, error,
     assert shop.host == {"KEY": value}
 
 
-def test_a_host_without_a_list_warns_of_a_named_rival(shop):
+def test_explicit_push_warns_of_another_profile_if_the_host_cannot_list_secrets(shop):
     shop.set_stamps("nothing")
     shop.push()
     shop.fw(OTHER_PROFILE)
@@ -167,7 +167,7 @@ def test_a_host_without_a_list_warns_of_a_named_rival(shop):
     assert shop.records[0].secrets != shop.records[1].secrets
 
 
-def test_a_target_where_everything_was_skipped_is_no_rival(shop):
+def test_fully_skipped_target_does_not_block_another_profile(shop):
     shop.host["KEY"] = "theirs"
     shop.push("", 22)
     shop.fw("push --yes --force", 3)
@@ -180,7 +180,7 @@ def test_a_target_where_everything_was_skipped_is_no_rival(shop):
 @pytest.mark.parametrize(
     ("target", "status"), [("github -- --to=shop", 0), ("github -- --to=blog", 22), ("fly -- --to=shop", 22)]
 )
-def test_only_a_push_to_the_same_destination_counts_as_ones_own(shop, target, status):
+def test_push_overwrites_only_values_pushed_to_the_same_destination(shop, target, status):
     shop.push()
     shop.store(key="new")
     shop.fw(f"push --profile production --yes {target}", status)
@@ -217,7 +217,7 @@ def test_one_run_does_not_write_twice_to_one_destination(shop):
         "github --forget --prune",
     ],
 )
-def test_an_unclear_command_line_changes_nothing(shop, monkeypatch, line):
+def test_push_rejects_an_ambiguous_command_line_and_changes_nothing(shop, monkeypatch, line):
     for host in HOSTS:
         monkeypatch.setitem(HOSTS, host, MemoryHost)
     shop.push("-- --to=blog")
@@ -302,7 +302,7 @@ def test_the_hint_forgets_only_the_push_that_it_is_about(shop, monkeypatch):
 
 
 @pytest.mark.parametrize(("place", "is_doubted"), [("shop", True), ("elsewhere", False)])
-def test_forget_doubts_another_profile_only_at_the_same_destination(shop, place, is_doubted):
+def test_forget_marks_another_profiles_values_unknown_only_at_the_same_destination(shop, place, is_doubted):
     shop.push()
     target = TARGET._replace(host="command", arguments=("deploy",))
     production = shop.records[0]._replace(target=target)

@@ -1,4 +1,4 @@
-"""A change with `--store team` names the hosts that still have the old value."""
+"""A change with `--store team` reports the hosts that still have the old value."""
 
 from __future__ import annotations
 

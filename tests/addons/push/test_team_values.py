@@ -82,7 +82,7 @@ def test_a_user_who_is_no_member_pushes_their_own_value(shop, as_bob, has_key):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_outsider_is_not_told_to_push_a_restricted_profile(shop, as_bob):
+def test_status_suggests_no_push_of_a_restricted_profile_to_a_non_member(shop, as_bob):
     add_bob(shop, as_bob)
     with as_bob():
         shop.store(key=OLD)

@@ -1,4 +1,4 @@
-"""A push names the inherited lines that are new to the host, if only this computer has them."""
+"""A push reports the inherited dotenv lines that are new to the host, if only this computer has them."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def unwrap(output):
     return " ".join(output.split())
 
 
-def test_the_laptops_host_is_named_in_the_advice_and_in_the_push(imported):
+def test_import_status_and_push_warn_of_a_url_built_from_an_untracked_line(imported):
     imported.fw(f"push {VERCEL}")
     (imported.root / ".env.local").write_text(f"DB_HOST=localhost\nSTRIPE_KEY={TEST}\n")
 
@@ -43,7 +43,7 @@ def test_the_laptops_host_is_named_in_the_advice_and_in_the_push(imported):
 
 
 @pytest.mark.long
-def test_an_edit_of_the_urls_own_line_is_named(imported):
+def test_push_warns_of_an_untracked_edit_to_the_urls_own_line(imported):
     imported.fw(f"push {VERCEL}")
     dotenv = imported.root / ".env"
     dotenv.write_text(dotenv.read_text().replace("${DB_HOST}", "localhost"))
@@ -51,7 +51,7 @@ def test_an_edit_of_the_urls_own_line_is_named(imported):
 
 
 @pytest.mark.long
-def test_a_new_password_alone_names_no_line(imported):
+def test_changed_password_alone_gives_no_untracked_line_warning(imported):
     imported.fw(f"push {VERCEL}")
     output = imported.fw("set DB_PASSWORD --profile production", stdin=NEW) + imported.fw("push --yes")
     assert "old value" in unwrap(output)
@@ -60,6 +60,6 @@ def test_a_new_password_alone_names_no_line(imported):
 
 
 @pytest.mark.long
-def test_a_line_that_git_tracks_is_not_named(imported):
+def test_line_tracked_by_git_gives_no_warning(imported):
     subprocess.run("git init -q && git add .env", shell=True, cwd=imported.root, check=True)
     assert "built from your" not in unwrap(imported.fw(f"push {VERCEL}"))

@@ -88,7 +88,9 @@ def _follow_advice(shop, name, stdin=""):
         (_NEXT, DEVELOPMENT, PRODUCTION + "DSN=mysql://app:$DB_PASSWORD@$DB_HOST\n", ["DSN"]),
     ],
 )
-def test_the_host_gets_what_the_plaintext_twin_does(empty, tmp_path, app, development, production, built):
+def test_host_gets_the_same_values_as_the_app_with_plaintext_dotenv_files(
+    empty, tmp_path, app, development, production, built
+):
     def expect(password):
         files = {**app, ".env": development, ".env.production": production.replace(MAIL, password)}
         twin = _start_twin(tmp_path / "twin", files)
@@ -164,7 +166,7 @@ def test_a_composed_value_takes_no_setting_from_the_shell(empty):
     assert empty.values["URL"] == f"postgres://app:{MAIL}@db.example"
 
 
-def test_a_part_that_only_the_shell_has_needs_only(empty):
+def test_value_that_uses_a_shell_variable_requires_the_only_option(empty):
     shell = {"DB_HOST": "db.example"}
     empty.write_manifest(COMPOSED.format(""))
     empty.fw("set PASSWORD --profile production", stdin=MAIL)
@@ -205,7 +207,7 @@ def test_development_secrets_do_not_fail_an_ordinary_project(empty):
     assert empty.plan("--check")["DATABASE_URL"] == "missing"
 
 
-def test_the_advice_for_the_profiles_own_skips_works(pushed):
+def test_suggested_commands_fix_the_profiles_skipped_secrets(pushed):
     _append(pushed, ".env.production", f"PAY_SECRET={NEW}\nPAY_URL=https://app:${{PAY_SECRET}}@pay.example")
     assert pushed.plan("--check", 20)["PAY_URL"] == "dotenv"
     _follow_advice(pushed, "PAY_SECRET")
@@ -224,7 +226,7 @@ def test_the_advice_for_the_profiles_own_skips_works(pushed):
     ("line", "reason"),
     [("DSN=${NOWHERE}:${MAIL_PASSWORD}", "missing"), ("DSN=${NOWHERE:-${MAIL_PASSWORD}}x\nNOWHERE=", "dotenv")],
 )
-def test_an_uncertain_line_is_neither_sent_nor_pruned(shop, line, reason):
+def test_unresolvable_dotenv_line_is_neither_sent_nor_pruned(shop, line, reason):
     _append(shop, ".env.production", "DSN=app:${MAIL_PASSWORD}")
     shop.fw(f"push {VERCEL}")
     _append(shop, ".env.production", line)
@@ -232,7 +234,7 @@ def test_an_uncertain_line_is_neither_sent_nor_pruned(shop, line, reason):
     assert shop.values["DSN"] == f"app:{MAIL}"
 
 
-def test_a_secret_of_another_branch_is_not_overlooked(pushed):
+def test_plan_lists_an_undeclared_secret_referenced_in_a_dotenv_file(pushed):
     _append(pushed, ".env.production", "# PAY_SECRET=fw://local.shop/production/pay-secret")
     assert pushed.plan("--check")["PAY_SECRET"] == "dotenv"
 

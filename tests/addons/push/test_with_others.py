@@ -32,7 +32,7 @@ def test_worktrees_share_a_target_and_its_folder(shop):
 
 
 @pytest.mark.parametrize("line", ["rotate MAIL_PASSWORD --driver generated", "set MAIL_PASSWORD"])
-def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
+def test_other_commands_report_the_hosts_with_an_old_value(pushed, line):
     warning, calls = (
         "Vercel project shop, production (profile production) still has the old value of MAIL_PASSWORD",
         pushed.calls,
@@ -48,7 +48,7 @@ def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
     assert "Vercel" not in pushed.fw("status")
 
 
-def test_import_points_to_push(empty):
+def test_import_suggests_fw_push(empty):
     said = " ".join(empty.import_files().split())
     assert "Deploy with `fw push`. Do not upload .env.production." in said
     assert "use fw push instead, as fw help push explains." in (empty.root / ".env.production").read_text()
@@ -125,7 +125,7 @@ def test_the_team_file_keeps_its_profiles_apart(shop, tmp_path):
     assert shop.values == {"STRIPE_SECRET_KEY": NEW, "MAIL_PASSWORD": MAIL}
 
 
-def test_only_the_first_push_names_the_settings_that_stay(shop):
+def test_only_the_first_push_lists_the_settings_that_are_not_pushed(shop):
     with (shop.root / ".env.production").open("a") as file:
         file.write("A=1\nB=2\nC=3\nD=4\nE=5\n")
     said = " ".join(shop.fw("push vercel --profile production --yes").split())
@@ -133,7 +133,7 @@ def test_only_the_first_push_names_the_settings_that_stay(shop):
     assert "Settings" not in shop.fw("push --yes --only SESSION_SECRET")
 
 
-def test_leaving_does_not_advise_a_push(shop):
+def test_import_undo_does_not_suggest_a_push(shop):
     shop.fw("push vercel --profile production --yes")
     with (shop.root / "factorywager.toml").open("a") as file:
         file.write("# changed, so the undo keeps it\n")

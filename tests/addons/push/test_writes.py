@@ -75,7 +75,7 @@ def test_a_check_or_a_dry_run_writes_nothing(shop, option, status):
     ("check", "expected"),
     [("find_name_problem", "delete"), ("find_value_problem", "delete"), ("find_change_problem", "unsupported")],
 )
-def test_a_change_that_the_host_objects_to_is_skipped(shop, monkeypatch, check, expected):
+def test_change_that_the_host_does_not_support_is_skipped(shop, monkeypatch, check, expected):
     shop.push()
     shop.declare("KEY = {}\nADDED = {}")
     shop.store(key="new", added="a")
@@ -150,7 +150,7 @@ def test_a_failed_write_does_not_allow_overwriting_later(shop, fault, is_new):
 
 
 @pytest.mark.parametrize("stamps", ["times", "names"])
-def test_a_deletion_counts_only_if_the_host_shows_it(shop, stamps):
+def test_prune_fails_unless_the_host_confirms_the_deletion(shop, stamps):
     shop.set_stamps(stamps)
     shop.push()
     shop.declare("MAIL = {}")
@@ -164,7 +164,7 @@ def test_a_deletion_counts_only_if_the_host_shows_it(shop, stamps):
 
 
 @pytest.mark.parametrize("case", ["force", "foreign", "unconfirmed", "protected"])
-def test_an_unchanged_digest_confirms_a_value_that_was_there(shop, case):
+def test_unchanged_digest_confirms_a_write_of_the_same_value(shop, case):
     shop.set_stamps("digests")
     shop.push()
     if case == "protected":
@@ -230,7 +230,7 @@ def test_the_record_has_the_secrets_that_the_host_keeps(shop):
     assert not shop.records[0].skipped
 
 
-def test_a_skipped_secret_is_released_once_it_is_back_or_gone(shop):
+def test_skipped_mark_is_cleared_once_the_hosts_value_is_restored_or_deleted(shop):
     shop.set_stamps("digests")
     shop.push("--only KEY")
     shop.host |= dict.fromkeys(PUSHED, "theirs")
@@ -272,7 +272,7 @@ def test_the_record_has_each_entry_that_the_host_may_have(shop, case, status, en
         (".", None, "old", False),
     ],
 )
-def test_only_a_siblings_current_write_of_the_value_is_adopted(folder, listing, fingerprint, is_adopted):
+def test_journal_adopts_a_sibling_targets_write_only_if_it_is_current(folder, listing, fingerprint, is_adopted):
     journal = PushJournal(None, make_record("."), [make_record(folder, KEY="old")])
     journal.adopt_sibling_writes({"KEY": PushedSecret(fingerprint, None, "")} if fingerprint else {}, listing)
     assert bool(journal.secrets) == is_adopted
@@ -282,7 +282,7 @@ def test_only_a_siblings_current_write_of_the_value_is_adopted(folder, listing, 
     ("folder", "written", "expected"),
     [(".", "new", "new"), (".", None, None), ("api", "old", "old"), ("api", "new", UNKNOWN), ("api", None, UNKNOWN)],
 )
-def test_a_siblings_record_shows_that_its_value_was_replaced(tmp_path, folder, written, expected):
+def test_write_updates_or_invalidates_the_record_of_a_sibling_target(tmp_path, folder, written, expected):
     records = PushRecords(str(tmp_path / "pushes.json"))
     sibling = make_record(folder, "--debug", KEY="old", MAIL="kept")
     change = written and PushedSecret(written, "2", "profile")
@@ -333,7 +333,7 @@ def entry_point(request, shop, monkeypatch):
 
 
 @pytest.mark.usefixtures("entry_point")
-def test_a_push_asks_locks_reports_a_failure_and_wipes_its_key(shop, monkeypatch):
+def test_push_needs_consent_holds_the_lock_reports_failure_and_wipes_its_key(shop, monkeypatch):
     def read_values(push, resolver, key):
         with closing(FileLock(f"{next(Path.home().glob('factorywager/pushes/*/*.json'))}.lock")) as lock:
             seen.append((lock.try_acquire(), key))

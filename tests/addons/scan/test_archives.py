@@ -1,4 +1,4 @@
-"""Archives of every kind, in one another, damaged, encrypted, and made to explode."""
+"""Archives of every format: nested, damaged, encrypted, and decompression bombs."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def test_values_around_the_members_are_found(keep: Callable[..., None], search: 
 
 
 @pytest.mark.parametrize("kind", _PACKERS)
-def test_a_damaged_archive_is_told_and_nothing_worse(
+def test_damaged_archive_is_reported_without_stopping_the_scan(
     kind: str, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -133,10 +133,10 @@ def test_a_damaged_archive_is_told_and_nothing_worse(
 
 @pytest.mark.parametrize("is_nested", [False, True])
 @pytest.mark.parametrize("place", [-1, 1 << 40, (1 << 63) - 1, 1 << 63, (1 << 64) - 1])
-def test_a_zip_whose_member_is_nowhere_is_damaged(
+def test_zip_with_an_invalid_member_offset_is_reported_as_damaged(
     place: int, is_nested: bool, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
-    """What is at a place that no file has: reading it ended the whole search."""
+    """Reading at an impossible offset used to abort the whole scan."""
     keep(entry=_VALUE)
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
@@ -153,7 +153,7 @@ def test_a_zip_whose_member_is_nowhere_is_damaged(
     assert [each.target.path for each in report.findings] == [str(tmp_path / "b")]
 
 
-def test_an_archive_in_name_only_is_searched_as_it_is(
+def test_file_with_only_an_archive_signature_is_searched_as_plain_data(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -165,7 +165,7 @@ def test_an_archive_in_name_only_is_searched_as_it_is(
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.linux("/proc")
-def test_bombs_end_at_the_bounds(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_archive_bombs_stop_at_the_unpack_limits(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     zeros = gzip.compress(bytes(256 << 20), compresslevel=1)  # more than the scan may hold in memory
     (tmp_path / "large").write_bytes(zeros)

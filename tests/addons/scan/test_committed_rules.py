@@ -1,4 +1,4 @@
-"""Hooks leave out what a scan of the files does: what `.fwignore` files name that git keeps too, and baselines."""
+"""Hooks exclude the same as a scan of the files: paths in `.fwignore` files that git tracks, and baselines."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def remote(hooked: Repository, tmp_path: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("remote")
-def test_a_fixture_is_committed_and_pushed_and_stands_in_the_output(hooked: Repository) -> None:
+def test_hooks_pass_a_file_in_fwignore_and_report_the_exclusion(hooked: Repository) -> None:
     hooked.write("tests/fixtures/a.json", VALUE)
     hooked.write("tests/.fwignore", "fixtures/\n")
     done = hooked.commit()
@@ -48,7 +48,7 @@ def _staged(repository: Repository, *options: str) -> tuple[list[str], list[dict
     return [each["path"] for each in made["found"]], made["excluded"]
 
 
-def test_what_is_not_committed_hides_nothing(repository: Repository) -> None:
+def test_staged_scan_uses_the_staged_fwignore_not_the_working_copy(repository: Repository) -> None:
     repository.write("f", VALUE)
     repository.git("add f")
     repository.write(".fwignore", "*\n")
@@ -78,7 +78,7 @@ def test_a_copy_elsewhere_is_found(repository: Repository) -> None:
     assert _staged(repository)[0] == []
 
 
-def test_rules_are_read_as_in_a_folder(repository: Repository) -> None:
+def test_staged_scan_applies_fwignore_like_a_directory_scan(repository: Repository) -> None:
     repository.write(".fwignore", "*.json\n")
     repository.write("a/.fwignore", "!b.json\n")
     repository.write("a/b.json", VALUE)
@@ -100,7 +100,7 @@ def test_rules_are_read_as_in_a_folder(repository: Repository) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("remote")
-def test_a_commit_that_was_never_left_out_is_not_pushed(hooked: Repository) -> None:
+def test_pre_push_blocks_a_leak_unless_the_committed_fwignore_covers_its_path(hooked: Repository) -> None:
     hooked.write("f", VALUE)
     hooked.git("add f")
     assert hooked.git("commit --quiet --no-verify --message leak").status == 0
@@ -135,8 +135,8 @@ def test_a_finding_that_a_baseline_accepts_is_pushed(hooked: Repository) -> None
 
 
 @pytest.mark.long
-def test_a_baseline_without_a_key_tells_the_old_values_of_an_entry_apart(hooked: Repository) -> None:
-    """It knows each by the time at which the entry got it."""
+def test_baseline_without_a_key_distinguishes_an_entrys_previous_versions(hooked: Repository) -> None:
+    """The baseline identifies each version by the time at which it was stored."""
     for number in (2, 3):
         assert hooked.command("set", "entry", stdin=f"another_{number}_0123456789".encode()).status == 0
     hooked.write("f", "another_2_0123456789")
@@ -151,7 +151,7 @@ def test_a_baseline_without_a_key_tells_the_old_values_of_an_entry_apart(hooked:
         assert done.status == status, done.out
 
 
-def test_options_leave_out_what_they_do_in_a_folder(repository: Repository) -> None:
+def test_exclude_and_no_fwignore_apply_to_a_staged_scan(repository: Repository) -> None:
     repository.write("a/f", VALUE)
     repository.write(".fwignore", "a\n")
     repository.git("add --all")
@@ -173,7 +173,7 @@ def test_hooks_get_the_options(repository: Repository) -> None:
 
 
 @pytest.mark.long
-def test_a_fixture_is_left_out_of_the_history_too(repository: Repository) -> None:
+def test_fwignore_also_excludes_a_file_from_the_history_scan(repository: Repository) -> None:
     repository.write("a/f", VALUE)
     repository.write(".fwignore", "a\n")
     assert repository.commit().status == 0

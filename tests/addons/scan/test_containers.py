@@ -84,7 +84,9 @@ _MAKERS: dict[str, Callable[[Path], object]] = {
 
 @pytest.mark.external
 @pytest.mark.parametrize("name", _MAKERS)
-def test_it_is_unpacked(name: str, keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_is_found_inside_each_container_format(
+    name: str, keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     _MAKERS[name](tmp_path / "file")
     (finding,) = search(tmp_path / "file").findings
@@ -93,7 +95,7 @@ def test_it_is_unpacked(name: str, keep: Callable[..., None], search: Search, tm
 
 @pytest.mark.parametrize("pack", [gzip.compress, zlib.compress])
 @pytest.mark.parametrize("keeps", [-1, -8, -40])
-def test_what_is_readable_of_a_damaged_file_is_searched(
+def test_readable_part_of_a_damaged_archive_is_searched(
     pack: Callable[[bytes], bytes], keeps: int, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -113,7 +115,7 @@ def test_what_is_readable_of_a_damaged_file_is_searched(
         *(b"\x89LZO\0\r\n\x1a\n\x10", b"mozLz40\0\x10"),
     ],
 )
-def test_what_cannot_be_unpacked_is_reported(
+def test_unsupported_archive_format_is_reported(
     head: bytes, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -121,7 +123,9 @@ def test_what_cannot_be_unpacked_is_reported(
     assert "unsupported archive format" in search(tmp_path / "file").skipped[0].why
 
 
-def test_text_that_begins_like_packed_data_is_text(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_text_that_starts_like_compressed_data_is_searched_as_text(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     (tmp_path / "file").write_text(f"x^2 = {_VALUE}\n")
     report = search(tmp_path / "file")
@@ -186,7 +190,7 @@ def test_a_bomb_takes_little_memory_and_is_reported(name: str, tmp_path: Path) -
 
 
 @pytest.mark.long
-def test_a_small_bomb_gives_out_no_more_than_is_asked_for(
+def test_lzma_bomb_is_unpacked_only_up_to_the_size_limit(
     keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from factorywager.addons.scan.unpacking import UnpackLimits

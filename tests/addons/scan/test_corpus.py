@@ -137,7 +137,7 @@ def _holds(tree: Path, values: Sequence[str], plants: int, noise: int) -> None:
 
 
 @pytest.mark.long
-def test_everything_planted_is_found_and_nothing_else(tmp_path: Path) -> None:
+def test_scan_finds_every_planted_secret_and_no_false_positive(tmp_path: Path) -> None:
     _holds(tmp_path, _VALUES[:6], 700, 300)
 
 

@@ -1,7 +1,4 @@
-"""How many made-up credentials `scan --unknown` finds wherever people write them, and how seldom it is wrong.
-
-The values are drawn with a seed that a failure prints.
-"""
+"""How many example credentials `scan --unknown` finds in common contexts, and how few false positives it has."""
 
 from __future__ import annotations
 
@@ -55,7 +52,7 @@ def _nearly_all(plants: Iterable[tuple[str, str]], found: Found) -> None:
 
 @pytest.mark.parametrize("times", [pytest.param(20, marks=pytest.mark.long), 1])
 @pytest.mark.parametrize("make", [credentials.shaped, credentials.bare, credentials.passwords])
-def test_a_name_shows_a_credential_in_every_notation(
+def test_credential_is_detected_by_its_variable_name_in_every_syntax(
     make: Callable[[random.Random], list[Credential]], times: int, found: Found
 ) -> None:
     chance = random.Random(SEED)
@@ -71,7 +68,7 @@ def test_a_name_shows_a_credential_in_every_notation(
 
 
 @pytest.mark.parametrize("times", [pytest.param(10, marks=pytest.mark.long), 1])
-def test_a_credential_with_a_shape_needs_no_name(times: int, found: Found) -> None:
+def test_token_with_a_known_format_is_detected_without_a_variable_name(times: int, found: Found) -> None:
     chance = random.Random(SEED)
     _nearly_all(
         (
@@ -85,7 +82,7 @@ def test_a_credential_with_a_shape_needs_no_name(times: int, found: Found) -> No
 
 
 @pytest.mark.parametrize("times", [pytest.param(10, marks=pytest.mark.long), 2])
-def test_the_password_of_a_login_needs_no_name(times: int, found: Found) -> None:
+def test_password_in_a_login_is_detected_without_a_variable_name(times: int, found: Found) -> None:
     chance = random.Random(SEED)
     made = [one for _ in range(30 * times) for one in credentials.passwords(chance)]
     _nearly_all(
@@ -101,13 +98,13 @@ def test_the_password_of_a_login_needs_no_name(times: int, found: Found) -> None
     )
 
 
-def test_every_shape_that_is_known_is_found(found: Found) -> None:
+def test_every_known_token_format_is_detected(found: Found) -> None:
     chance = random.Random(SEED)
     kinds = [token for token in TOKENS if token not in GENERIC_TOKENS]
     _nearly_all(((token.name, f"it is {credentials.drawn(token.pattern, chance)} here") for token in kinds), found)
 
 
-def test_what_only_looks_like_a_credential_is_left(found: Found) -> None:
+def test_harmless_look_alikes_are_not_reported(found: Found) -> None:
     lines = list(harmless(random.Random(SEED)))
     wrong = [line for line in lines if found(line)]
     assert len(lines) > 500
@@ -130,7 +127,7 @@ def test_a_kubernetes_secret_is_read_whatever_its_names_are(found: Found) -> Non
 
 
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
-def test_a_private_key_needs_no_header(algorithm: str, found: Found, tmp_path: Path) -> None:
+def test_private_key_is_detected_without_its_pem_header(algorithm: str, found: Found, tmp_path: Path) -> None:
     require("openssl")
     key = tmp_path / "key"
     subprocess.run(["openssl", "genpkey", "-algorithm", algorithm, "-out", str(key)], check=True, capture_output=True)

@@ -67,7 +67,7 @@ def test_a_dump_of_redis_is_unpacked(kind: str, keep: Callable[..., None], searc
     assert report.skipped == []
 
 
-def test_data_of_any_kind_is_read_in_little_time() -> None:
+def test_redis_dump_parser_stays_fast_on_pathological_data() -> None:
     """Each byte could begin a string of megabytes."""
     begins = b"\xc3\x80\0\x8f\xff\xff\x80\0\xff\xff\xff" + (b"\x1f" + b"\x1f" * 32) * 5
     assert list(iter_redis_strings(io.BytesIO(b"REDIS0011" + begins * 20_000))) == []

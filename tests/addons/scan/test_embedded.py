@@ -1,4 +1,4 @@
-"""Packed data within text, as the programs that write it leave it."""
+"""Compressed data embedded in text, as real programs write it."""
 
 from __future__ import annotations
 
@@ -84,7 +84,9 @@ _MAKERS: dict[str, Callable[[], bytes]] = {
 
 @pytest.mark.parametrize("prefix", ["", "2026-12-22T10:00:00.000Z "])
 @pytest.mark.parametrize("command", ["xxd {}", "hexdump -C {}"])
-def test_a_dump_is_read(command: str, prefix: str, keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_is_found_in_a_hex_dump(
+    command: str, prefix: str, keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=VALUE)
     require(command.partition(" ")[0])
     (tmp_path / "data").write_bytes(bytes(4096) + b"Authorization: Bearer " + VALUE.encode() + b"\n")
@@ -94,7 +96,7 @@ def test_a_dump_is_read(command: str, prefix: str, keep: Callable[..., None], se
     assert [each.target.path for each in search(tmp_path / "trace").findings] == [f"{tmp_path}/trace!dump 1"]
 
 
-def test_a_trace_of_curl_is_read(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_is_found_in_a_curl_trace(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     """As people attach it to a report."""
     keep(entry=VALUE)
     (curl,) = require("curl")
@@ -108,7 +110,7 @@ def test_a_trace_of_curl_is_read(keep: Callable[..., None], search: Search, tmp_
 
 
 @pytest.mark.parametrize("name", _MAKERS)
-def test_packed_data_within_text_is_searched(
+def test_compressed_data_embedded_in_text_is_searched(
     name: str, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=VALUE)
@@ -121,7 +123,7 @@ def test_packed_data_within_text_is_searched(
 
 
 @pytest.mark.long
-def test_it_is_searched_in_archives_and_in_git(
+def test_embedded_compressed_data_is_searched_in_archives_and_git(
     repository: Repository, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=VALUE)
@@ -145,11 +147,13 @@ def test_it_is_searched_in_archives_and_in_git(
     assert finding.target.path.endswith(".git:release.yaml!base64 1!base64 1!")
 
 
-def test_it_is_searched_on_a_pipe(repository: Repository) -> None:
+def test_embedded_compressed_data_is_searched_on_stdin(repository: Repository) -> None:
     assert repository.command("scan", "-", stdin=_helm()).status == 20
 
 
-def test_what_only_begins_like_packed_data_is_no_gap(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_false_compression_marker_is_not_reported_as_skipped(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=VALUE)
     (tmp_path / "file").write_bytes(b"".join(b"%s and more\n" % each for each in EMBEDDED_MARKERS))
     report = search(tmp_path)
@@ -157,7 +161,7 @@ def test_what_only_begins_like_packed_data_is_no_gap(keep: Callable[..., None], 
 
 
 @pytest.mark.parametrize("before", range(16_370, 16_400, 3))
-def test_it_is_read_in_pieces(before: int) -> None:
+def test_embedded_stream_is_found_across_read_boundaries(before: int) -> None:
     text = b"." * before + b64encode(_PACKED) + b"'; " + _PACKED.hex().encode() + b"'"
     assert [stream.read() for _, stream in iter_embedded_streams(io.BytesIO(text))] == [_PACKED, _PACKED]
 
@@ -186,7 +190,9 @@ def test_a_binary_patch_is_searched(
     assert report.skipped == []
 
 
-def test_a_delta_is_searched_and_named(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_binary_delta_is_searched_and_reported_as_partial(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=VALUE)
     data = b"\0" + random.randbytes(50_000)
     (tmp_path / "x.patch").write_bytes(_patch(tmp_path / "files", data, data + b"=" + VALUE.encode()))
@@ -202,7 +208,9 @@ def test_patches_of_any_length_are_read_whole(tmp_path: Path) -> None:
     assert read == [hunk for data in files for hunk in (data, b"")]
 
 
-def test_a_damaged_patch_is_named(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_damaged_binary_patch_is_searched_and_reported(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=VALUE)
     lines = _patch(tmp_path / "files", b"", b"\0" + _TEXT + random.randbytes(5_000)).splitlines(keepends=True)
     for name, line in (("cut", b"...\n"), ("too large a number", b"E~~~~~\n")):

@@ -1,4 +1,4 @@
-"""What other programs' encoders write is found, wherever in the data it stands."""
+"""A secret is found as other programs' encoders write it, at any offset in the data."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def _kinds(value: str, *texts: str | bytes) -> list[set[str]]:
 
 
 @given(value=_TEXT, before=st.binary(max_size=5), behind=st.binary(max_size=5))
-def test_base64_of_anything_around_the_value_holds_one_of_its_forms(value: str, before: bytes, behind: bytes) -> None:
+def test_base64_form_of_a_secret_matches_whatever_surrounds_it(value: str, before: bytes, behind: bytes) -> None:
     known = list(iter_forms(value.encode()))
     for encode in (base64.b64encode, base64.urlsafe_b64encode):
         whole = encode(before + value.encode() + behind)
@@ -45,7 +45,7 @@ def test_base64_of_anything_around_the_value_holds_one_of_its_forms(value: str, 
 
 @pytest.mark.long
 @given(value=_TEXT)
-def test_what_python_writes_is_found(value: str) -> None:
+def test_secret_is_found_in_the_output_of_pythons_encoders(value: str) -> None:
     texts = (
         value,
         json.dumps(value),
@@ -61,13 +61,13 @@ def test_what_python_writes_is_found(value: str) -> None:
     assert all(_kinds(value, *texts))
 
 
-def test_a_text_that_the_engine_missed_beside_the_other_forms_of_its_value() -> None:
+def test_ascii_escaped_secret_with_astral_characters_is_found() -> None:
     value = "\U00018cd6\U00018d09\n00\U0001bc9a0"
     assert _kinds(value, ascii(value)) == [{"shell"}]
 
 
 @pytest.mark.long
-def test_what_every_program_writes_is_found_at_every_offset() -> None:
+def test_output_of_every_encoder_is_found_at_every_offset() -> None:
     values = [text for text in ODD_TEXTS if len(text) > 5 and "\0" not in text and text.isprintable()]
     missed = []
     forms = encoded(values)
@@ -102,7 +102,7 @@ def test_a_value_of_which_each_character_is_escaped_is_found(value: str, written
     assert all(_kinds(value, f'k: "{"".join(written.format(ord(each)) for each in value)}"'))
 
 
-def test_what_css_escapes_is_found() -> None:
+def test_css_escaped_secret_is_found() -> None:
     value = "p@ss~w*rd!&0f"  # "serialize an identifier" in CSSOM; then by number, as CSS Syntax 4.3.7 reads it
     assert all(_kinds(value, r"#p\@ss\~w\*rd\!\&0f", r"p\40 ss\7E w\2A rd\21 \26 0f", r"p\40 ss\~w*rd!\26 0f"))
 
@@ -137,15 +137,15 @@ def test_a_value_that_was_edited_in_word_is_found() -> None:
     assert all(_kinds(value, *(f"<w:t>{value[:at]}{between}{value[at:]}</w:t>" for at in range(1, len(value)))))
 
 
-def test_two_lines_are_no_short_value() -> None:
+def test_short_secret_split_across_lines_is_not_matched() -> None:
     assert _kinds("madeup1234", "made\nup1234", "madeup\n1234") == [set(), set()]
 
 
-def test_the_simplest_name_is_told_for_a_form_that_several_encoders_write() -> None:
+def test_match_is_labeled_with_the_simplest_encoding() -> None:
     assert _kinds("madeup1234", "madeup1234") == [{"plain"}]
 
 
-def test_bytes_that_are_no_text_have_the_forms_that_need_none() -> None:
+def test_non_utf8_secret_gets_only_byte_based_encodings() -> None:
     kinds = {form.kind for form in iter_forms(b"\xff\xfe made up")}
     assert kinds == {"plain", "percent", "hex", "decimal", "base64", "base64url", "json", "css", "html", "shell"}
 

@@ -1,4 +1,4 @@
-"""A search that is made ready only for what the data may hold finds what the whole search finds."""
+"""A searcher that compiles only the patterns that the data may contain finds the same as one that compiles all."""
 
 from __future__ import annotations
 
@@ -63,7 +63,9 @@ def _data() -> Iterator[bytes]:
 
 
 @pytest.mark.long
-def test_it_finds_what_the_whole_search_finds(make: Callable[[], Searcher], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lazily_compiled_searcher_finds_the_same_as_the_full_one(
+    make: Callable[[], Searcher], monkeypatch: pytest.MonkeyPatch
+) -> None:
     whole = make()
     monkeypatch.setattr(searcher, "_EAGER_COMPILE_LIMIT", 0)
     monkeypatch.setattr(searcher, "_FILTER_BYTES_PER_VALUE", 1 << 30)
@@ -78,8 +80,8 @@ def test_it_finds_what_the_whole_search_finds(make: Callable[[], Searcher], monk
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_each_piece_holds_a_head(seed: int) -> None:
-    """Data with a form holds one of its heads: no piece of it could be found otherwise."""
+def test_every_anchor_contains_one_of_the_prefilter_prefixes(seed: int) -> None:
+    """Data with an encoded form contains one of its prefixes; otherwise the prefilter would hide its anchors."""
     chance = random.Random(seed)
     for _ in range(100):
         value = bytes(chance.choices(_ALPHABETS[seed % len(_ALPHABETS)], k=chance.randrange(6, 60)))
@@ -96,7 +98,7 @@ def test_each_piece_holds_a_head(seed: int) -> None:
                     assert found == [b""] or found[0] in digits.lower()
 
 
-def test_little_data_makes_little_ready_and_much_data_everything(
+def test_searcher_compiles_few_patterns_for_little_data_and_all_for_much(
     make: Callable[[], Searcher], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     sizes: list[int] = []

@@ -56,7 +56,7 @@ def damaged() -> Operations:
     return operations
 
 
-def test_an_entry_that_cannot_be_read_costs_only_itself(damaged: Operations, tmp_path: Path) -> None:
+def test_unreadable_entry_is_reported_and_the_others_are_searched_for(damaged: Operations, tmp_path: Path) -> None:
     (tmp_path / "f").write_text(_VALUE)
     made = blocking.run(proof.prove(damaged, Scope([str(tmp_path)]), "1"))
     assert [each["path"] for each in made["scan"]["found"]] == [f"{tmp_path}{os.sep}f"]
@@ -110,16 +110,16 @@ def test_a_value_that_occurs_everywhere_is_listed_and_not_searched_for(
         ("callback", "https://hooks.example.com/T0/B0/x"),
     ],
 )
-def test_what_may_be_a_secret_is_searched_for(name: str, value: str) -> None:
+def test_plausible_secret_is_not_classified_as_a_common_word(name: str, value: str) -> None:
     assert not is_common_word(value, [name])
 
 
-def test_one_secret_name_is_enough() -> None:
+def test_common_word_is_searched_for_if_any_of_its_names_suggests_a_secret() -> None:
     assert is_common_word("maintenance", ["mode", "state"])
     assert not is_common_word("maintenance", ["mode", "admin-password"])
 
 
-def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) -> None:
+def test_skipped_secrets_are_listed_with_a_reason_and_a_hint(command: CommandLine) -> None:
     for name, value in (("log-level", "warning"), ("pin", "1234")):
         assert command("set", name, stdin=value.encode()).status == 0
     (command.directory / "f").write_text("warning 1234\n" * 1000)
@@ -198,7 +198,7 @@ def test_values_that_entries_had_before_are_searched_for(command: CommandLine) -
     assert b"token " in command("scan", ".").out  # it is valid again, whatever was told
 
 
-def test_what_a_rotation_has_ended_is_not_searched_for(command: CommandLine) -> None:
+def test_value_replaced_by_a_rotation_is_not_searched_for(command: CommandLine) -> None:
     (command.directory / "notes.txt").write_text(_VALUE)
     command("set", "key", stdin=_VALUE.encode())
     assert command("rotate", "key", "--driver", "generated").status == 0
@@ -215,7 +215,7 @@ class _Server(MemoryStore):
     former = None  # type: ignore[assignment]
 
 
-def test_a_server_is_asked_for_earlier_values_if_the_user_wants_it(tmp_path: Path) -> None:
+def test_previous_versions_on_a_remote_backend_are_searched_only_on_request(tmp_path: Path) -> None:
     operations = Operations(_Server())
     for name, values in {"once": ["one-0123456789"], "twice": [_VALUE, "two-0123456789"]}.items():
         for value in values:
@@ -228,7 +228,7 @@ def test_a_server_is_asked_for_earlier_values_if_the_user_wants_it(tmp_path: Pat
     assert [each["replaced"] for each in made["scan"]["found"]] == [True]
 
 
-def test_a_member_of_a_value_is_named_with_its_entry(tmp_path: Path) -> None:
+def test_finding_shows_the_json_field_with_its_entry(tmp_path: Path) -> None:
     """A password in a stored document, which is too short, or was found."""
     ref = Ref(_SERVICE, "database")
     stored = StoredValue((ref, ref), Secret(_VALUE), members=("password", ""))

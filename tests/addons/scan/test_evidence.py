@@ -1,4 +1,4 @@
-"""A report as evidence: what is in it, who can check it, and that no bit of it can be another."""
+"""A report as evidence: its contents, who can verify it, and that any changed bit is detected."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def _key(command: CommandLine) -> bytes:
 # --- what is in it --------------------------------------------------------------------------
 
 
-def test_a_report_names_what_was_searched_where_and_for_what(command: CommandLine) -> None:
+def test_report_lists_the_host_options_and_secrets_searched_for(command: CommandLine) -> None:
     command("set", "short", stdin=b"abc")
     (command.directory / "work" / "link").symlink_to("nowhere")
     argv = ("prove", "work", "--exclude", "*.log", "--places", "archive")
@@ -67,7 +67,7 @@ def test_a_report_names_what_was_searched_where_and_for_what(command: CommandLin
         assert _VALUE not in page
 
 
-def test_long_lists_say_how_much_more_there_is(command: CommandLine) -> None:
+def test_long_finding_list_is_truncated_with_a_count(command: CommandLine) -> None:
     for number in range(250):
         (command.directory / "work" / f"{number:03}").write_text(_VALUE)
     page = command("prove", "work").out.decode()
@@ -101,7 +101,7 @@ def test_names_cannot_reorder_a_page_or_break_out_of_it(command: CommandLine) ->
     assert command("prove", "--verify", "report").status == 0
 
 
-def test_a_page_is_made_for_paper_too(command: CommandLine) -> None:
+def test_html_report_has_print_styles_and_valid_lists(command: CommandLine) -> None:
     page = command("prove", "work", "--html").out.decode()
     assert "@media print" in page
     assert "overflow-wrap:anywhere" in page
@@ -173,7 +173,7 @@ def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
         assert subprocess.run(argv, cwd=command.directory, timeout=60, check=False).returncode == status
 
 
-def test_text_is_not_signed_until_there_is_a_key(command: CommandLine) -> None:
+def test_text_report_is_unsigned_until_a_signing_key_exists(command: CommandLine) -> None:
     """`prove` without options leaves nothing in the store."""
     made = command("prove", "work").out
     assert b"not signed" in made
@@ -188,7 +188,7 @@ def test_text_is_not_signed_until_there_is_a_key(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_what_is_no_public_key_is_an_error_that_names_the_file(command: CommandLine) -> None:
+def test_verify_rejects_an_invalid_public_key_and_shows_its_path(command: CommandLine) -> None:
     require("openssl")
     (command.directory / "report").write_bytes(command("prove", "work", "--json").out)
     subprocess.run(["openssl", "genrsa", "-out", "rsa"], cwd=command.directory, check=True, timeout=60)
@@ -248,7 +248,9 @@ def reports(operations: Operations, keep: Callable[..., None], tmp_path: Path) -
 
 @pytest.mark.long
 @pytest.mark.parametrize("form", ["json", "html", "text"])
-def test_no_byte_can_be_another(form: str, reports: dict[str, bytes], operations: Operations) -> None:
+def test_verification_fails_if_any_byte_is_changed(
+    form: str, reports: dict[str, bytes], operations: Operations
+) -> None:
     """One bit of every byte, with the store and with the public key alone."""
     raw = reports[form]
     signer = blocking.run(signing.get_or_create(operations))
@@ -291,8 +293,8 @@ def test_no_byte_can_be_another(form: str, reports: dict[str, bytes], operations
         assert accepts(more + raw) == []
 
 
-def test_json_that_was_written_anew_is_refused(reports: dict[str, bytes], operations: Operations) -> None:
-    """It may mean the same, but a person who reads it cannot know that."""
+def test_reformatted_json_report_is_rejected(reports: dict[str, bytes], operations: Operations) -> None:
+    """Reformatted JSON may mean the same, but a reader cannot know that."""
     for anew in (
         json.dumps(json.loads(reports["json"])),
         json.dumps(json.loads(reports["json"]), indent=2, ensure_ascii=False),

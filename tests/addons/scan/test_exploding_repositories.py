@@ -1,4 +1,4 @@
-"""Repositories of a few bytes that git makes gigabytes of, and history that is damaged: the rest is searched."""
+"""Tiny repositories that git expands to gigabytes, and damaged history: the rest is still searched."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ def _add(repository: Path, packed: bytes) -> Path:
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["deltas", "one loose object"])
-def test_an_object_of_gigabytes_takes_little_memory_and_hides_nothing(kind: str, made: Path) -> None:
+def test_huge_git_object_uses_little_memory_and_the_rest_is_searched(kind: str, made: Path) -> None:
     if kind == "deltas":
         _add(made, _pack(3, 32))  # 2 GiB
     else:
@@ -126,7 +126,7 @@ def test_an_object_of_gigabytes_takes_little_memory_and_hides_nothing(kind: str,
     assert found == 5
 
 
-def test_objects_too_large_together_are_refused_largest_first(
+def test_largest_objects_are_skipped_first_if_the_total_is_too_large(
     made: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
@@ -140,7 +140,7 @@ def test_objects_too_large_together_are_refused_largest_first(
 
 
 @pytest.mark.parametrize("since", [None, 1.0, 0.0, 31536000.0, -1e9])
-def test_damage_hides_nothing_whatever_the_dates(
+def test_history_around_a_damaged_tree_is_searched_with_any_since(
     since: float | None, made: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)

@@ -1,4 +1,4 @@
-"""Who can read a copy: the modes of files and folders say it, and what a repository knows of its remotes."""
+"""Who can read a copy, judged by file and folder permissions and by a repository's remote branches."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
     [(0o755, 0o644, "users"), (0o711, 0o604, "users"), (0o755, 0o640, "own"), (0o750, 0o644, "own")],
 )
 @pytest.mark.posix("file modes")
-def test_a_file_is_as_open_as_each_folder_above_it(folder: int, file: int, exposure: str) -> None:
+def test_file_exposure_depends_on_the_permissions_of_every_parent_folder(folder: int, file: int, exposure: str) -> None:
     place = Path("/var/tmp") / f"{folder}-{file}-{id(exposure)}"  # below folders that every user may enter
     (place / "below").mkdir(parents=True)
     try:
@@ -37,7 +37,7 @@ def test_a_file_is_as_open_as_each_folder_above_it(folder: int, file: int, expos
         place.rmdir()
 
 
-def test_what_a_program_was_started_with_is_seen_by_all() -> None:
+def test_command_line_is_exposed_to_all_users_but_the_environment_is_not() -> None:
     """proc(5): not what it has in its environment."""
     found = add_exposure(
         [_found("process", "/proc/7/cmdline"), _found("process", "/proc/7/environ"), _found("journal", "x")]
@@ -50,7 +50,7 @@ def _found(place: str, path: str) -> Finding:
 
 
 @pytest.mark.external
-def test_a_commit_that_a_remote_has_is_pushed(command: CommandLine) -> None:
+def test_finding_in_a_commit_on_a_remote_is_marked_as_pushed(command: CommandLine) -> None:
     (git,) = require("git")
     assert command("set", "entry", stdin=_VALUE.encode()).status == 0
     work = command.directory / "work"

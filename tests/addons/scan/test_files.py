@@ -1,4 +1,4 @@
-"""Values in files: where they stand is told, and what cannot be searched is told too."""
+"""Secrets in files: the scan reports where they are, and what it could not search."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def _where(report: ScanReport) -> list[tuple[str, int | None, str]]:
         ("url", "https://me:%22{}%3C%C3%A4@example.com/x"),
     ],
 )  # fmt: skip
-def test_each_notation_has_its_name_and_its_line(
+def test_escaped_secret_is_reported_with_its_notation_and_line(
     kind: str, form: str, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     begin, end = {"plain": ("", ""), "shell": (" ", "$"), "percent": (" ", "$"), "doubled-quotes": ('-"', "<ä")}.get(
@@ -46,7 +46,7 @@ def test_each_notation_has_its_name_and_its_line(
 
 
 @pytest.mark.parametrize("value", [_VALUE, _TOKEN, _KEY, "sécret", "p@ss:w/rd%41", f"\"ä {_TOKEN[:24]}/'$"])
-def test_each_encoding_has_its_name_and_its_line(
+def test_encoded_secret_is_reported_with_its_encoding_and_line(
     value: str, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=value)
@@ -61,10 +61,8 @@ def test_each_encoding_has_its_name_and_its_line(
     assert sorted(_where(search(tmp_path))) == sorted(wanted)
 
 
-def test_what_shares_a_piece_with_a_form_is_not_taken_for_it(
-    keep: Callable[..., None], search: Search, tmp_path: Path
-) -> None:
-    """One piece is looked for in several forms, and some in either case; the whole form has to stand there."""
+def test_near_match_of_a_secret_is_not_reported(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+    """Several encoded forms share an anchor, and some anchors ignore case; the whole form has to match."""
     value = f"a$ {_TOKEN[:20]} /b"
     keep(one=value, two=f"{value}/longer")
     near = [value.upper(), value.replace("a$", "a%25"), value.replace(" ", ""), value.replace("/b", "/c")]
@@ -90,7 +88,7 @@ def test_a_key_that_was_indented_is_found(keep: Callable[..., None], search: Sea
     assert _where(search(tmp_path)) == [("values.yaml", 2, "plain")]
 
 
-def test_passwords_in_urls_and_in_headers_are_called_so(
+def test_passwords_in_urls_and_headers_are_labeled_url_and_basic_auth(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry="p@ss:w/rd%41")
@@ -101,7 +99,7 @@ def test_passwords_in_urls_and_in_headers_are_called_so(
 
 
 @pytest.mark.parametrize("spill", range(-40, 41, 5))
-def test_what_lies_across_two_fillings_of_the_buffer_is_found_once(
+def test_secret_across_a_buffer_boundary_is_found_once(
     spill: int, keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(scanner, "_BUFFER_SIZE", 4096)
@@ -125,7 +123,7 @@ def test_a_value_that_is_in_two_entries_is_one_finding_of_both(
     assert [ref.name for ref in finding.refs] == ["one", "two"]
 
 
-def test_short_values_and_configuration_are_left_out_and_told(
+def test_short_values_and_configuration_are_skipped_and_reported(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(short="ab12ü", **{"db-host": "localhost", "other": "localhost2"})
@@ -140,7 +138,7 @@ def test_short_values_and_configuration_are_left_out_and_told(
     assert search(tmp_path, only=["db-*"], excepted=["*host"]).findings == []
 
 
-def test_what_cannot_be_searched_is_passed_over_with_its_reason(
+def test_symlinks_and_special_files_are_skipped_with_a_reason(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_TOKEN)
@@ -162,16 +160,14 @@ def test_what_cannot_be_searched_is_passed_over_with_its_reason(
     ]
 
 
-def test_a_directory_that_is_named_twice_is_searched_once(
-    keep: Callable[..., None], search: Search, tmp_path: Path
-) -> None:
+def test_directory_given_twice_is_searched_once(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_TOKEN)
     (tmp_path / "f").write_text(_TOKEN)
     (tmp_path / "link").symlink_to(".")
     assert _where(search(tmp_path, f"{tmp_path}/link", f"{tmp_path}/../{tmp_path.name}")) == [("f", 1, "plain")]
 
 
-def test_a_file_that_is_named_is_searched_once_whatever_else_is_named(
+def test_file_is_searched_once_even_if_other_arguments_include_it(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_TOKEN)
@@ -215,7 +211,7 @@ def test_files_whose_names_are_no_text_are_searched(keep: Callable[..., None], s
     assert len(search(tmp_path).findings) == 1
 
 
-def test_a_file_full_of_a_value_is_told_in_a_hundred_lines(
+def test_findings_are_capped_at_100_per_file_and_the_rest_counted(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_TOKEN)

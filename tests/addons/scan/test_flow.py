@@ -55,7 +55,9 @@ def _without_times(report: ScanReport) -> ScanReport:
     return report._replace(seconds=0, findings=findings)
 
 
-def test_both_worlds_find_the_same(operations: Operations, keep: Callable[..., None], tmp_path: Path) -> None:
+def test_blocking_and_async_scans_find_the_same(
+    operations: Operations, keep: Callable[..., None], tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     (tmp_path / "f").write_text(f"\n{_VALUE}")
     (tmp_path / "large").write_bytes(bytes(9 << 20) + _VALUE.encode())
@@ -66,7 +68,7 @@ def test_both_worlds_find_the_same(operations: Operations, keep: Callable[..., N
 
 
 @pytest.mark.external
-def test_the_loop_turns_while_git_keeps_the_scan_waiting(
+def test_async_scan_does_not_block_the_event_loop_while_git_runs(
     operations: Operations, keep: Callable[..., None], repository: Path, git: Callable[[str], None], tmp_path: Path
 ) -> None:
     """Git answers only once a task on the same loop has let it: a scan that blocked the loop would never end."""
@@ -142,7 +144,7 @@ def test_a_canceled_scan_leaves_no_program_no_descriptor_and_no_value(
 
 @pytest.mark.long
 @linux
-def test_a_callback_that_fails_in_the_blocking_world_leaves_nothing_either(
+def test_failing_callback_in_a_blocking_scan_leaks_no_secret_or_descriptor(
     operations: Operations, keep: Callable[..., None], repository: Path, git: Callable[[str], None], tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)

@@ -37,7 +37,7 @@ def wrap_git(user, script):
     return f"{program.parent}:{os.environ['PATH']}"
 
 
-def test_a_scan_of_a_subfolder_names_the_one_that_searches_the_history(ada):
+def test_subfolder_scan_notes_that_the_history_was_not_searched(ada):
     for line in ("scan .", "scan config", "scan . --json", "scan . --sarif", "audit prove ."):
         done = ada.fw(line)
         assert (done.status, NOTE in done.err) == (0, True), done
@@ -77,7 +77,7 @@ def test_the_diff_of_a_verbose_commit_is_not_its_message(ada, comment):
         assert ada.fw("scan --hook commit-msg message").status == status
 
 
-def test_git_answers_in_english(ada):
+def test_scan_runs_git_in_english_whatever_the_users_language(ada):
     ada.directory = ada.home
     path = wrap_git(ada, 'test -z "$LANGUAGE" || { echo Unbekannte Option >&2; exit 129; }')  # it may lack translations
     assert "inside a git repository" in ada.fw("scan --staged", LANGUAGE="de", PATH=path).err

@@ -31,7 +31,7 @@ def _report(repository: Repository) -> str:
     return "\n".join(found)
 
 
-def test_husky_takes_over_and_the_printed_line_brings_the_scan_back(hooked: Repository) -> None:
+def test_hooks_displaced_by_husky_are_reported_and_the_suggested_line_works(hooked: Repository) -> None:
     assert _report(hooked) == ""
     husky = [*require("node"), peer("husky") / "bin.js"]
     subprocess.run(husky, cwd=hooked.directory, env=hooked.command.env, check=True)
@@ -60,7 +60,7 @@ def test_hooks_that_are_turned_off_are_reported(hooked: Repository, change: str)
     assert _STOPPED in _report(hooked)
 
 
-def test_lefthook_counts_once_its_configuration_scans(hooked: Repository) -> None:
+def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repository) -> None:
     hook = hooked.directory / ".git/hooks/pre-commit"
     hook.rename(f"{hook}.old")
     hook.write_text('#!/bin/sh\ncall_lefthook run "pre-commit" "$@"\n')
@@ -83,7 +83,7 @@ def test_nothing_is_written_into_a_tracked_directory(repository: Repository, set
     assert not list(repository.directory.glob("tools/hooks/*"))
 
 
-def test_hooks_that_an_earlier_release_put_there_are_reported(hooked: Repository) -> None:
+def test_hooks_with_machine_paths_in_a_shared_folder_are_reported(hooked: Repository) -> None:
     (hooked.directory / ".git/hooks").rename(hooked.directory / ".githooks")
     hooked.git("config core.hooksPath .githooks")
     assert "this machine's paths" in _report(hooked)

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.long
-def test_a_commit_with_a_value_is_refused_and_another_one_takes_one_line(hooked: Repository) -> None:
+def test_hook_blocks_a_commit_with_a_secret_and_prints_one_line_for_a_clean_one(hooked: Repository) -> None:
     hooked.write("f", f"x\n{_VALUE}\n")
     done = hooked.commit()
     assert done.status != 0
@@ -89,7 +89,7 @@ def test_a_merge_is_searched(hooked: Repository) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("way", ["commit", "cherry-pick", "amend", "tag", "message", "new branch", "name"])
-def test_what_passed_the_other_hooks_is_found_before_it_is_pushed(hooked: Repository, way: str, tmp_path: Path) -> None:
+def test_pre_push_blocks_a_secret_that_bypassed_the_commit_hooks(hooked: Repository, way: str, tmp_path: Path) -> None:
     remote = tmp_path / "remote.git"
     hooked.git(f"init --quiet --bare {remote}")
     hooked.git(f"remote add origin {remote}")
@@ -123,7 +123,7 @@ def test_what_passed_the_other_hooks_is_found_before_it_is_pushed(hooked: Reposi
 
 
 @pytest.mark.parametrize("setting", ["diff.relative=true", "diff.orderFile=/nowhere", "diff.noprefix=true"])
-def test_settings_and_folders_leave_nothing_out(repository: Repository, setting: str) -> None:
+def test_staged_scan_from_a_subfolder_finds_secrets_despite_diff_settings(repository: Repository, setting: str) -> None:
     repository.write("f", _VALUE)
     repository.write("below/g", "fine")
     repository.git("add --all")
@@ -134,7 +134,7 @@ def test_settings_and_folders_leave_nothing_out(repository: Repository, setting:
 
 
 @pytest.mark.long
-def test_what_was_chosen_is_chosen_in_the_hooks(repository: Repository) -> None:
+def test_installed_hooks_keep_the_options_given_at_install(repository: Repository) -> None:
     other = {"FACTORYWAGER_STORE": "nowhere", "FACTORYWAGER_SERVICE": "com.example.other"}
     repository.write("old", _VALUE)
     assert repository.command("set", "x", "--service", "com.example.other", stdin=b"another-0123456789").status == 0
@@ -162,7 +162,7 @@ def test_what_was_chosen_is_chosen_in_the_hooks(repository: Repository) -> None:
 
 
 @pytest.mark.long
-def test_zero_values_is_a_warning(repository: Repository) -> None:
+def test_hook_warns_if_there_are_no_secrets_to_search_for(repository: Repository) -> None:
     assert repository.install("--service", "com.example.empty").status == 0
     repository.write("f", _VALUE)
     done = repository.commit()
@@ -181,7 +181,7 @@ def _break_package(directory: Path, text: str) -> str:
 
 @pytest.mark.long
 @pytest.mark.parametrize("broken", [_break_python, _break_package])
-def test_a_hook_outlives_its_environment(
+def test_hook_falls_back_to_a_safe_path_entry_if_its_python_is_broken(
     hooked: Repository, broken: Callable[[Path, str], str], tmp_path: Path
 ) -> None:
     for stage in STAGES:
@@ -262,7 +262,9 @@ def test_a_linked_work_tree_shares_the_hooks(hooked: Repository, tmp_path: Path)
 
 
 @pytest.mark.long
-def test_hooks_that_serve_other_repositories_are_announced(repository: Repository, tmp_path: Path) -> None:
+def test_install_hook_warns_if_the_hooks_path_is_shared_by_all_repositories(
+    repository: Repository, tmp_path: Path
+) -> None:
     repository.git(f"config core.hooksPath {tmp_path}/everywhere")
     done = repository.install()
     assert done.status == 0
@@ -282,7 +284,7 @@ def test_hooks_that_serve_other_repositories_are_announced(repository: Repositor
         ("#!/bin/sh\n\n# installed by CaptainHook 5.27.4\n", "captainhook.json"),
     ],
 )
-def test_another_hook_is_left_alone(repository: Repository, text: str, hint: str) -> None:
+def test_install_hook_fails_and_keeps_an_existing_pre_commit_hook(repository: Repository, text: str, hint: str) -> None:
     hook = repository.directory / ".git/hooks/pre-commit"
     hook.parent.mkdir(exist_ok=True)
     hook.write_text(text)
@@ -293,7 +295,7 @@ def test_another_hook_is_left_alone(repository: Repository, text: str, hint: str
     assert not (hook.parent / "pre-push").exists()
 
 
-def test_a_message_hook_of_another_program_does_not_keep_ours_away(repository: Repository) -> None:
+def test_existing_commit_msg_hook_does_not_block_installing_the_others(repository: Repository) -> None:
     hook = repository.directory / ".git/hooks/commit-msg"
     hook.parent.mkdir(exist_ok=True)
     hook.write_text("#!/bin/sh\nexit 0\n")
@@ -316,7 +318,7 @@ def path(tmp_path: Path) -> Path:
 
 
 @pytest.mark.long
-def test_the_line_for_another_hook_refuses_the_commit(repository: Repository, path: Path) -> None:
+def test_line_suggested_for_an_existing_hook_blocks_a_leaking_commit(repository: Repository, path: Path) -> None:
     """Even if more commands follow; and then the other hooks can be installed."""
     hook = repository.directory / ".git/hooks/pre-commit"
     hook.parent.mkdir(exist_ok=True)

@@ -1,4 +1,4 @@
-"""What looks like a secret in an installed package is nobody's own if the package is as its index delivered it."""
+"""`scan --unknown` ignores look-alikes in installed packages that are unmodified since their download."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def package(tmp_path: Path) -> Path:
     return file
 
 
-def test_an_example_is_counted_and_not_reported(package: Path, search: Search, tmp_path: Path) -> None:
+def test_look_alike_in_an_unmodified_package_is_excluded(package: Path, search: Search, tmp_path: Path) -> None:
     report = search(tmp_path, unknown=True)
     assert report.findings == []
     assert [(each.by, each.files) for each in report.excluded] == [
@@ -40,25 +40,27 @@ def test_an_example_is_counted_and_not_reported(package: Path, search: Search, t
 
 
 @pytest.mark.long
-def test_what_was_changed_is_reported(package: Path, search: Search, tmp_path: Path) -> None:
+def test_look_alike_in_a_modified_package_file_is_reported(package: Path, search: Search, tmp_path: Path) -> None:
     package.write_text(f"# mine\n{_EXAMPLE}")
     assert [each.line for each in search(tmp_path, unknown=True).findings] == [2]
 
 
 @pytest.mark.long
-def test_so_is_a_package_that_came_from_a_directory(package: Path, search: Search, tmp_path: Path) -> None:
+def test_look_alike_in_a_package_installed_from_a_directory_is_reported(
+    package: Path, search: Search, tmp_path: Path
+) -> None:
     (package.parents[1] / "some_package-1.0.dist-info" / "direct_url.json").write_text('{"url": "file:///home/me/x"}')
     assert len(search(tmp_path, unknown=True).findings) == 1
 
 
-def test_a_stored_value_is_found_there_too(
+def test_stored_secret_is_found_even_in_an_unmodified_package(
     package: Path, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry="k3Hs9-dfJq2Lx0")
     assert [each.kind for each in search(tmp_path, unknown=True).findings] == ["plain"]
 
 
-def test_the_lists_are_those_that_pip_writes() -> None:
+def test_record_parser_agrees_with_importlib_metadata() -> None:
     installed = distribution("pytest")
     listed = {str(file): (file.hash.mode, file.hash.value) for file in installed.files or () if file.hash is not None}
     record = next(Path(str(file.locate())) for file in installed.files or () if file.name == "RECORD")

@@ -49,7 +49,7 @@ def test_a_command_that_reads_writes_nothing(
     assert not _has_key(operations)
 
 
-def test_without_the_key_fingerprints_are_of_one_run_and_say_so(run: Callable[..., Any]) -> None:
+def test_fingerprints_differ_between_runs_without_a_key(run: Callable[..., Any]) -> None:
     one, other = run(scan), run(scan)
     assert one.key_id is None
     assert one.findings[0].fingerprint != other.findings[0].fingerprint
@@ -81,7 +81,7 @@ def _written(path: Path, report: ScanReport) -> baseline.Baseline:
     return blocking.run(baseline.read(str(path)))
 
 
-def test_a_baseline_accepts_what_was_found(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_baseline_accepts_its_findings_and_contains_no_secret(run: Callable[..., Any], tmp_path: Path) -> None:
     known = _written(tmp_path / "baseline", run(scan_for_baseline))
     report = run(scan, baseline=known)
     assert (report.findings, report.accepted) == ([], 1)
@@ -91,7 +91,7 @@ def test_a_baseline_accepts_what_was_found(run: Callable[..., Any], tmp_path: Pa
     assert (tmp_path / "baseline").read_text() == text
 
 
-def test_a_report_without_a_key_holds_until_the_entry_changes(
+def test_baseline_without_a_key_applies_until_the_secret_changes(
     run: Callable[..., Any], operations: Operations, keep: Callable[..., None], tmp_path: Path
 ) -> None:
     known = _written(tmp_path / "baseline", run(scan))
@@ -108,7 +108,7 @@ def test_a_report_without_a_key_holds_until_the_entry_changes(
     assert len(run(scan, baseline=known).findings) == 1
 
 
-def test_a_report_of_one_run_is_refused_as_a_baseline_at_once(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_report_with_per_run_fingerprints_is_rejected_as_a_baseline(run: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "tree" / "g").write_text("token = ghp_" + "a1B2c3D4" * 4 + "e5F6")  # in no entry
     known = _written(tmp_path / "baseline", run(scan, unknown=True))
     with pytest.raises(ArgumentValueError, match="valid for one run"):
@@ -125,8 +125,8 @@ def test_a_baseline_of_another_store_is_refused(run: Callable[..., Any], tmp_pat
         run(scan, baseline=known)
 
 
-def test_a_baseline_accepts_a_value_that_an_archive_holds_as_it_is(run: Callable[..., Any], tmp_path: Path) -> None:
-    """It stands in the packed bytes too, where it is reported only if no member is."""
+def test_baseline_accepts_a_secret_in_an_uncompressed_archive(run: Callable[..., Any], tmp_path: Path) -> None:
+    """The secret is also in the archive's raw bytes, where it is reported only if no member is."""
     (tmp_path / "tree" / "f").unlink()
     with ZipFile(tmp_path / "tree" / "packed", "w") as archive:
         archive.writestr("member", _VALUE)
@@ -134,7 +134,7 @@ def test_a_baseline_accepts_a_value_that_an_archive_holds_as_it_is(run: Callable
     assert run(scan, baseline=known).findings == []
 
 
-def test_what_a_later_version_made_is_refused_with_advice(
+def test_baseline_report_and_keys_of_a_newer_version_are_rejected(
     operations: Operations, run: Callable[..., Any], tmp_path: Path
 ) -> None:
     path = tmp_path / "baseline"
@@ -169,9 +169,7 @@ def test_a_seal_cannot_be_checked_without_the_key_and_checking_makes_none(
     assert "seal" not in run(lambda *args: proof.build_unsealed_report(*args, "1"))
 
 
-def test_the_keys_of_the_program_are_not_searched_for(
-    operations: Operations, run: Callable[..., Any], tmp_path: Path
-) -> None:
+def test_internal_keys_are_not_searched_for(operations: Operations, run: Callable[..., Any], tmp_path: Path) -> None:
     run(scan_for_baseline)
     with blocking.run(operations.require(keys.FINGERPRINT_KEY_REF)).lease() as key:
         (tmp_path / "tree" / "key").write_bytes(bytes(key))

@@ -61,7 +61,7 @@ def test_lines_of_a_file_are_counted_once(
     _holds(search(tmp_path), counted, len(_log()))
 
 
-def test_what_is_not_listed_is_only_counted(
+def test_matches_beyond_the_limit_are_counted_without_building_findings(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made: list[Finding] = []
@@ -90,7 +90,7 @@ def test_what_is_not_listed_is_only_counted(
         ("decimal", lambda value: str([*value.encode()])),
     ],
 )
-def test_copies_that_are_written_alike_are_compared_with_the_first(
+def test_identical_copies_skip_the_full_match(
     kind: str, written: Callable[[str], str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """100,000 in an access log took 2.8 times the processor time of the same log without them."""
@@ -110,7 +110,7 @@ def test_copies_that_are_written_alike_are_compared_with_the_first(
     assert len(compared) < _HITS / 10
 
 
-def test_what_is_around_a_copy_still_decides_what_it_is_called() -> None:
+def test_repeated_copies_are_each_labeled_by_their_context() -> None:
     searcher = Searcher([StoredValue((Ref("com.example.log", "entry"),), Secret(_VALUE))])
     lines = [f"x:{_VALUE}@", f"a://x:{_VALUE}@", f"a://x:{_VALUE} ", f"a://x/y:{_VALUE}@", f"a://b:{_VALUE}@"]
     found = searcher.search("\n".join(lines * 3).encode())
@@ -152,7 +152,7 @@ class _Spied:
 
 
 @pytest.mark.long
-def test_what_looks_like_a_secret_is_searched_once_however_much_there_is(
+def test_unknown_scan_stays_linear_with_many_findings(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)

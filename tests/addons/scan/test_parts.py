@@ -1,4 +1,4 @@
-"""A copy of what a stored value is made of is a copy of the entry."""
+"""A copy of a part of a stored value is reported as a copy of the entry."""
 
 from __future__ import annotations
 
@@ -19,7 +19,9 @@ def _found(report: ScanReport) -> list[tuple[str, str, tuple[str, ...]]]:
     return [(Path(each.target.path).name, each.kind, each.members) for each in report.findings]
 
 
-def test_a_member_of_a_document(keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path) -> None:
+def test_password_field_of_a_stored_json_value_is_found(
+    keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
+) -> None:
     document = {"username": "app", "password": "Vx8Rm2Kq9TzL", "host": "db.example.com"}
     keep(database=json.dumps(document))
     (tmp_path / "a.env").write_text("DB_PASSWORD=Vx8Rm2Kq9TzL\nDB_HOST=db.example.com\n")
@@ -32,7 +34,7 @@ def test_a_member_of_a_document(keep: Callable[..., None], search: Callable[...,
     ]
 
 
-def test_white_space_at_the_ends_of_a_value(
+def test_secret_is_found_without_its_surrounding_whitespace(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(token="Kq9vT2xLw8Zr\n\n")
@@ -42,7 +44,7 @@ def test_white_space_at_the_ends_of_a_value(
 
 @pytest.mark.external
 @pytest.mark.parametrize("algorithm", ["rsa", "ed25519"])
-def test_a_private_key_in_other_forms(
+def test_private_key_is_found_in_other_formats(
     algorithm: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     require("openssl")
@@ -68,7 +70,7 @@ def test_a_private_key_in_other_forms(
     assert sorted({name for name, _, _ in _found(search(tmp_path))}) == sorted(files)
 
 
-def test_a_member_that_is_accepted_accepts_no_other_one(
+def test_baseline_for_one_json_field_does_not_accept_another(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(database=json.dumps({"password": "Vx8Rm2Kq9TzL", "token": "Kq9vT2xLw8Zr"}))

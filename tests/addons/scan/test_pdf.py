@@ -69,7 +69,9 @@ def test_the_text_of_a_page_is_searched(name: str, keep: Callable[..., None], se
     assert report.skipped == []
 
 
-def test_a_font_may_be_in_a_stream_of_objects(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_is_found_if_the_font_is_in_an_object_stream(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     head = f"2 0 obj << /Type /ObjStm /N 2 /First {len(_PACKED[0])} >>\nstream\n"
     objects = head.encode() + _IN_STREAM.encode("latin-1") + b"\nendstream\nendobj\n"
@@ -77,7 +79,9 @@ def test_a_font_may_be_in_a_stream_of_objects(keep: Callable[..., None], search:
     assert len(search(tmp_path / "file").findings) == 1
 
 
-def test_an_encrypted_document_is_told(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_encrypted_pdf_is_reported_as_partly_searched(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     (tmp_path / "file").write_bytes(_pdf("").replace(b"trailer <<", b"trailer << /Encrypt 9 0 R"))
     assert [each.why for each in search(tmp_path / "file").skipped] == ["only partly unpacked: encrypted"]

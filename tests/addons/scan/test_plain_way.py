@@ -1,4 +1,4 @@
-"""`find_possible_secrets` finds what `SecretDetector` does with the engine: in made-up text, and in real files."""
+"""`find_possible_secrets` finds the same as `SecretDetector` with the engine, in generated text and in real files."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def _pieces() -> list[Callable[[], str]]:
 
 
 @pytest.mark.parametrize("times", [20, pytest.param(5000, marks=pytest.mark.long)])
-def test_both_ways_find_the_same_in_made_up_text(times: int, detector: SecretDetector) -> None:
+def test_find_possible_secrets_agrees_with_the_engine_on_generated_text(times: int, detector: SecretDetector) -> None:
     pieces = _pieces()
     for _ in range(min(times, often(times))):
         parts = [random.choice(pieces)()[: random.choice((10, 50, 3000))] for _ in range(random.randrange(60))]
@@ -81,7 +81,7 @@ def test_both_ways_find_the_same_in_made_up_text(times: int, detector: SecretDet
 
 
 @pytest.mark.parametrize("times", [5, pytest.param(300, marks=pytest.mark.long)])
-def test_both_ways_find_the_same_in_real_files(times: int, detector: SecretDetector) -> None:
+def test_find_possible_secrets_agrees_with_the_engine_on_real_files(times: int, detector: SecretDetector) -> None:
     """Some of Python's own tests hold keys."""
     top = Path(sysconfig.get_path("stdlib"))
     files = [path for path in (*top.glob("*.py"), *top.glob("test/**/*.p[ye]*")) if path.suffix in (".py", ".pem")]

@@ -181,7 +181,7 @@ def test_a_value_that_lives_in_the_dotenv_file_is_no_finding(shop: Shop) -> None
     assert shop.find() == shop.find(DEV_KEY=TOKEN) == set()
 
 
-def test_a_source_file_is_no_copy_until_it_is_staged(shop: Shop) -> None:
+def test_file_source_is_not_a_finding_until_it_is_staged(shop: Shop) -> None:
     source = '[sources.local]\nkind = "file"\npath = "keys.env"\n'
     shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["local"] }\n' + source)
     shop.write("keys.env", f"API_TOKEN={TOKEN}\n")
@@ -191,7 +191,7 @@ def test_a_source_file_is_no_copy_until_it_is_staged(shop: Shop) -> None:
     assert shop.find("--staged") == {("keys.env", "api-token")}
 
 
-def test_a_command_is_not_run_and_makes_only_the_scan_incomplete(shop: Shop) -> None:
+def test_command_source_is_not_run_and_makes_the_scan_incomplete_but_not_the_hook(shop: Shop) -> None:
     source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "ran"]\n'
     shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["tool"] }\n' + source)
     shop.must("allow")
@@ -213,7 +213,7 @@ def test_a_source_that_only_another_profile_reads_does_not_stop_a_commit(shop: S
     assert statuses == [0, 21]
 
 
-def test_an_invalid_manifest_is_a_gap_unless_it_is_excluded(shop: Shop) -> None:
+def test_invalid_manifest_makes_the_scan_incomplete_unless_excluded(shop: Shop) -> None:
     shop.write("fixtures/factorywager.toml", "[project")
     done = shop.fw("scan", ".")
     assert (done.status, "invalid manifest" in done.err) == (21, True), done.err

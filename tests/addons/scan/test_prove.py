@@ -72,7 +72,7 @@ def test_a_page_verifies_until_a_byte_of_it_is_changed(command: CommandLine) -> 
         assert command("prove", "--verify", "report").status in (7, 14)
 
 
-def test_a_name_that_stands_twice_is_no_report(command: CommandLine) -> None:
+def test_verify_rejects_a_report_with_a_duplicate_json_key(command: CommandLine) -> None:
     """A person reads the first of the two, and a program the last."""
     (command.directory / "work" / "f").write_text(_VALUE)
     made = command("prove", "work", "--json").out
@@ -83,7 +83,7 @@ def test_a_name_that_stands_twice_is_no_report(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     "text", ["", "{}", "[1]", '{"format": 1, "scan": []}', "No plaintext copies found", "[" * 100_000]
 )
-def test_what_is_no_report_is_an_error_that_names_the_file(text: str, command: CommandLine) -> None:
+def test_verify_rejects_a_file_that_is_not_a_report(text: str, command: CommandLine) -> None:
     (command.directory / "report").write_text(text)
     done = command("prove", "--verify", "report")
     assert done.status == 14
@@ -93,7 +93,7 @@ def test_what_is_no_report_is_an_error_that_names_the_file(text: str, command: C
 
 
 @pytest.mark.external
-def test_the_page_says_what_is_left_and_what_to_do(command: CommandLine) -> None:
+def test_text_report_shows_the_findings_and_the_rotate_command(command: CommandLine) -> None:
     require("git")
     work = command.directory / "work"
     (work / "f").write_text(_VALUE)
@@ -107,7 +107,7 @@ def test_the_page_says_what_is_left_and_what_to_do(command: CommandLine) -> None
     assert command("prove", "work", "--places", "none").out.decode().startswith("No plaintext copies found - ")
 
 
-def test_the_page_of_html_is_whole_and_loads_nothing(command: CommandLine) -> None:
+def test_html_report_escapes_names_and_loads_no_external_resource(command: CommandLine) -> None:
     (command.directory / "work" / "<img src=x onerror=alert(1)>").write_text(_VALUE)
     page = command("prove", "work", "--html").out.decode()
     seen: list[tuple[str, dict[str, str | None]]] = []
@@ -147,7 +147,7 @@ def test_the_page_of_html_names_its_project_and_suits_a_phone(command: CommandLi
     assert "`" not in page.partition("<script")[0]
 
 
-def test_a_clean_report_says_whether_something_could_not_be_searched(command: CommandLine) -> None:
+def test_clean_report_is_marked_incomplete_if_a_path_was_skipped(command: CommandLine) -> None:
     assert json.loads(command("prove", "work", "--json").out)["complete"] is True
     (command.directory / "work" / "link").symlink_to("nowhere")
     made = json.loads(command("prove", "work", "--json").out)
@@ -191,7 +191,7 @@ _GAPS: dict[str, tuple[Callable[[CommandLine], object], str, bool]] = {
 
 
 @pytest.mark.parametrize("gap", _GAPS)
-def test_what_was_left_out_stands_beside_the_result_in_every_form(gap: str, command: CommandLine) -> None:
+def test_every_report_format_shows_skipped_items_next_to_the_result(gap: str, command: CommandLine) -> None:
     leave_out, told, is_open = _GAPS[gap]
     (command.directory / "work" / "searched").write_text("nothing")
     leave_out(command)

@@ -68,7 +68,7 @@ def test_a_report_verifies_until_it_is_changed(form: str, store: CommandLine) ->
     assert store("prove", "--verify", "forged").status == 7
 
 
-def test_a_page_without_a_seal_of_its_own_says_so(store: CommandLine) -> None:
+def test_verify_warns_that_an_old_html_reports_visible_text_is_not_sealed(store: CommandLine) -> None:
     page = (_RELEASED / "report.html").read_bytes()
     (store.directory / "page").write_bytes(page.replace(b"8 copies are left", b"No plaintext copies found", 1))
     done = store("prove", "--verify", "page", "--json")

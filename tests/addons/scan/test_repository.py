@@ -1,4 +1,4 @@
-"""Git history: every object is searched, however it is kept, and told with its commit and path."""
+"""Git history: every object is searched, however it is stored, and reported with its commit and path."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def _in_git(report: ScanReport) -> set[tuple[str, int | None, tuple[str, ...]]]:
 
 
 @pytest.mark.parametrize("packed", [False, True], ids=["loose", "packed"])
-def test_what_was_deleted_long_ago_is_found_where_it_was(
+def test_deleted_secret_is_found_in_history_with_its_commit_and_path(
     packed: bool, repository: Path, keep: Callable[..., None], search: Search
 ) -> None:
     keep(entry=_VALUE)
@@ -75,7 +75,9 @@ def test_what_was_deleted_long_ago_is_found_where_it_was(
     assert _in_git(search(repository)) == {("src/settings.py", 2, (first,)), ("commit message", 8, (told,))}
 
 
-def test_what_nothing_refers_to_any_more_is_found(repository: Path, keep: Callable[..., None], search: Search) -> None:
+def test_secret_is_found_in_unreachable_objects_stashes_and_the_reflog(
+    repository: Path, keep: Callable[..., None], search: Search
+) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", "first")
     orphan = _git(repository, "hash-object", "-w", "--stdin", stdin=_VALUE)
@@ -91,7 +93,9 @@ def test_what_nothing_refers_to_any_more_is_found(repository: Path, keep: Callab
     assert len(told) == 3
 
 
-def test_branches_tags_merges_and_names_of_files(repository: Path, keep: Callable[..., None], search: Search) -> None:
+def test_secret_is_found_in_branches_tags_merges_and_file_names(
+    repository: Path, keep: Callable[..., None], search: Search
+) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", "first")
     _git(repository, "switch", "--quiet", "--create", "side")
@@ -111,7 +115,9 @@ def test_branches_tags_merges_and_names_of_files(repository: Path, keep: Callabl
     assert len(found) >= 4  # the tag's message and the tree that names the file, too
 
 
-def test_a_bare_repository_is_one(repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_bare_repository_is_searched(
+    repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     first = _commit_and_remove(repository)
     _git(tmp_path, "clone", "--quiet", "--bare", str(repository), "bare")
@@ -124,7 +130,7 @@ def _in_history(report: ScanReport, gits: str) -> list[tuple[str, tuple[str, ...
     return [(path.removeprefix(f"{gits}:"), commits) for path, commits in paths if path.startswith(f"{gits}:")]
 
 
-def test_a_linked_work_tree_leads_to_its_repository(
+def test_scan_of_a_linked_worktree_searches_its_repository_once(
     repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -141,7 +147,7 @@ def test_a_linked_work_tree_leads_to_its_repository(
         assert report.searched["git"] == 9  # three commits with a tree and a blob each: once
 
 
-def test_a_submodule_leads_to_its_repository(
+def test_scan_of_a_submodule_searches_its_history(
     repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -172,7 +178,7 @@ def test_a_repository_kept_elsewhere_is_searched_with_its_settings(
 
 
 @pytest.mark.parametrize("text", ["gitdir: ../nowhere\n", "gitdir: /\n", "gitdir: \n", "something else", ""])
-def test_a_git_file_that_leads_nowhere_is_told(text: str, search: Search, tmp_path: Path) -> None:
+def test_broken_git_file_is_reported_as_skipped(text: str, search: Search, tmp_path: Path) -> None:
     (tmp_path / ".git").write_text(text)
     (tmp_path / "f").write_text("nothing")
     report = search(tmp_path)
@@ -194,7 +200,7 @@ def test_blobs_larger_than_the_buffer_keep_their_lines(
     assert lines == {f"f{number}": size // 5 + number + 1 for number in range(8)}
 
 
-def test_a_moment_leaves_out_older_commits(
+def test_since_excludes_older_commits(
     repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from factorywager.addons.scan.files import FileLimits
@@ -209,7 +215,9 @@ def test_a_moment_leaves_out_older_commits(
     assert _in_git(search(repository, limits=since_2022)) == {("new", 1, (new,))}
 
 
-def test_what_git_cannot_read_is_passed_over(repository: Path, keep: Callable[..., None], search: Search) -> None:
+def test_damaged_git_object_is_skipped_and_reported(
+    repository: Path, keep: Callable[..., None], search: Search
+) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", _VALUE)
     blob = _git(repository, "rev-parse", "HEAD:f")
@@ -221,7 +229,7 @@ def test_what_git_cannot_read_is_passed_over(repository: Path, keep: Callable[..
     assert [each.target.place for each in report.findings] == ["file"]
 
 
-def test_history_is_left_alone_where_it_was_not_asked_for(
+def test_history_is_not_searched_if_places_exclude_git(
     repository: Path, keep: Callable[..., None], search: Search
 ) -> None:
     keep(entry=_VALUE)
@@ -245,7 +253,7 @@ def _window(data: bytes, base: int = 0, filled: int | None = None) -> Window:
     return window
 
 
-def test_output_of_git_is_read_in_any_pieces() -> None:
+def test_cat_file_parser_accepts_any_chunk_size() -> None:
     sizes = [0, 1, 49, 50, 1000]
     lie = b"\n" + b"b" * 40 + b" missing\n" + _MARK[:31].encode() + b" " + b"c" * 40 + b" blob 3\n"
     bodies = [(lie * 21)[:size] for size in sizes]
@@ -267,7 +275,7 @@ def test_output_of_git_is_read_in_any_pieces() -> None:
                 assert batch.at(_window(output), *outside) is None
 
 
-def test_an_object_whose_header_is_forgotten_is_still_known() -> None:
+def test_cat_file_parser_tracks_an_object_after_its_header_leaves_the_buffer() -> None:
     output = _printed(b"x" * 30, b"y" * 300)
     header, body = output.rindex(_MARK.encode()), output.index(b"y")
     for size in range(len(output) - 10):
@@ -284,18 +292,18 @@ def test_an_object_whose_header_is_forgotten_is_still_known() -> None:
 
 
 @pytest.mark.parametrize("text", [b"fatal: something else\n", b"x" * 200])
-def test_output_of_something_else_is_refused(text: bytes) -> None:
+def test_cat_file_parser_rejects_unexpected_output(text: bytes) -> None:
     with pytest.raises(CorruptError):
         CatFileParser(_MARK).read(_window(text))
 
 
-def test_a_header_that_is_cut_off_is_refused() -> None:
+def test_cat_file_parser_rejects_a_truncated_header() -> None:
     text = _printed(b"x")[:50]
     with pytest.raises(CorruptError):
         CatFileParser(_MARK).at(_window(text), 48, 50)
 
 
-def test_what_goes_from_one_object_into_the_next_is_not_found(
+def test_match_does_not_span_git_objects_or_their_headers(
     repository: Path, keep: Callable[..., None], search: Search
 ) -> None:
     """The values are what git prints from the end of one blob to the beginning of the same one, and its name."""
@@ -305,7 +313,7 @@ def test_what_goes_from_one_object_into_the_next_is_not_found(
     assert search(repository).findings == []
 
 
-def test_staged_changes_and_nothing_else(
+def test_staged_scan_searches_only_staged_changes(
     repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
@@ -390,7 +398,7 @@ def test_a_staged_archive_is_unpacked(
     assert (finding.target.place, finding.target.path, finding.line) == ("staged", "packed!!inner", 2)
 
 
-def test_an_archive_across_two_fillings_of_the_buffer_is_unpacked(
+def test_archive_across_a_buffer_boundary_is_unpacked(
     keep: Callable[..., None], search: Search, repository: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keep(entry=_VALUE)
@@ -424,7 +432,7 @@ def test_object_of_unknown_type_hides_nothing(keep: Callable[..., None], search:
         ("--filter=blob:none", "a partial clone", "fetch --refetch --no-filter"),
     ],
 )
-def test_history_that_a_clone_does_not_have_is_told(
+def test_shallow_or_partial_clone_is_reported_with_the_fetch_command(
     options: str, why: str, mend: str, repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     """Nothing is found in such a clone, although the value is in the history."""
@@ -442,7 +450,9 @@ def test_history_that_a_clone_does_not_have_is_told(
     assert (len(report.findings), report.skipped) == (1, [])
 
 
-def test_a_history_of_mercurial_is_told(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_mercurial_history_is_reported_as_unsupported(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_VALUE)
     (tmp_path / ".hg/store").mkdir(parents=True)
     report = search(tmp_path)

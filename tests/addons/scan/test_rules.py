@@ -1,4 +1,4 @@
-"""What rules leave out is counted and makes a report incomplete, and a rules file that is no good costs only itself."""
+"""Excluded files are counted and make a report incomplete, and an invalid ignore file affects no other."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def tree(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_dependency_cannot_hide_what_it_holds_from_a_proof(command: CommandLine, tree: Path) -> None:
+def test_prove_ignores_a_dependencys_fwignore_by_default(command: CommandLine, tree: Path) -> None:
     done = command("prove", "--json", str(tree))
     assert done.status == EXIT_FOUND
     assert [each["path"] for each in json.loads(done.out)["scan"]["found"]] == [f"{tree}/vendor/dep/f"]
@@ -60,7 +60,7 @@ def test_a_dependency_cannot_hide_what_it_holds_from_a_proof(command: CommandLin
         (["--since", "1d"], "--since ", 4),
     ],
 )
-def test_what_an_option_leaves_out_is_in_the_report(
+def test_report_lists_files_excluded_by_options(
     command: CommandLine, tree: Path, options: list[str], by: str, files: int
 ) -> None:
     for path in (tree / "fine", tree / "vendor/dep/f", tree / "vendor/.fwignore"):
@@ -76,7 +76,7 @@ def test_what_an_option_leaves_out_is_in_the_report(
     assert f"Excluded by {by}" in done.err
 
 
-def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: Path) -> None:
+def test_prove_is_inconclusive_if_everything_is_excluded(command: CommandLine, tree: Path) -> None:
     for options in (["--exclude", "*"], ["--since", "1h", "--exclude", "vendor"]):
         os.utime(tree / "fine", (0, 0))
         done = command("prove", str(tree), *options)
@@ -84,14 +84,14 @@ def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: P
         assert done.out.decode().startswith("Inconclusive: everything was excluded")
 
 
-def test_a_moment_in_the_future_is_an_error_of_usage(command: CommandLine) -> None:
+def test_since_in_the_future_is_a_usage_error(command: CommandLine) -> None:
     for verb in ("scan", "prove"):
         done = command(verb, ".", "--since", "2999-01-01")
         assert done.status == 2
         assert "expected a time in the past" in done.err
 
 
-def test_a_program_that_asks_for_the_future_is_shown_what_it_leaves_out(
+def test_library_reports_files_excluded_by_a_future_since(
     keep: Callable[..., None], search: Callable[..., ScanReport], tree: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -113,7 +113,7 @@ _BAD: dict[str, Callable[[Path], object]] = {
 
 
 @pytest.mark.parametrize("kind", _BAD)
-def test_a_rules_file_that_is_no_good_costs_only_itself(
+def test_invalid_fwignore_is_ignored_and_the_others_still_apply(
     kind: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -141,7 +141,7 @@ def test_a_rules_file_that_is_not_followed_is_reported(
     assert f"{tmp_path}/.fwignore" in [each.path for each in search(tmp_path).skipped]
 
 
-def test_rules_in_many_directories_do_not_add_up(search: Callable[..., ScanReport], tmp_path: Path) -> None:
+def test_nested_fwignore_files_share_one_rule_limit(search: Callable[..., ScanReport], tmp_path: Path) -> None:
     folder = tmp_path
     for _ in range(5):
         folder /= "d"

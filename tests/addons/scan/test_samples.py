@@ -58,7 +58,7 @@ def test_git_commits_and_pushes_a_stored_sample(project):
         assert project.git("push --quiet origin main").status == 0
 
 
-def test_a_scan_names_a_sample_without_reporting_a_leak(project):
+def test_scan_mentions_a_sample_value_without_reporting_a_leak(project):
     commit_example(project, f'DB_SECRET="{URL}"\n')
     store(project, URL)
     for path in (".", ".env.example"):
@@ -92,7 +92,7 @@ def test_a_key_in_a_new_example_is_not_pushed(project):
 
 
 @pytest.mark.parametrize("value", [RANDOM, GITHUB_TOKEN])
-def test_an_earlier_key_blocks_no_edit_and_is_still_reported(project, value):
+def test_key_already_in_the_example_blocks_no_edit_but_is_reported(project, value):
     commit_example(project, f"DB_SECRET={value}\n")
     assert project.git("push --quiet origin main").status == 0
     store(project, value)
@@ -125,7 +125,7 @@ def test_another_projects_default_password_blocks_nothing(project, value):
     assert check_commit(project, "compose.yaml", value).status == 0
 
 
-def test_a_key_that_only_the_example_has_is_named_unless_it_is_ignored(project):
+def test_key_only_in_the_example_gets_a_warning_unless_ignored(project):
     commit_example(project, f"APP_SECRET={RANDOM}\nDB_SECRET={URL}\n")
     assert "may be a real key for APP_SECRET;" in project.command("scan", ".").err
     project.write(".fwignore", ".env.example\n")
@@ -159,7 +159,7 @@ def test_an_example_makes_a_value_public_only_in_its_own_repository(project, kee
     assert len(search(tmp_path / "copy", allow_samples=True).findings) == 1
 
 
-def test_dropping_a_sample_keeps_an_unknown_secret(project, keep, search):
+def test_allowing_samples_still_reports_an_unknown_secret(project, keep, search):
     project.write("app.py", f"token = '{GITHUB_TOKEN}'\n")
     commit_example(project, f"DB_SECRET={URL}\n")
     keep(url=URL)
@@ -167,7 +167,7 @@ def test_dropping_a_sample_keeps_an_unknown_secret(project, keep, search):
     assert {finding.refs for finding in findings} == {()}
 
 
-def test_a_key_in_an_example_is_named_only_if_the_scan_covers_it(project, keep, search, monkeypatch):
+def test_key_in_an_example_is_reported_only_if_the_scan_covers_it(project, keep, search, monkeypatch):
     for name, text in {".fwignore": ".env.example\n", "src/a.py": "", "src/.env.sample": "PORT=80\n"}.items():
         project.write(name, text)
     commit_example(project, f"APP_SECRET={RANDOM}\n")

@@ -1,4 +1,4 @@
-"""What looks like a secret and is in no store."""
+"""`scan --unknown` finds text that looks like a secret and is in no store."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _kinds(report: ScanReport) -> list[tuple[int | None, str]]:
 
 
 @pytest.mark.long
-def test_known_shapes_are_found_by_their_names(search: Search, tmp_path: Path) -> None:
+def test_known_token_formats_are_reported_with_their_type(search: Search, tmp_path: Path) -> None:
     shapes = ["ghp_" + "aB3d" * 9, "AKIA" + "ABCD2345EFGH67IJ", "sk_live_" + "a1B2c3D4" * 3, "npm_" + "x9Y8" * 9]
     (tmp_path / "f").write_text("".join(f"token {shape}\n" for shape in shapes))
     assert _kinds(search(tmp_path, unknown=True)) == [
@@ -36,12 +36,12 @@ def test_known_shapes_are_found_by_their_names(search: Search, tmp_path: Path) -
     assert search(tmp_path).findings == []  # only when asked for
 
 
-def test_every_shape_fits_into_what_two_parts_of_a_file_share() -> None:
+def test_longest_token_fits_into_the_overlap_between_chunks() -> None:
     assert max(map(detector._max_length, TOKENS)) * 2 <= detector.SecretDetector.reach
 
 
 @pytest.mark.long
-def test_the_engine_takes_every_shape(search: Search, tmp_path: Path) -> None:
+def test_every_token_pattern_is_compatible_with_the_engine(search: Search, tmp_path: Path) -> None:
     from factorywager.matching.detector import _to_engine_pattern
 
     for token in TOKENS:
@@ -78,20 +78,22 @@ def test_the_engine_takes_every_shape(search: Search, tmp_path: Path) -> None:
         ("DB_PASSWORD: keyvault:acme/db/0b1c2d3e111122223333444455556666", False),
     ],
 )
-def test_random_values_behind_telling_names(line: str, found: bool, search: Search, tmp_path: Path) -> None:
+def test_random_value_assigned_to_a_secret_like_name_is_reported(
+    line: str, found: bool, search: Search, tmp_path: Path
+) -> None:
     (tmp_path / "f").write_text(f"first\n{line}\n")
     assert _kinds(search(tmp_path, unknown=True)) == ([(2, ASSIGNMENT_KIND)] if found else [])
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("url", ["https://user:s3cretpw@sub.example.com:8080/p", "http://user:pass@host/repo"])
-def test_urls_of_documentation_are_left(url: str, search: Search, tmp_path: Path) -> None:
+def test_example_urls_with_passwords_are_not_reported(url: str, search: Search, tmp_path: Path) -> None:
     (tmp_path / "f").write_text(f"see {url} for more\n")
     assert _kinds(search(tmp_path, unknown=True)) == []
 
 
 @pytest.mark.long
-def test_a_value_of_the_store_is_told_as_that_and_not_twice(
+def test_stored_secret_is_not_also_reported_as_unknown(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     value = "ghp_" + "aB3d" * 9
@@ -100,13 +102,13 @@ def test_a_value_of_the_store_is_told_as_that_and_not_twice(
     assert _kinds(search(tmp_path, unknown=True)) == [(1, "plain")]
 
 
-def test_binary_data_is_not_suspected(search: Search, tmp_path: Path) -> None:
+def test_token_pattern_in_binary_data_is_not_reported(search: Search, tmp_path: Path) -> None:
     (tmp_path / "f").write_bytes(b"\0\1\2 ghp_" + b"aB3d" * 9)
     assert search(tmp_path, unknown=True).findings == []
 
 
 @pytest.mark.long
-def test_a_secret_at_the_end_of_a_part_of_a_file_is_read_as_a_whole(search: Search, tmp_path: Path) -> None:
+def test_secret_at_a_chunk_boundary_is_matched_whole(search: Search, tmp_path: Path) -> None:
     chance = random.Random(1)
     value = "".join(chance.choices(string.ascii_letters + string.digits, k=390))
     line = f'api_token = "{value}"\n'
@@ -137,7 +139,7 @@ _RECENT = [
 
 
 @pytest.mark.long
-def test_formats_issued_since_2024(search: Search, tmp_path: Path) -> None:
+def test_token_formats_issued_since_2024_are_detected(search: Search, tmp_path: Path) -> None:
     chance = random.Random(47)
     values = [drawn(shape, chance) for _, shape in _RECENT]
     (tmp_path / "f").write_text("".join(f"use {value} here\n" for value in values))

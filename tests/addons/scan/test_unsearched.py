@@ -123,20 +123,20 @@ def test_a_path_that_was_never_there_is_not_said_to_have_vanished(command: Comma
     assert "deleted during the scan" not in done.err
 
 
-def test_a_finding_comes_first(command: CommandLine) -> None:
+def test_finding_takes_precedence_over_a_missing_path_in_the_exit_status(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
     done = command("scan", "--json", "nowhere", "f")
     assert done.status == EXIT_FOUND
     assert [each["path"] for each in json.loads(done.out)["unsearched"]] == ["nowhere"]
 
 
-def test_no_baseline_is_written_from_a_part(command: CommandLine) -> None:
+def test_baseline_is_not_written_if_a_path_is_missing(command: CommandLine) -> None:
     done = command("scan", "--write-baseline", "baseline", "nowhere", "clean")
     assert done.status == 3
     assert not (command.directory / "baseline").exists()
 
 
-def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
+def test_scan_is_incomplete_if_a_requested_place_cannot_be_searched(command: CommandLine) -> None:
     done = command("scan", "--places", "git", "clean")
     assert done.status == EXIT_SCAN_INCOMPLETE
     assert "cannot search git" in done.err
@@ -144,7 +144,7 @@ def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
     assert command("scan", "--places", "none", "clean").status == 0
 
 
-def test_what_is_below_a_path_and_cannot_be_read_is_passed_over(command: CommandLine) -> None:
+def test_unreadable_path_below_an_argument_is_skipped_without_failing(command: CommandLine) -> None:
     (command.directory / "clean" / "link").symlink_to("nowhere")
     done = command("prove", "--json", "clean")
     assert done.status == 0

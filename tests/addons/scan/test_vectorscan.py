@@ -84,7 +84,7 @@ def untested(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("spoiled", [_nothing, _nothing_of_many, _elsewhere, _too_much])
-def test_an_engine_that_is_wrong_is_refused(
+def test_faulty_engine_fails_the_self_test(
     spoiled: Callable[[_Handler], _Handler], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "hyperscan", _engine(spoiled))
@@ -95,7 +95,7 @@ def test_an_engine_that_is_wrong_is_refused(
             SecretDetector()
 
 
-def test_a_set_that_does_not_find_itself_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pattern_set_that_misses_its_own_samples_fails_the_self_test(monkeypatch: pytest.MonkeyPatch) -> None:
     """The engine works, but not for these expressions: the self-test alone would not notice."""
     expressions = ["".join(f"\\x{byte:02x}" for byte in b"value-%d" % number) for number in range(300)]
     compile_patterns(expressions)
@@ -126,7 +126,7 @@ def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatc
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_command_with_a_broken_engine_is_no_clean_report(command: CommandLine, tmp_path: Path) -> None:
+def test_scan_and_prove_fail_without_a_report_if_the_engine_is_broken(command: CommandLine, tmp_path: Path) -> None:
     """In a process of its own, with the package on its path replaced: exit status, message, and no report."""
     (tmp_path / "packages").mkdir()
     (tmp_path / "packages" / "hyperscan.py").write_text(_BROKEN)

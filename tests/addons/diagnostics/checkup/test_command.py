@@ -32,7 +32,7 @@ def _take_snapshot(folder: Path) -> dict[Path, bytes | None]:
     return {path: path.read_bytes() if path.is_file() else None for path in folder.rglob("*")}
 
 
-def test_it_changes_nothing_and_prints_no_value(command: CommandLine, laptop: Path) -> None:
+def test_checkup_changes_nothing_and_prints_no_secret(command: CommandLine, laptop: Path) -> None:
     assert command("checkup").status == 0
     assert not Path(command.env["FACTORYWAGER_HOME"]).exists()
     (laptop / ".npmrc").write_text(f"//npm.internal/:_authToken={VALUE}\n")
@@ -97,5 +97,5 @@ def test_a_missing_path_is_an_error(command: CommandLine) -> None:
     assert (done.status, done.out) == (3, b"")
 
 
-def test_status_of_everything_points_to_it(command: CommandLine) -> None:
+def test_status_all_suggests_checkup(command: CommandLine) -> None:
     assert "fw checkup" in command("status", "--all").err

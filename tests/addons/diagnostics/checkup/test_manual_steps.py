@@ -75,7 +75,7 @@ def test_deleting_the_listed_lines_cleans_a_history(command: CommandLine, laptop
     assert (command("checkup").status, (laptop / ".bash_history").read_text()) == (0, "ls\ncd\n")
 
 
-def test_the_advice_for_the_store_names_a_secret_as_protect_takes_it(command: CommandLine, laptop: Path) -> None:
+def test_suggested_protect_command_runs_as_printed(command: CommandLine, laptop: Path) -> None:
     assert command("set", "--service", "a.b", "c", stdin=VALUE.encode()).status == 0
     (line,) = list_commands(command)
     run_line(command, line.replace("SERVICE", "a.b").replace("NAME", "c") + " --dry-run")

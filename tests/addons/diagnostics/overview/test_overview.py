@@ -68,7 +68,7 @@ def _overview(*, everywhere: bool = False) -> Overview:
         return run(OverviewBuilder(subject, datetime.now(UTC)).build())
 
 
-def test_the_project_and_its_entries(shop: CommandLine) -> None:
+def test_overview_lists_the_projects_entries_and_missing_secrets(shop: CommandLine) -> None:
     overview = _overview()
     token = Ref(SERVICE, "api-token")
     assert overview.project == "shop"
@@ -96,7 +96,7 @@ def test_no_value_is_read(shop: CommandLine) -> None:
     ] == []
 
 
-def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
+def test_leak_advice_changes_from_rotate_to_revoke_once_the_value_is_replaced(shop: CommandLine) -> None:
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
         run(leaks.record_leaks(operations, {token: "a public page"}, int(time.time())))
@@ -120,7 +120,7 @@ def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> N
     assert [(each["why"], each["name"]) for each in found] == [("refused", "api-token")]
 
 
-def test_the_readers_of_an_entry(shop: CommandLine) -> None:
+def test_overview_counts_an_entrys_reads_by_day_and_program(shop: CommandLine) -> None:
     assert main(["audit", "on", "--quiet"]) == 0
     assert shop("get", "api-token").status == shop("get", "api-token").status == 0
     assert shop("list").status == 0
@@ -130,8 +130,8 @@ def test_the_readers_of_an_entry(shop: CommandLine) -> None:
     assert usage.program.endswith(" get")
 
 
-def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
-    """As the screen gathers them: one after the other."""
+def test_failing_overview_step_does_not_stop_the_others(shop: CommandLine) -> None:
+    """The steps run one after the other, as in the terminal UI."""
 
     def broken() -> Resolver:
         raise ArgumentValueError("invalid manifest")
@@ -150,7 +150,7 @@ def test_a_part_that_fails_leaves_the_others(shop: CommandLine) -> None:
     assert gathering.overview.unknown[0] == "could not check the manifest: invalid manifest"
 
 
-def test_outside_of_a_project(command: CommandLine, tmp_path: Path) -> None:
+def test_status_outside_a_project_reports_the_default_service(command: CommandLine, tmp_path: Path) -> None:
     assert command("status").err.splitlines() == [
         "com.factorywager.cli: 0 secrets, no problems found.",
         "Not checked: plaintext copies, unused secrets (see --verbose).",

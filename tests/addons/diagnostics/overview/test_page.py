@@ -32,7 +32,7 @@ class _Tags(HTMLParser):
         self.text += data
 
 
-def test_the_page_says_what_the_command_says() -> None:
+def test_html_page_shows_the_status_and_suggested_commands() -> None:
     page = render_html(overview(), escape_text)
     found = _Tags(page)
     for text in ("3 need attention", "blocked", "expires on 2026-12-03", "state-password", "GITHUB_TOKEN"):
@@ -48,14 +48,14 @@ def test_the_page_loads_nothing() -> None:
     assert "script" not in {tag for tag, _ in _Tags(page).tags}
 
 
-def test_a_name_is_no_markup() -> None:
+def test_html_page_escapes_secret_names() -> None:
     name = "<script>alert(1)</script>\u202e&`x`"
     found = _Tags(render_html(overview(entries=[Info(SHOP, name, "vault", NOW, NOW)]), escape_text))
     assert "script" not in {tag for tag, _ in found.tags}
     assert "<script>alert(1)</script>\\u202e&`x`" in found.text
 
 
-def test_the_command_writes_it(command: CommandLine) -> None:
+def test_status_html_writes_a_page_without_secret_values(command: CommandLine) -> None:
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
     done = command("status", "--html", "page.html")
     assert (done.status, "Wrote page.html" in done.err) == (0, True)
@@ -65,6 +65,6 @@ def test_the_command_writes_it(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("path", ["no/such/page.html", "-", "."])
-def test_a_file_that_cannot_be_written(command: CommandLine, path: str) -> None:
+def test_status_html_fails_on_an_unwritable_path_even_in_a_dry_run(command: CommandLine, path: str) -> None:
     dry, real = command("status", "--html", path, "--dry-run"), command("status", "--html", path)
     assert dry.status == real.status != 0

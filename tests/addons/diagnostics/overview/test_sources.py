@@ -57,7 +57,7 @@ def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> No
         ('[secrets.A]\n[secrets.B]\n[groups.login]\nat_least_one = ["A", "B"]', ["A or B"]),
     ],
 )
-def test_status_misses_what_check_misses(command: CommandLine, declared: str, missing: list[str]) -> None:
+def test_status_and_check_agree_on_missing_secrets(command: CommandLine, declared: str, missing: list[str]) -> None:
     (command.directory / "factorywager.toml").write_text(f"{PROJECT}{declared}\n")
     assert command("check", env={"GIVEN": TOKEN}).status == (3 if missing else 0)
     assert _report(command, GIVEN=TOKEN)["missing"] == missing
