@@ -427,7 +427,7 @@ def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) 
     assert not (command.directory / "disk").exists()
 
 
-def test_the_advice_names_a_sheet_that_is_redirected(command: CommandLine) -> None:
+def test_backup_advises_printing_the_sheet_if_output_is_redirected(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"example").status == 0
     assert "Print each recovery sheet and keep it away" in command("store", "backup", "one", "--sheet").err
     assert "Print each recovery sheet and keep it away" in command("store", "backup", "two", "--split", "2/3").err

@@ -176,7 +176,7 @@ def test_restore_keeps_the_replaced_value_in_a_keyring(own_keyring: Daemon, tmp_
         assert keyring.histories() == {Ref(SERVICE, "token"): ["only-copy", *map(str, range(4, 13))]}
 
 
-def test_restore_names_no_history_if_the_store_takes_none_from_the_backup(
+def test_restore_mentions_no_history_if_the_store_cannot_import_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Like a remote store, the memory store keeps only the values that it has had itself."""

@@ -95,7 +95,7 @@ def test_stored_secrets_need_no_dotenv_file(shop):
     assert shop.values == {"STRIPE_SECRET_KEY": NEW}
 
 
-def test_a_moved_file_or_a_typo_is_no_removal(built):
+def test_moved_dotenv_file_or_typo_does_not_prune_the_variable(built):
     built.fw(f"push {VERCEL}")
     file = built.root / ".env"
     moved = file.rename(built.root / "moved")

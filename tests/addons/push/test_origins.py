@@ -113,7 +113,7 @@ def test_a_sample_line_fails_the_push_only_if_it_hides_a_value(shop, monkeypatch
 
 
 @pytest.mark.parametrize("line", [f"X={PLAIN}", "X=a:${OWN}:${MORE}"])
-def test_a_plaintext_or_withheld_part_is_not_sent_even_if_named(shop, monkeypatch, line):
+def test_plaintext_or_withheld_part_is_not_sent_even_with_only(shop, monkeypatch, line):
     write_project(shop, f'X = {SHELL}\nMORE = {{ deliver = "never" }}', line)
     shop.store(more="m")
     monkeypatch.setenv("X", "shell")
@@ -157,7 +157,7 @@ def test_a_default_in_a_line_does_not_hide_a_locked_or_bad_part(shop):
     assert (shop.push("--only X"), shop.push("--only X")) == ({"X": "update"}, {"X": "unchanged"})
 
 
-def test_a_part_from_the_shell_is_sent_only_if_named(shop, monkeypatch):
+def test_part_from_the_shell_is_sent_only_with_the_only_option(shop, monkeypatch):
     write_project(shop, f'KEY = {SHELL}\nHOST = {{ secret = false }}\nX = {{ compose = "${{KEY}}@${{HOST}}" }}')
     shop.protect(key="stored")
     monkeypatch.setenv("KEY", "shell")
@@ -264,7 +264,7 @@ def test_a_secret_that_only_this_profile_declares_is_its_own(shop):
     assert {name: each.is_own for name, each in read_values(["X", "OTHER"]).items()} == {"X": True, "OTHER": False}
 
 
-def test_an_examples_value_in_a_line_is_no_secret(shop):
+def test_value_from_the_example_file_is_not_treated_as_a_plaintext_secret(shop):
     write_project(shop, production=f"API_TOKEN={PLAIN}\nX=${{OWN}}:${{API_TOKEN}}")
     Path(".env.example").write_text(f"API_TOKEN={PLAIN}\n")
     assert read_values(["X"])["X"].origin == "profile"

@@ -31,7 +31,7 @@ def test_only_the_profiles_own_secrets_are_sent_and_only_once(shop, host):
     assert [value for value in (LIVE, MAIL, NEW) if value in written] == []
 
 
-def test_nothing_is_sent_without_consent(shop):
+def test_push_sends_nothing_without_confirmation(shop):
     assert "add --yes" in shop.fw("push vercel --profile production", 2)
     assert "Would make 2 changes" in shop.fw(f"push {VERCEL} --dry-run")
     assert "--profile production" in shop.fw("push cloudflare --yes", 2)
@@ -201,7 +201,7 @@ def test_a_rollback_after_an_unconfirmed_write_is_sent(shop, host, fault):
     shop.fw("push --check")
 
 
-def test_a_denied_write_does_not_license_an_overwrite(pushed):
+def test_change_on_the_host_after_a_denied_write_is_not_overwritten(pushed):
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     pushed.set_faults(MAIL_PASSWORD="deny")
     pushed.fw("push --yes", 17)
@@ -210,7 +210,7 @@ def test_a_denied_write_does_not_license_an_overwrite(pushed):
     assert pushed.plan("--yes", 22)["MAIL_PASSWORD"] == "changed"
 
 
-def test_a_kill_does_not_license_overwriting_an_unsent_secret(pushed):
+def test_change_on_the_host_after_a_killed_push_is_not_overwritten(pushed):
     for name in PRODUCTION:
         pushed.fw(f"set {name} --profile production", stdin=NEW)
     pushed.set_faults(STRIPE_SECRET_KEY="SIGKILL")
@@ -283,7 +283,7 @@ def test_bad_arguments_start_no_cli(shop, line):
     assert shop.calls == []
 
 
-def test_it_is_disabled_behind_the_broker(shop):
+def test_push_is_disabled_under_the_broker(shop):
     assert "disabled" in shop.fw(f"push {VERCEL}", 4, env={"FACTORYWAGER_BROKER": "http://127.0.0.1:1"})
     assert shop.calls == []
 

@@ -126,7 +126,7 @@ def test_an_imported_project_sends_only_its_production_values(tmp_path: Path, ho
         assert machine.host.values == {"API_KEY": "production-9b2e7d4a"}
 
 
-def test_nothing_is_sent_without_consent(machine: Deployment) -> None:
+def test_push_sends_nothing_without_confirmation(machine: Deployment) -> None:
     done = machine.push("--dry-run", "--json")
     assert (done.status, _read_plan(done)) == (0, dict.fromkeys(VALUES, "add"))
     done = machine.push()

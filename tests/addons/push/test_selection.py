@@ -19,7 +19,7 @@ def shop(tmp_path, monkeypatch, capfd):
     return MemoryShop(tmp_path, monkeypatch, capfd)
 
 
-def test_withheld_secrets_and_the_token_are_sent_only_if_named(shop):
+def test_withheld_secrets_and_the_hosts_token_require_the_only_option(shop):
     shop.declare("""
         KEY = {}
         HOST_TOKEN = { name = "token" }
@@ -133,7 +133,7 @@ def test_a_withheld_or_invalid_token_does_not_reach_the_cli(shop, keys, status):
     assert shop.tokens == {}
 
 
-def test_the_shell_replaces_only_a_named_inherited_value(shop, monkeypatch):
+def test_shell_overrides_only_an_inherited_value_selected_with_only(shop, monkeypatch):
     shop.declare('KEY = { chain = ["env", "store"] }\nOWN = { chain = ["env", "store"] }')
     shop.store(own="o")
     shop.store(DEVELOPMENT, key="development")

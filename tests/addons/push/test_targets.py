@@ -247,7 +247,7 @@ def test_a_target_keeps_its_scope_and_its_selection(shop):
     assert "--scope web" in shop.messages
 
 
-def test_a_named_secret_goes_only_to_targets_that_may_have_it(shop):
+def test_only_option_does_not_add_a_secret_to_a_target_that_excludes_it(shop):
     shop.declare("KEY = {}\nMAIL = {}")
     shop.store(mail="m")
     shop.push("--only KEY")

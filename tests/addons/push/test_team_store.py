@@ -9,7 +9,7 @@ from .project import NEW, VERCEL
 pytestmark = [pytest.mark.long, pytest.mark.smoke]
 
 
-def test_set_in_the_team_store_names_the_host_with_the_old_value(shop):
+def test_set_in_the_team_store_reports_the_host_with_the_old_value(shop):
     for line in ("team init ada", "allow", "copy STRIPE_SECRET_KEY --profile production --to-store team"):
         shop.fw(line)
     shop.fw(f"push {VERCEL} --yes")

@@ -176,7 +176,7 @@ def test_value_that_uses_a_shell_variable_requires_the_only_option(empty):
     assert empty.values["URL"] == f"postgres://app:{MAIL}@db.example"
 
 
-def test_a_named_secret_from_the_shell_replaces_an_inherited_one(empty):
+def test_shell_value_selected_with_only_replaces_an_inherited_one(empty):
     manifest = '[secrets.KEY]\nchain = ["env", "store"]\n[secrets.OWN]\nchain = ["env", "store"]\n'
     empty.write_manifest(f'{manifest}[profiles.production]\ninherits = ["default"]\n', KEY=SESSION)
     empty.fw("set OWN --profile production", stdin=MAIL)
@@ -257,7 +257,7 @@ def test_a_line_does_not_reveal_a_withheld_secret(empty):
     assert empty.values == {}
 
 
-def test_the_hosts_token_is_sent_only_if_it_is_named(empty):
+def test_hosts_token_is_pushed_only_with_the_only_option(empty):
     _import(empty, DEVELOPMENT, f"DB_PASSWORD={MAIL}\nVERCEL_TOKEN={LIVE}\n")
     assert empty.plan(VERCEL) == {"DB_PASSWORD": "add", "VERCEL_TOKEN": "token"}
     assert "Using the project's VERCEL_TOKEN to log in" in empty.fw("push --yes --only VERCEL_TOKEN")

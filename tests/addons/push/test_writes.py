@@ -199,7 +199,7 @@ def test_each_write_is_on_record_before_it_is_made(shop, monkeypatch, stamps, ch
     assert attempts == expected
 
 
-def test_a_secret_is_forgotten_only_when_it_is_gone_on_both_sides(shop):
+def test_record_drops_a_secret_only_when_it_is_gone_locally_and_on_the_host(shop):
     shop.declare("KEY = {}\nMAIL = {}\nGONE = {}")
     shop.store(gone="g")
     shop.push()

@@ -121,7 +121,9 @@ def test_rotate_status_and_undo_work_without_a_manifest(capfd: pytest.CaptureFix
     assert "unknown option for the `by-hand` driver" in capfd.readouterr().err  # the value shows what it is
 
 
-def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_by_hand_rotation_reminds_the_user_to_revoke_the_old_value(
+    capfd: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
     _store("com.factorywager.cli", token="made-up")
     typed = tmp_path / "typed"
     typed.write_text("another\n")

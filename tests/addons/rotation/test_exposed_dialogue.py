@@ -25,7 +25,7 @@ def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -
     assert "Replaced API_KEY (production)." in screen
 
 
-def test_value_of_another_format_needs_confirmation(tmp_path: Path) -> None:
+def test_new_value_in_another_format_is_not_stored_by_a_script(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     old = "SK" + "3f9a1c7e5b2d8046" * 2
     team.alice.push_value(old)

@@ -172,7 +172,7 @@ def test_accepted_downtime_is_followed_by_the_push(team):
     assert team.alice.read() == team.deployed != LIVE
 
 
-def test_the_downtime_warning_names_the_secrets_that_break_too(urls):
+def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
     urls.facts = Facts(overlap=False)
     said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes").err
     assert ("far-url" in said, "second-url" in said, "API_KEY" in said) == (True, False, False)

@@ -126,7 +126,7 @@ def check_rejected(value, options, message):
     ],
     ids=["changed", "changed alternating", "third user", "user and password", "two passwords"],
 )
-def test_rabbitmq_password_is_not_replaced_if_the_stored_one_does_not_match(queue, value, options, message):
+def test_rabbitmq_rotation_rejects_an_outdated_or_ambiguous_password(queue, value, options, message):
     check_rejected(value, options, message)
     assert "PUT" not in queue.methods
 

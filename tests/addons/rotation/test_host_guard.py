@@ -283,7 +283,7 @@ def test_the_check_wipes_the_values_and_the_key(shop, monkeypatch):
         (None, None, "profile", False),
     ],
 )
-def test_inherited_or_shell_value_is_not_sent_over_a_profile_value(origin, fingerprint, pushed_origin, may_send):
+def test_may_send_only_a_profile_value_or_an_inherited_one_pushed_as_such(origin, fingerprint, pushed_origin, may_send):
     local = origin and SimpleNamespace(origin=origin, fingerprint=fingerprint)
     deployed = deployed_values.DeployedValue("KEY", PushedSecret("old", None, pushed_origin), set(), set(), local)
     assert deployed.may_send == may_send

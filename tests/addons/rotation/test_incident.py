@@ -108,5 +108,5 @@ def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "--due --yes"])
-def test_leaked_all_rejects_incompatible_options(command: CommandLine, line: str) -> None:
+def test_rotate_rejects_invalid_combinations_with_all_or_yes(command: CommandLine, line: str) -> None:
     assert command("rotate", *line.split()).status == 2

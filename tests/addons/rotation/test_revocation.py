@@ -123,7 +123,7 @@ def test_restored_value_is_not_marked_as_revoked(leaked: CommandLine, issuer: Is
 
 
 @pytest.mark.parametrize(("answer", "is_sent"), [("y", True), ("", False)])
-def test_a_person_is_asked_before_anything_is_sent(
+def test_revoke_asks_before_sending_the_token_to_its_issuer(
     answer: str, is_sent: bool, leaked: CommandLine, issuer: Issuer, tmp_path: Path
 ) -> None:
     line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
@@ -170,7 +170,7 @@ def test_a_token_with_scopes_must_be_revoked_by_hand(command: CommandLine, issue
 
 @pytest.mark.long
 @pytest.mark.parametrize("issuer", ["Google"], indirect=True)
-def test_the_user_is_told_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
+def test_revoke_warns_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
     _replace_token(command, issuer)
     assert "same grant" in command("revoke", "token", "--at", issuer.url, "--dry-run").err
     line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]

@@ -126,7 +126,7 @@ def test_a_personal_variable_s_rotation_does_not_reach_the_team(tmp_path_factory
     assert team.file.read_bytes() == before
 
 
-def test_an_entry_that_another_repository_owns_is_no_copy(load):
+def test_team_rotation_does_not_update_another_repositorys_entry(load):
     alice = load().alice
     with patch.object(Session, "is_foreign", lambda session, service, store=None: store == "vault"):
         alice.do("rotate API_KEY --store team")

@@ -169,7 +169,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
         assert command("revoke", "token", "--done" if forgotten else "--undo").status == 0
 
 
-def test_a_leaked_value_is_not_forgotten_with_its_entry(command: CommandLine) -> None:
+def test_leaked_value_is_still_tracked_after_its_entry_is_renamed_or_deleted(command: CommandLine) -> None:
     command("set", "token", stdin=_VALUE.encode())
     assert command("rotate", "token", "--driver", "by-hand", "--leaked", stdin=b"madeup_new_0123456789").status == 0
     assert command("rename", "token", "renamed").status == 0

@@ -75,7 +75,7 @@ def test_long_finding_list_is_truncated_with_a_count(command: CommandLine) -> No
     assert "and 51 more (see the JSON report)" in page
 
 
-def test_names_cannot_reorder_a_page_or_break_out_of_it(command: CommandLine) -> None:
+def test_file_names_cannot_inject_markup_or_bidi_controls_into_a_report(command: CommandLine) -> None:
     names = [
         "\u202eevil",
         "א ב",

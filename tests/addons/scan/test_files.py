@@ -205,7 +205,7 @@ def test_a_value_in_a_name_is_found_and_never_shown(keep: Callable[..., None], s
     assert [each.path for each in report.unsearched] == [f"{tmp_path}/no-***"]
 
 
-def test_files_whose_names_are_no_text_are_searched(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_files_with_non_utf8_names_are_searched(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_TOKEN)
     Path(os.fsdecode(os.fsencode(tmp_path) + b"/\xff\xfe")).write_text(_TOKEN)
     assert len(search(tmp_path).findings) == 1

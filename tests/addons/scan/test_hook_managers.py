@@ -76,7 +76,7 @@ def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repos
     "setup",
     ["git config core.hooksPath tools/hooks", "mkdir -p tools/hooks; rm -rf .git/hooks; ln -s ../tools/hooks .git"],
 )
-def test_nothing_is_written_into_a_tracked_directory(repository: Repository, setup: str) -> None:
+def test_install_hook_writes_nothing_into_a_tracked_directory(repository: Repository, setup: str) -> None:
     assert repository.command.shell(f"cd '{repository.directory}' && {setup}").status == 0
     done = repository.install()
     assert (done.status, "add this line" in done.err) == (12, True)

@@ -38,7 +38,7 @@ def test_hook_blocks_a_commit_with_a_secret_and_prints_one_line_for_a_clean_one(
     assert hooked.install().status == 0  # its own hooks may be written again
 
 
-def test_nothing_is_read_if_nothing_is_staged(hooked: Repository) -> None:
+def test_pre_commit_hook_reads_no_secret_if_nothing_is_staged(hooked: Repository) -> None:
     done = hooked.command("scan", "--hook", "pre-commit", "--json", env={"GIT_DIR": str(hooked.directory / ".git")})
     assert (done.status, json.loads(done.out)["searched"]) == (0, {"values": 0, "bytes": 0, "places": {}})
 

@@ -136,7 +136,7 @@ def test_html_report_escapes_names_and_loads_no_external_resource(command: Comma
     assert not [attributes for _, attributes in seen if attributes.keys() & {"src", "href", "onerror"}]
 
 
-def test_the_page_of_html_names_its_project_and_suits_a_phone(command: CommandLine) -> None:
+def test_html_report_has_the_project_title_and_a_mobile_viewport(command: CommandLine) -> None:
     (command.directory / "work" / "a`b`c").write_text(_VALUE)
     page = command("prove", "work", "--html").out.decode()
     assert '<meta name="viewport" content="width=device-width,initial-scale=1">' in page

@@ -38,7 +38,7 @@ def test_placeholder_is_replaced_in_any_header(
     assert answer.repeated["headers"][name.lower()] == sent[name]  # the server has repeated it
 
 
-def test_a_query_parameter_carries_the_value_where_the_rule_names_it(
+def test_placeholder_is_replaced_only_in_the_query_parameter_of_the_rule(
     started: Callable[..., Running], upstream: Upstream
 ) -> None:
     value = "made up/value+1&2=3"
@@ -70,7 +70,7 @@ _FORM, _JSON = "application/x-www-form-urlencoded", "application/json; charset=u
         ("text/plain", f"client_secret={MARK}", "client_secret=MARK"),
     ],
 )
-def test_a_field_of_the_body_carries_the_value_where_the_rule_names_it(
+def test_placeholder_is_replaced_only_in_the_body_field_of_the_rule(
     kind: str, written: str, expected: str, started: Callable[..., Running], upstream: Upstream
 ) -> None:
     value = 'made up/value+1&2="3"\\ü'

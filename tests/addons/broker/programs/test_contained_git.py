@@ -333,7 +333,7 @@ def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) ->
 
 
 @pytest.mark.parametrize("edit", ["true", pytest.param("echo '# mine' >> factorywager.toml", marks=pytest.mark.smoke)])
-def test_a_rule_that_the_user_adds_is_no_change_to_review(repository: Repository, edit: str) -> None:
+def test_rule_added_by_the_user_is_not_reported_as_a_sandbox_change(repository: Repository, edit: str) -> None:
     with repository.running(edit) as process:
         terminal = at_terminal(repository.shop, "rule", "add", "--host", "other.example.test")
         terminal.expect("Add this rule?")

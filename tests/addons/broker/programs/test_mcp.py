@@ -115,7 +115,7 @@ def test_mcp_tools_never_reveal_a_secret(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("mode", [pytest.param(mode, marks=[pytest.mark.smoke] * (mode == MODES[0])) for mode in MODES])
-def test_a_person_is_asked_for_a_missing_secret(shop: Shop, mode: str) -> None:
+def test_ask_for_secret_prompts_the_user_to_store_a_missing_secret(shop: Shop, mode: str) -> None:
     from mcp.types import ElicitResult
 
     asked, answers = [], ["decline", "accept", "set"]
@@ -196,7 +196,7 @@ def test_mcp_server_under_a_broker_reuses_that_broker(shop: Shop) -> None:
     anyio.run(use)
 
 
-def test_a_canceled_command_ends(shop: Shop) -> None:
+def test_canceling_the_run_tool_kills_its_command(shop: Shop) -> None:
     started = shop.directory / "started"
 
     async def cancel(until: Callable[[], bool]) -> None:

@@ -126,7 +126,7 @@ def test_rule_add_changes_nothing_unless_confirmed(project: CommandLine, start: 
     assert _file(project) == _FILE
 
 
-def test_a_person_is_asked_for_the_api_of_an_unknown_issuer(project: CommandLine, start: Start) -> None:
+def test_rule_add_prompts_for_the_host_if_the_issuer_is_unknown(project: CommandLine, start: Start) -> None:
     terminal = start("rule", "add", "OTHER")
     terminal.expect("Host that may receive OTHER (for example, api.example.com):")
     terminal.type("GET maps.example.test/geocode?key\n")

@@ -64,7 +64,7 @@ def test_rule_allows_only_matching_requests(rule: str, allowed: list[str], refus
     assert [request for request in refused if _allows(rule, request)] == []
 
 
-def test_a_value_goes_into_the_named_parameter_or_a_header() -> None:
+def test_rule_allows_a_secret_in_its_parameter_or_else_in_a_header() -> None:
     of_parameter, of_header = parse_request_rule(f"GET {_HOST}/geocode?key"), parse_request_rule(f"GET {_HOST}/geocode")
     made = ("GET", _HOST, 443, "/geocode")
     assert of_parameter.allows(*made, "key")

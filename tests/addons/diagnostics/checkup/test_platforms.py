@@ -93,7 +93,7 @@ def test_the_first_file_is_checked_if_the_detector_is_slow(laptop: Path, monkeyp
 
 
 @pytest.mark.parametrize("folder", ["", "notes"])
-def test_a_repository_above_the_home_is_no_project(
+def test_repository_above_the_home_is_not_treated_as_the_project(
     folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     home = tmp_path / "outer/home"

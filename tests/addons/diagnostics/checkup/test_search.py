@@ -185,7 +185,7 @@ def test_a_dead_mount_is_reported(
     assert len(found.exposures) == (why == "no response")
 
 
-def test_a_desktops_own_variables_are_no_secrets() -> None:
+def test_desktop_session_variables_are_not_reported_as_secrets() -> None:
     usual = {
         "PWD": "/home/me",
         "OLDPWD": "/home/me/Shop2",

@@ -108,7 +108,7 @@ def test_leak_advice_changes_from_rotate_to_revoke_once_the_value_is_replaced(sh
     assert "`fw secret revoke API_TOKEN`" in needy.detail
 
 
-def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> None:
+def test_blocked_request_is_listed_with_the_rule_that_would_allow_it(shop: CommandLine) -> None:
     uses = RuleUsageLog(os.path.realpath(shop.directory))
     uses.record("refused", "API_TOKEN", "POST api.example.com/orders")
     uses.record("refused", "API_TOKEN", "GET api.example.com")  # which a rule allows by now
@@ -173,7 +173,7 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     assert b"if you did not expect that, find out what made the agent send it" in done.out
 
 
-def test_status_of_the_projects_own_service_names_what_is_missing(shop: CommandLine) -> None:
+def test_status_reports_missing_secrets_only_for_the_projects_own_service(shop: CommandLine) -> None:
     service = json.loads(shop("list", "--json").out)[0]["service"]
     assert "1 secret, 1 missing." in shop("status", "--service", service).err
     assert "missing" not in shop("status", "--service", "com.example.other").err
