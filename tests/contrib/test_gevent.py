@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.child import run_python
+from harness.parts import require_package
 from harness.servers.openbao import TOKEN, Development
 from harness.stores import enter_bus
 
@@ -32,6 +33,7 @@ with Secrets(service="com.example.greenlets", interactive=False, cache={cache}) 
 
 
 def _greenlets(cache: int | None, **env: str) -> None:
+    require_package("gevent")
     run_python(PROGRAM.format(cache=cache), {**os.environ, **env})
 
 

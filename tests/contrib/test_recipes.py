@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.parts import require_package
 from harness.servers.postgres import ADMIN, Postgres
 from rules.user import User
 
@@ -48,6 +49,8 @@ print(psycopg.connect(Database().database_url).execute("select current_database(
 
 @pytest.fixture(scope="module")
 def server_url():
+    for package in ("django", "fastapi", "psycopg", "pydantic_settings"):
+        require_package(package)
     server = Postgres()
     server.query(*(f"create database {name}" for name in ("dev", "test", "live")))
     yield f"postgresql://{ADMIN.user}:{ADMIN.password}@127.0.0.1:{server.port}"

@@ -15,7 +15,7 @@ import pytest
 
 from harness.default_store import remember_vault
 from harness.pages.journey import follow, parts
-from harness.parts import require
+from harness.parts import require, require_package
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.shell import Shell
 
@@ -102,6 +102,7 @@ def test_the_library_loads_an_imported_project(shell: Shell, shop: Path) -> None
 
 
 def test_django_runs_on_a_laptop_a_server_and_in_a_build(shell: Shell, shop: Path, tmp_path: Path) -> None:
+    require_package("django")
     development, production, build = parts(DOCS / "guides/frameworks.md")["Django"].split("\n### ")
     (shop / "manage.py").write_text(_MANAGE)
     _import(_DJANGO_DOTENV, shell, shop)

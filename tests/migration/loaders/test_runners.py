@@ -12,6 +12,7 @@ from harness.command_line import CommandLine
 from harness.imported import Project, make_secret
 from harness.loader_apps import APPS, write_package
 from harness.loaders import MODULES, PROBES, Values, find_node
+from harness.parts import require_package
 
 pytestmark = pytest.mark.long
 
@@ -98,6 +99,7 @@ pass_env = LANG
 )
 def test_tox_environments_get_the_same_values(file: str, loader: str, command: CommandLine) -> None:
     words = PROBES[loader].build_command(command.directory, NAMES)
+    require_package("tox")
     table = "tool.tox." if file == "pyproject.toml" else ""
     config = _INI.format(" ".join(words)) if file == "tox.ini" else _TOML.format(table, json.dumps(words))
     moved = {key: make_secret(key) for key in NAMES[:2]}

@@ -8,7 +8,7 @@ import sysconfig
 import venv
 from typing import NamedTuple
 
-from harness.loaders import HOME, MODULES, find_node
+from harness.loaders import MODULES, find_node, require_compose
 
 
 class Environment(NamedTuple):
@@ -96,7 +96,7 @@ def install_programs(app, user):
         (site_packages / "packages.pth").write_text(sysconfig.get_path("purelib"))
         user.env["PATH"] = f"{user.home}/venv/bin:{user.env['PATH']}"
     if app.is_container:
-        user.env["PATH"] = f"{HOME.parent}/compose/compose:{user.env['PATH']}"
+        user.env["PATH"] = f"{require_compose().parent}:{user.env['PATH']}"
 
 
 def parse_variables(app, output):

@@ -15,7 +15,7 @@ import pytest
 
 from factorywager.errors import PlatformError
 from harness.command_line import CommandLine
-from harness.parts import node_home, require
+from harness.parts import node_home, require, require_package
 from harness.process import WAIT_TIMEOUT, eventually, interruptible
 
 pytestmark = pytest.mark.external
@@ -96,6 +96,7 @@ def test_each_reader_gets_the_values_of_that_moment(project: CommandLine, served
 @pytest.mark.long
 def test_what_reads_files_of_variables_reads_it(project: CommandLine, served: subprocess.Popen[str]) -> None:
     require("bash", "dash", "docker")
+    require_package("pydantic_settings")
     for shell in ("bash", "dash"):
         assert _read(project, shell, "-c", '. ./.env; echo "$A,$B"') == f"{_VALUE},b\n"
     python = "from dotenv import dotenv_values; print(dotenv_values('.env')['A'])"

@@ -12,7 +12,7 @@ import grpc
 import pytest
 
 from harness.brokered import TOKEN, Shop
-from harness.parts import require
+from harness.parts import require, require_package
 from harness.servers.postgres import ADMIN, Postgres
 from harness.servers.web_server import Authority
 from harness.terminal import at_terminal
@@ -103,6 +103,8 @@ _CLIENTS: Final = {
 def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: Shop) -> None:
     client = _CLIENTS[name]
     require(*filter(None, [client.program]))
+    if "ask.py" in client.files:
+        require_package(name)
     env = {"GIT_TERMINAL_PROMPT": "0", "PIP_FIND_LINKS": ""}
     said = []
     for path, is_allowed in zip(client.paths, (True, False), strict=True):

@@ -11,6 +11,7 @@ from pathlib import Path
 from harness.deployment.node_clis import install_node_packages
 from harness.parts import require
 from harness.python_hook import create_environment
+from harness.writers import peer
 from rules.user import User
 
 PEERS = Path(__file__).parents[3] / "harness/peers"
@@ -67,6 +68,7 @@ def link_starters(folder, packages="starters"):
 class NodeUser(User):
     def __init__(self, parent):
         require("bash", "git", "node", "npm")
+        peer("dotenv")  # skips the test unless PEERS is installed
         super().__init__(parent / "home of Ada")
         self.hook = self.home / ".local/share/factorywager/start-hooks/start.cjs"
         self.env |= _SETTINGS

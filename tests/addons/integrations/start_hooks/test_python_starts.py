@@ -7,7 +7,7 @@ import pytest
 
 import harness
 from factorywager.project.start_hooks.switches import LOADED, MARK, PLACE
-from harness.parts import require
+from harness.parts import require, require_package
 from harness.python_hook import RECORD, SECRETS, TOKEN, PythonProject
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
@@ -47,6 +47,7 @@ DEPEND = """printf 'dependencies = ["spy"]\\n[tool.uv.sources]\\nspy = { path = 
 
 @pytest.fixture
 def project(tmp_path):
+    require_package("flask")
     project = PythonProject(tmp_path)
     project.write("test_app.py", "def test_app():\n    import app\n")
     project.write("web.py", "import app as _\nfrom flask import Flask\napp = Flask(__name__)\n")
@@ -186,6 +187,7 @@ def test_program_below_a_launcher_gets_its_parents_choice(project, line, choice,
 def test_program_below_a_launcher_keeps_the_mode_of_pytest(project):
     """django-environ expands no reference, so fw chooses the test file's value from the command line."""
     require("make")
+    require_package("environ")
     project.do("import --undo")
     project.write(".env", f"API_TOKEN={TOKEN}\n")
     project.write(".env.test", "API_TOKEN=tokTest7c1d9e3b5a2f4Kq\n")
