@@ -129,7 +129,7 @@ def test_import(shell: Shell, shop: Path) -> None:
     assert (shop / ".env").read_text() == original
     (shop / ".env.test").write_text("STRIPE_KEY=only-for-tests\n")
     _prepare(shell, "fw import --yes")
-    follow(imported, shell, statuses={"fw run -- printenv STRIPE_KEY": 1})
+    follow(imported, shell, edit=_skip_block, statuses={"fw run -- printenv STRIPE_KEY": 1})
 
 
 def test_import_reference(shell: Shell, shop: Path) -> None:
