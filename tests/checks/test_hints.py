@@ -49,6 +49,7 @@ EXCEPTIONS = {
         "addons/integrations/passwords.py",
         "addons/integrations/setup/integrations.py",
         "addons/rotation/claims.py",
+        "middleware/protection/encryption.py",
         "running/standalone.py",
     ),
     "the command must reach an entry that `run` does not use, or works on the vault in any folder": (

@@ -79,7 +79,7 @@ def fallen_back(command: CommandLine) -> CommandLine:
 def test_the_notice_comes_once_to_a_user(fallen_back: CommandLine) -> None:
     first = fallen_back("set", "x", stdin=b"made-up")
     assert first.err.count("using the encrypted vault") == 1
-    assert "Set FACTORYWAGER_STORE=vault" in first.err
+    assert "FACTORYWAGER_STORE=vault hides this warning" in first.err
     for line in (("get", "x"), ("list",), ("set", "x"), ("get", "absent")):
         assert "using the encrypted vault" not in fallen_back(*line, stdin=b"made-up").err
     elsewhere = str(fallen_back.directory / "elsewhere")
