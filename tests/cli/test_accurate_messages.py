@@ -31,7 +31,7 @@ def test_setup_without_a_terminal_says_how_to_pipe_a_value(imported: CommandLine
     assert imported("setup", "API_TOKEN", stdin=b"example-value").status == 0
 
 
-def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> None:
+def test_setup_reports_that_it_copied_the_example_file(imported: CommandLine) -> None:
     (imported.directory / ".env").unlink()
     (imported.directory / ".env.example").write_text("PORT=3000\nAPI_TOKEN=\n")
     said = imported("setup").err
@@ -39,7 +39,7 @@ def test_setup_does_not_deny_that_it_changed_a_file(imported: CommandLine) -> No
     assert said.endswith("\nNo required values are missing.\n")
 
 
-def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine) -> None:
+def test_setup_and_explain_recognize_a_dotenv_setting(imported: CommandLine) -> None:
     done = imported("setup", "PORT")
     assert (done.status, "PORT is a setting in .env" in done.err) == (2, True)
     assert imported("explain", "PORT").out.startswith(b"PORT comes from .env:3.")
@@ -54,7 +54,7 @@ def test_export_prints_settings_as_its_help_says(imported: CommandLine) -> None:
         assert b"PORT" in imported("export", "--secrets", "--format", form).out
 
 
-def test_a_scan_of_nothing_does_not_sound_clean(imported: CommandLine) -> None:
+def test_scan_reports_when_nothing_was_scanned(imported: CommandLine) -> None:
     done = imported("scan", "nope")
     assert done.status == 21
     assert done.err.endswith("Nothing was scanned (1 path skipped, see --verbose).\n")
@@ -84,7 +84,7 @@ def test_setup_names_the_placeholders_that_it_copied(imported: CommandLine) -> N
 
 
 @pytest.mark.parametrize("password", ["", "dev:Hq7Lm2Xv9Tb4Kd@"])
-def test_a_setting_needs_no_import_without_the_profile_file(command: CommandLine, password: str) -> None:
+def test_run_warns_of_a_plaintext_url_only_if_it_has_a_password(command: CommandLine, password: str) -> None:
     base, production = command.directory / ".env", command.directory / ".env.production"
     base.write_text("MONGODB_URL=mongodb://127.0.0.1/dev\nAPI_TOKEN=q8Zr4Lm2Xv9Tb7Kd1Wn5\n")
     production.write_text("MONGODB_URL=mongodb://shop:Zx3Lk7Qa9Wn5Rt@db.example.com/shop\n")
@@ -109,7 +109,7 @@ def test_list_names_the_secrets_that_a_profile_only_inherits(command: CommandLin
 
 
 @pytest.mark.parametrize("line", ["secret migrate - --declare --all", "import - --all"])
-def test_a_line_that_hides_a_piped_value_is_named(imported: CommandLine, line: str) -> None:
+def test_import_from_stdin_warns_of_an_overriding_dotenv_line(imported: CommandLine, line: str) -> None:
     with (imported.directory / ".env").open("a") as file:
         file.write("STRIPE_KEY=old-Rk3vQ9xLm2Rt7YwB\n")
     done = imported(*line.split(), stdin=b"STRIPE_KEY=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")

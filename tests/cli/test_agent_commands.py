@@ -67,7 +67,7 @@ def _allows_line(line):
     return _allows(words.command, parse_options(load(words.command).Options, words.arguments, "fw"))
 
 
-def test_every_command_and_option_has_a_decision():
+def test_disabled_commands_and_options_match_the_expected_list():
     commands = set()
     options = {}
     for command in set(SPELLINGS.values()):
@@ -98,7 +98,7 @@ def _find_command(key):
     return re.split(" [-A-Z]", key)[0]
 
 
-def test_a_future_command_is_disabled():
+def test_unlisted_command_is_disabled_by_default():
     assert not _allows("team invite", CommonOptions())
 
 
@@ -121,7 +121,7 @@ def test_a_future_command_is_disabled():
         *((f"integrate {agent} --undo", "integrate git --undo") for agent in AGENTS),
     ],
 )
-def test_options_decide(allowed, disabled):
+def test_options_can_disable_an_otherwise_allowed_command(allowed, disabled):
     assert (_allows_line(allowed), _allows_line(disabled)) == (True, False)
 
 
@@ -248,7 +248,7 @@ DISABLED_LINES = f"""
 """
 
 
-def test_every_allowed_command_is_run():
+def test_cases_cover_every_allowed_command():
     lines = [split_command_line(line.split()[1:]) for line in ALLOWED_LINES.strip().splitlines()]
     commands = {line.command for line in lines} | {"sync status", "sync plan", "sync apply", "sync undo"}
     assert {_find_command(key) for key in ALLOWED_COMMANDS} <= commands

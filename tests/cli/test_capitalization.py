@@ -116,5 +116,5 @@ def test_every_message_follows_the_style() -> None:
         ("NotFoundError('API_KEY not found', hint='run this')", False),
     ],
 )
-def test_outliers_are_recognized(code: str, is_outlier: bool) -> None:
+def test_style_check_detects_wrongly_capitalized_messages(code: str, is_outlier: bool) -> None:
     assert bool(list(_find_outliers(f"def run(): {code}"))) == is_outlier

@@ -35,13 +35,13 @@ def test_common_options_may_stand_between_the_words_of_a_name() -> None:
 
 
 @pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
-def test_both_names_have_one_help(old: str, new: str, command: CommandLine) -> None:
+def test_old_and_new_command_names_show_the_same_help(old: str, new: str, command: CommandLine) -> None:
     first, second = (command(*name.split(), "--help") for name in (old, new))
     assert (first.status, first.err, second.status, second.err) == (0, "", 0, "")
     assert first.out.partition(b"\n\n")[2] == second.out.partition(b"\n\n")[2]
 
 
-def test_the_words_of_the_shell_work(command: CommandLine) -> None:
+def test_shell_style_aliases_such_as_cp_mv_and_rm_work(command: CommandLine) -> None:
     assert command("secret", "set", "a", stdin=b"example").status == 0
     assert [command(*line.split()).status for line in ("cp a b", "mv b c", "rm a")] == [0, 0, 0]
     assert command("ls", "--names").out == b"c\n"
@@ -53,7 +53,7 @@ def test_the_words_of_the_shell_work(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     "line", ["secret get a", "env --secrets", "store export --format keepass", "project allow", "secret edit a"]
 )
-def test_the_broker_s_guard_knows_every_spelling(line: str, command: CommandLine) -> None:
+def test_disabled_commands_are_blocked_under_the_broker_by_any_alias(line: str, command: CommandLine) -> None:
     command("set", "a", stdin=b"example")
     done = command(*line.split(), env={BROKER_ENV: "1"})
     assert (done.out, "is disabled under" in done.err) == (b"", True)
@@ -88,12 +88,12 @@ def test_store_sync_rejects_options_of_another_mode(options: str, command: Comma
 
 
 @pytest.mark.parametrize("action", ["lock", "unlock", "rekey"])
-def test_a_store_without_the_action_says_so(action: str, command: CommandLine) -> None:
+def test_store_action_fails_if_the_store_does_not_support_it(action: str, command: CommandLine) -> None:
     done = command("store", action, env={"FACTORYWAGER_STORE": "memory"})
     assert (done.status, f"the memory store has no `{action}` action" in done.err) == (2, True)
 
 
-def test_only_the_new_name_says_that_it_means_the_vault(command: CommandLine) -> None:
+def test_store_status_notes_that_it_is_vault_only_and_vault_status_does_not(command: CommandLine) -> None:
     command("store", "init")
     old, new = (
         command(group, "status", "--json", env={"FACTORYWAGER_STORE": "memory"}) for group in ("vault", "store")

@@ -77,7 +77,7 @@ def test_options_are_offered(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_entry_names_of_the_service_that_is_meant_are_offered(command: CommandLine) -> None:
+def test_entry_names_of_the_selected_service_are_offered(command: CommandLine) -> None:
     for service, name in (
         ("com.factorywager.cli", "mine-one"),
         ("com.factorywager.cli", "mine-two"),
@@ -178,14 +178,14 @@ def test_tab_at_a_terminal_completes_a_variable(shell: str, option: str, setup: 
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_the_script_serves_both_names_of_the_program(shell: str, command: CommandLine) -> None:
+def test_completion_script_covers_both_fw_and_factorywager(shell: str, command: CommandLine) -> None:
     script = command("completion", shell).out.decode()
     assert "factorywager" in script
     assert "fw" in script.replace("factorywager", "").split()
 
 
 @pytest.mark.long
-def test_values_are_offered(command: CommandLine) -> None:
+def test_option_and_argument_values_are_offered(command: CommandLine) -> None:
     for service in ("com.factorywager.cli", "com.example.tool"):
         command("set", "mine-one", "--service", service, stdin=b"made-up")
     exactly = {
@@ -255,7 +255,7 @@ _ODD = ("-auth", "with space", "it's", 'quo"te', "do$llar", "back`tick", "semi;c
 
 
 @pytest.mark.long
-def test_what_bash_offers_for_an_odd_name_leads_to_that_entry(command: CommandLine) -> None:
+def test_bash_completions_of_special_names_resolve_to_their_entries(command: CommandLine) -> None:
     for name in (*_ODD, "two\nlines", "~", "#x", "=ls"):
         assert command("set", "--quiet", "--", name, stdin=f"value of {name}".encode()).status == 0
     offers = _offers("factorywager get -- ", command)

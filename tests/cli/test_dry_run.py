@@ -161,7 +161,7 @@ def _run(command: CommandLine, name: str, *more: str) -> Done:
 
 @pytest.mark.external
 @pytest.mark.parametrize("name", NAMES)
-def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) -> None:
+def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str, command: CommandLine) -> None:
     if name in _WITH_PASSPHRASE:
         _with_passphrase(command)
     if name == "vault lock":
@@ -232,7 +232,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert "would " in said or "dry run" in said or name in ("demo", "doctor", "migrate")
 
 
-def test_every_verb_that_writes_is_rehearsed() -> None:
+def test_every_write_operation_supports_dry_run() -> None:
     assert {verb for verb in Verb.ALL if verb.writes} <= _DRY_RUN_VERBS
 
 
@@ -328,7 +328,7 @@ def test_a_dry_run_makes_no_vault(command: CommandLine) -> None:
         assert not home.exists()
 
 
-def test_the_document_of_a_dry_run_claims_nothing(filled: CommandLine) -> None:
+def test_dry_run_json_reports_no_changes_as_made(filled: CommandLine) -> None:
     for line, claim in (
         (("set", "new"), b'"stored": false'),
         (("store-db", "h", "1", "u", "-", "d"), b'"stored": []'),
@@ -393,7 +393,7 @@ def searched(filled: CommandLine) -> CommandLine:
         (("scan", "."), 20, "Found 1 plaintext copy"),
     ],
 )
-def test_a_dry_run_of_a_search_writes_nothing(
+def test_dry_run_of_scan_or_prove_writes_nothing(
     line: tuple[str, ...], status: int, words: str, searched: CommandLine
 ) -> None:
     before = _bytes(searched)
@@ -442,7 +442,7 @@ def test_a_baseline_is_written_through_a_link(searched: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("data", "status"), [(b"x" * 3_000_000 + b"made-up-two-7Qb2aZ93 ", 20), (b"nothing\n", 0), (b"", 0)]
 )
-def test_a_dash_searches_standard_input(command_name: str, data: bytes, status: int, filled: CommandLine) -> None:
+def test_scan_and_prove_read_stdin_for_a_dash(command_name: str, data: bytes, status: int, filled: CommandLine) -> None:
     done = filled(command_name, "-", "--json", stdin=data)
     assert done.status == status, done.err
     document = json.loads(done.out)
@@ -452,7 +452,7 @@ def test_a_dash_searches_standard_input(command_name: str, data: bytes, status: 
 
 
 @pytest.mark.external
-def test_archives_on_standard_input(filled: CommandLine) -> None:
+def test_scan_reads_an_archive_from_redirected_stdin_but_not_from_a_pipe(filled: CommandLine) -> None:
     packed = gzip.compress(b"made-up-two-7Qb2aZ93")
     (filled.directory / "packed").write_bytes(packed)
     assert filled.shell("factorywager scan - < packed").status == 20

@@ -1,4 +1,4 @@
-"""Every command reaches the vault through the chain, once for each thing it does; the registry says which there are."""
+"""Every registered command accesses the vault through the middleware chain, once for each operation."""
 
 from __future__ import annotations
 
@@ -264,12 +264,12 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
 }
 
 
-def test_every_command_is_tried() -> None:
+def test_cases_cover_every_command() -> None:
     assert set(COMMANDS) == set(NAMES)
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
+def test_every_store_operation_of_a_command_goes_through_the_middleware(
     command: CommandLine, tmp_path: Path, name: str
 ) -> None:
     command.env["EDITOR"] = "true"
@@ -336,7 +336,7 @@ def _spied(command: CommandLine, tmp_path: Path, *line: str) -> dict[str, Any]:
 
 
 @pytest.mark.external
-def test_a_command_that_goes_round_the_chain_would_be_noticed(command: CommandLine, tmp_path: Path) -> None:
+def test_spy_detects_store_access_that_bypasses_the_middleware(command: CommandLine, tmp_path: Path) -> None:
     _fill(command, passphrase=False)
     going_round = (
         "from harness import spied_command as spy\n"

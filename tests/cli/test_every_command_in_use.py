@@ -159,7 +159,7 @@ AT_ROOT = {"NAME": "SHARED_TOKEN", "ENTRY": "shared-token", "VALUE": well_used.S
 IN_MEMBER = {"NAME": "API_TOKEN", "ENTRY": "api-token", "VALUE": well_used.API}
 
 
-def test_every_command_is_tried():
+def test_steps_cover_every_command():
     assert {step.command for step in STEPS} | UNAFFECTED == set(NAMES)
 
 
@@ -218,7 +218,7 @@ def test_a_restore_warns_only_of_what_it_changed(user):
 
 
 @pytest.mark.long
-def test_apps_and_profiles_are_part_of_the_project(user):
+def test_scan_and_export_include_the_projects_apps_and_profiles(user):
     assert "outside this project" not in user.fw("scan . --protected").err
     assert "unset API_TOKEN\n" in user.fw("export --unset", API_TOKEN=well_used.API).out.decode()
 

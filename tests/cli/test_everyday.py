@@ -52,7 +52,7 @@ def test_a_teammate_reads_a_shared_value_only_while_a_member(fw, command, tmp_pa
     assert (denied.status, denied.out) == (4, b"")
 
 
-def test_the_commands_of_the_guide_return_what_they_stored(fw):
+def test_token_db_and_jwt_commands_return_the_stored_values(fw):
     fw("store-token", OLD)
     assert fw("get-token") == OLD
     fw("store-db localhost 5432 app - shop", NEW)

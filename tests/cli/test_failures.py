@@ -1,4 +1,4 @@
-"""What is said when a store fails half-way."""
+"""What commands report when a store fails partway."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def test_a_migration_that_fails_halfway_reports_it_and_resumes(
 
 
 @pytest.mark.parametrize("force", [False, True])
-def test_a_store_that_alters_values_is_found_out(
+def test_migrate_fails_if_the_store_alters_values(
     force: bool, serve: Any, env_file: str, capfd: pytest.CaptureFixture[str]
 ) -> None:
     store = Faulty()
@@ -103,7 +103,9 @@ def test_a_store_that_alters_values_is_found_out(
     assert ("verification failed" if force else "a different value") in err
 
 
-def test_a_conflict_writes_nothing_at_all(serve: Any, env_file: str, capfd: pytest.CaptureFixture[str]) -> None:
+def test_migrate_writes_nothing_if_one_value_conflicts(
+    serve: Any, env_file: str, capfd: pytest.CaptureFixture[str]
+) -> None:
     serve(Faulty())
     module.main(["store-token", "before", "--service", "local.project"])
     assert module.main(["migrate", env_file, "--json", "--service", "local.project"]) == 12
@@ -114,7 +116,7 @@ def test_a_conflict_writes_nothing_at_all(serve: Any, env_file: str, capfd: pyte
 
 
 @pytest.mark.external  # git
-def test_doctor_tells_of_a_store_that_alters_values(serve: Any, capfd: pytest.CaptureFixture[str]) -> None:
+def test_doctor_reports_a_store_that_alters_values(serve: Any, capfd: pytest.CaptureFixture[str]) -> None:
     store = Faulty(alter=True)
     serve(store)
     assert module.main(["doctor", "--json"]) == PlatformError.exit_status
@@ -125,9 +127,7 @@ def test_doctor_tells_of_a_store_that_alters_values(serve: Any, capfd: pytest.Ca
     assert store._entries == {}, "the throw-away entry was left behind"
 
 
-def test_a_jwt_key_that_somebody_else_makes_at_the_same_time_is_kept(
-    serve: Any, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_generate_jwt_keeps_a_key_that_was_created_concurrently(serve: Any, capfd: pytest.CaptureFixture[str]) -> None:
     class Raced(Faulty):
         def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
             yield from super().create(ref, Secret("theirs"), terms, options)

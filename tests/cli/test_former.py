@@ -1,4 +1,4 @@
-"""Former names of commands: they do what they did, say what to use now, and are shown nowhere."""
+"""Deprecated command names still work, print their replacement, and are hidden from help."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def changed(command: CommandLine) -> CommandLine:
     return command
 
 
-def test_vault_history_and_restore_are_about_the_vault(changed: CommandLine) -> None:
+def test_deprecated_vault_history_and_restore_always_use_the_vault(changed: CommandLine) -> None:
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
     listed = changed("vault", "history", "token", "--json", env=elsewhere)
     assert [(each["version"], each["current"]) for each in json.loads(listed.out)] == [(1, False), (2, True)]
@@ -36,7 +36,7 @@ def test_vault_restore_needs_a_version(changed: CommandLine) -> None:
     assert changed("get", "token").out == b"second\n"
 
 
-def test_a_former_name_is_shown_nowhere_but_in_its_own_help(command: CommandLine) -> None:
+def test_deprecated_commands_are_unlisted_but_have_their_own_help(command: CommandLine) -> None:
     shown = command("--help").out + command("vault", "--help").out
     for name, now in FORMER.items():
         assert name not in NAMES

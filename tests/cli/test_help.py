@@ -17,7 +17,7 @@ COMMANDS = [name for name in DESCRIPTIONS if name not in GROUPS]
 
 
 @pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
-def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatch, capfd) -> None:
+def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch: pytest.MonkeyPatch, capfd) -> None:
     from factorywager.cli.main import main
 
     monkeypatch.setenv("COLUMNS", str(columns))
@@ -46,14 +46,14 @@ def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch, cap
         assert not re.search(r"^(eval|fw|factorywager) .*(  | # )", load(name).__doc__, re.M)
 
 
-def test_help_knows_the_width_of_its_terminal(command: CommandLine) -> None:
+def test_help_wraps_to_the_columns_variable(command: CommandLine) -> None:
     for columns in (40, 200):
         done = command("help", "migrate", env={"COLUMNS": str(columns)})
         assert (done.status, done.err) == (0, "")
         assert columns // 2 < max(map(len, done.out.decode().splitlines())) <= columns
 
 
-def test_the_program_alone_lists_the_tree_and_ends_with_the_first_steps(command: CommandLine) -> None:
+def test_fw_without_arguments_lists_commands_and_first_steps(command: CommandLine) -> None:
     command.env["COLUMNS"] = "80"
     alone = command()
     assert (alone.status, alone.out) == (2, b"")
@@ -75,7 +75,7 @@ def test_help_names_the_commands_of_the_bun_guide(name: str, command: CommandLin
     assert command("help", name).status == 0
 
 
-def test_all_lists_the_visible_commands_and_no_others(command: CommandLine) -> None:
+def test_help_all_lists_exactly_the_visible_commands(command: CommandLine) -> None:
     text = command("help", "--all").out.decode()
     assert text == command("--help", "--all").out.decode()
     listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", text, re.M))
@@ -92,7 +92,7 @@ def test_a_group_alone_prints_its_commands(name: str, command: CommandLine) -> N
     assert listed <= set(VISIBLE)
 
 
-def test_the_option_is_short_and_the_command_has_the_details(command: CommandLine) -> None:
+def test_help_flag_is_brief_and_the_help_command_is_detailed(command: CommandLine) -> None:
     short, full = (command(*words).out.decode() for words in (("run", "--help"), ("help", "run")))
     for text in ("Run a command with", "fw run -- npm start", "--only NAME"):
         assert (text in short, text in full) == (True, True)

@@ -118,19 +118,19 @@ def _others(env: dict[str, str]) -> set[str]:
     return BUS if env["FACTORYWAGER_STORE"] == "vault" else ENGINE | VAULT
 
 
-def test_the_package_alone() -> None:
+def test_importing_the_package_loads_no_submodule() -> None:
     imported = _imported("import factorywager")
     own = sorted(name for name in imported if name.startswith("factorywager."))
     assert own == []
     assert _among(imported, DEAR | BUS | ENGINE | CRYPTO | COMMANDS | {"ctypes", "threading", "mmap", "typing"}) == []
 
 
-def test_the_blocking_facade() -> None:
+def test_importing_the_blocking_api_loads_no_heavy_module() -> None:
     imported = _imported("import factorywager.blocking")
     assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | COMMANDS | CACHE | FACADES | {"datetime"}) == []
 
 
-def test_the_asyncio_facade_reads_no_store_and_no_crypto_before_it_is_used() -> None:
+def test_importing_the_asyncio_api_loads_no_store_or_crypto_module() -> None:
     imported = _imported("import factorywager.aio") - _imported("import asyncio")  # which its users need in any case
     assert _among(imported, (DEAR | BUS | ENGINE | VAULT | CRYPTO | COMMANDS | CACHE | {"datetime"})) == []
 
@@ -140,12 +140,12 @@ def test_the_asyncio_facade_reads_no_store_and_no_crypto_before_it_is_used() -> 
     [f"get({SERVICE!r}, 'token')", f"get_many({SERVICE!r}, ['token'])", f"exists({SERVICE!r}, 'token')"],
     ids=["get", "get_many", "exists"],
 )
-def test_reading_in_a_program(env: dict[str, str], call: str) -> None:
+def test_library_read_loads_no_unneeded_module(env: dict[str, str], call: str) -> None:
     imported = _imported(f"from factorywager.blocking import secrets\nassert secrets.{call}", **env)
     assert _among(imported, DEAR | _others(env) | COMMANDS | CACHE | FACADES | {"datetime", "ctypes", "copy"}) == []
 
 
-def test_a_cache_is_loaded_by_those_who_want_one(env: dict[str, str]) -> None:
+def test_cache_modules_are_imported_when_caching_is_enabled(env: dict[str, str]) -> None:
     code = f"from factorywager import Secrets\ns = Secrets(cache=60)\nassert s.get({SERVICE!r}, 'token') == 'one'"
     imported = _imported(code, **env)
     assert _among(imported, CACHE) == sorted(CACHE)
@@ -262,7 +262,7 @@ def _own(imported: set[str]) -> set[str]:
 
 
 @pytest.mark.parametrize("name", KINDS)
-def test_commands_of_one_kind_import_one_list(env: dict[str, str], name: str) -> None:
+def test_command_imports_only_the_modules_allowed_for_its_kind(env: dict[str, str], name: str) -> None:
     argv, allowed = KINDS[name]
     if name == "get-token":
         _imported(_command("store-token", "--service", SERVICE), **env)
@@ -295,7 +295,7 @@ TOOLS = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("tool", TOOLS)
-def test_a_helper_imports_what_a_read_does_and_its_own_protocol(env: dict[str, str], tool: str) -> None:
+def test_credential_helper_imports_only_read_and_protocol_modules(env: dict[str, str], tool: str) -> None:
     name, words, data, besides = TOOLS[tool]
     _imported(
         f"from factorywager.blocking import secrets; secrets.set('com.factorywager.helpers', {name!r}, 'x')", **env
@@ -316,7 +316,7 @@ except SystemExit: pass
 """
 
 
-def test_what_run_imports_before_it_is_its_command(env: dict[str, str]) -> None:
+def test_run_imports_only_allowed_modules_before_exec(env: dict[str, str]) -> None:
     imported = _imported(_RUN, REFERRING=f"fw://{SERVICE}/token", **env)
     assert "factorywager.system.launch" in imported
     assert sorted(_own(imported) - RUNNING) == []
@@ -327,7 +327,7 @@ def test_what_run_imports_before_it_is_its_command(env: dict[str, str]) -> None:
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("env", ["vault"], indirect=True)
-def test_what_get_and_run_import_in_a_project_and_in_a_team(env: dict[str, str], tmp_path: Path) -> None:
+def test_get_and_run_load_no_heavy_module_in_a_project_or_team(env: dict[str, str], tmp_path: Path) -> None:
     project = tmp_path / "shop"
     project.mkdir()
     (project / ".env").write_text("API_TOKEN=madeUpZq8Lm4Vx7Kp2Rt9\nPORT=3000\n")
@@ -347,7 +347,7 @@ def test_what_get_and_run_import_in_a_project_and_in_a_team(env: dict[str, str],
 
 
 @pytest.mark.parametrize("store", ["keychain", "credential_manager"])
-def test_what_the_stores_of_macos_and_windows_import(store: str) -> None:
+def test_macos_and_windows_stores_load_no_heavy_module(store: str) -> None:
     imported = _imported(f"{_WATCHED}import factorywager.stores.{store}.store")
     assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | COMMANDS | CACHE | FACADES | WRITING_ONLY) == []
 
@@ -367,7 +367,7 @@ def test_tab_imports_only_the_command_on_the_line(line: str, commands: list[str]
     assert [name for name in imported if ".commands." in name] == [find_module_name(name) for name in commands]
 
 
-def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) -> None:
+def test_shell_hook_loads_no_store_module_if_nothing_changed(tmp_path: Path) -> None:
     """The shell runs it whenever its directory changes."""
     project = tmp_path / "project"
     project.mkdir()
@@ -387,7 +387,7 @@ def test_what_a_shells_hook_imports_where_nothing_has_changed(tmp_path: Path) ->
     assert _among(imported, unwanted - {"json"}) == []
 
 
-def test_values_are_found_without_the_grammar_of_a_projects_file() -> None:
+def test_importing_the_resolver_does_not_load_the_manifest_parser() -> None:
     """A manifest that was compiled before is read as it is."""
     code = "from factorywager.project import project, resolver"
     unwanted = {"tomllib", "ctypes", "asyncio", "subprocess", "dataclasses", "inspect", "difflib", "hashlib"}
@@ -421,7 +421,7 @@ def test_no_annotation_is_compiled_on_the_way_to_a_secret(env: dict[str, str], n
     _imported(_WATCHED + _command(*argv), **env)
 
 
-def test_the_list_of_commands_imports_none_of_them(env: dict[str, str]) -> None:
+def test_top_level_help_imports_no_command_module(env: dict[str, str]) -> None:
     imported = _imported(_command("--help"), **env)
     location = {"project", "project.location"}  # whether this folder has a project
     assert _own(imported) <= READING | location | {
@@ -437,11 +437,11 @@ def test_the_list_of_commands_imports_none_of_them(env: dict[str, str]) -> None:
     assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | LIBRARY | {"datetime"}) == []
 
 
-def test_the_list_of_what_is_dear_is_looked_for_where_it_would_be_found() -> None:
+def test_import_check_detects_heavy_modules() -> None:
     assert _among(_imported("import asyncio, dotenv"), {"asyncio", "dotenv"}) == ["asyncio", "dotenv"]
 
 
-def test_every_name_is_there_without_pydantic() -> None:
+def test_every_public_name_is_importable_without_pydantic() -> None:
     """`help`, `import *` and tools that replace things in tests, such as freezegun, ask for all of them."""
     code = """
 import inspect, pydoc, sys

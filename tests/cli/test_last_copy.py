@@ -19,7 +19,7 @@ from harness.command_line import CommandLine
         "copy token --to-store memory",
     ],
 )
-def test_the_memory_store_is_no_target(command: CommandLine, line: str) -> None:
+def test_memory_store_is_rejected_as_a_destination(command: CommandLine, line: str) -> None:
     assert command("set", "token", stdin=b"made-up").status == 0
     done = command(*line.split())
     assert (done.status, "is discarded when this command exits" in done.err) == (2, True), done.err
@@ -37,7 +37,9 @@ def test_sync_does_not_push_into_memory(command: CommandLine) -> None:
     assert command("get", "TOKEN").out == b"made-up\n"
 
 
-def test_a_provider_that_says_it_does_not_last(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_non_persistent_provider_is_rejected_as_a_destination(
+    command: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(ProcessMemory, "lasting", False, raising=False)
     monkeypatch.chdir(command.directory)
     assert command("set", "token", stdin=b"made-up").status == 0

@@ -59,7 +59,7 @@ def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
 
 
 @pytest.mark.parametrize(("typed", "hint"), [("login", "no account"), ("daemon", "by itself"), ("uninstall", "--undo")])
-def test_a_command_that_is_not_needed_says_why(typed: str, hint: str) -> None:
+def test_unneeded_commands_such_as_login_get_an_explanation(typed: str, hint: str) -> None:
     error = make_unknown_command_error(typed)
     assert (error.message, hint in str(error.hint)) == ("unknown command", True)
 
@@ -99,7 +99,7 @@ def shop(command: CommandLine) -> CommandLine:
         ("history api-tokn", "did you mean API_TOKEN?"),
     ],
 )
-def test_a_missing_secret_is_explained(line: str, hint: str, shop: CommandLine) -> None:
+def test_missing_secret_error_has_a_suggestion_or_hint(line: str, hint: str, shop: CommandLine) -> None:
     done = shop(*line.split())
     error = f"no secret named {line.split()[1]} in project shop"
     assert (done.status, done.out, done.err) == (3, b"", f"error: {error}\nhint: {hint}\n")
@@ -123,7 +123,7 @@ def test_a_missing_reference_keeps_its_status_with_a_bad_manifest(command: Comma
 
 
 @pytest.mark.long
-def test_only_a_terminal_lists_variable_names(shop: CommandLine) -> None:
+def test_list_shows_variable_names_only_at_a_terminal(shop: CommandLine) -> None:
     line = [sys.executable, "-m", "factorywager", "list", "API_*"]
     terminal = Terminal(line, env={**shop.env, "NO_COLOR": "1"}, directory=shop.directory)
     terminal.expect("API_TOKEN")

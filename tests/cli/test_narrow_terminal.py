@@ -64,7 +64,7 @@ def test_audit_show_lists_a_request_for_an_internal_entry(shop: CommandLine) -> 
     ("line", "first"),
     [("audit review", "REASON  "), ("audit verify", "No signs"), ("audit report", "CLAUSES  "), ("list", "NAME  ")],
 )
-def test_output_fits(shop: CommandLine, line: str, first: str) -> None:
+def test_audit_and_list_tables_fit_80_columns(shop: CommandLine, line: str, first: str) -> None:
     lines = _show(shop, *line.split())
     assert lines[0].startswith(first)
     assert not any(each.startswith("TIME  ") for each in lines)  # as in a block of lines for each row

@@ -1,4 +1,4 @@
-"""What a command line says is done or refused: a name that matches nothing, and options that contradict each other.
+"""A name that matches nothing, and options that contradict each other, are rejected rather than ignored.
 
 Where a released version accepted such options, they are accepted with a warning.
 """
@@ -14,7 +14,7 @@ from harness.parts import require
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove"])
-def test_a_name_that_no_entry_has_is_refused(verb: str, command: CommandLine) -> None:
+def test_scan_and_prove_fail_if_only_matches_no_secret(verb: str, command: CommandLine) -> None:
     command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
     done = command(verb, "--only", "api-tokne", "leak")
@@ -80,7 +80,7 @@ def test_options_without_effect_are_accepted_where_version_1_3_took_them(
         ("scan clean --except nowhere", "cannot exclude nowhere: it does not match any secret"),
     ],
 )
-def test_what_has_no_effect_is_ignored_with_a_warning(line: str, warning: str, command: CommandLine) -> None:
+def test_option_without_effect_is_ignored_with_a_warning(line: str, warning: str, command: CommandLine) -> None:
     """Earlier versions ignored it in silence, and scripts rely on that."""
     (command.directory / ".env").write_text("API_TOKEN=made-up-7Qb2aZ93kQ\n")
     (command.directory / "clean").touch()

@@ -1,4 +1,4 @@
-"""That the vault serves is said once to each user; hints of the library, and how the command line spells them."""
+"""The vault fallback notice is shown once per user; the library's hints, and their command-line spelling."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def fallen_back(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.long
-def test_the_notice_comes_once_to_a_user(fallen_back: CommandLine) -> None:
+def test_vault_fallback_notice_is_shown_once_per_user(fallen_back: CommandLine) -> None:
     first = fallen_back("set", "x", stdin=b"made-up")
     assert first.err.count("using the encrypted vault") == 1
     assert "FACTORYWAGER_STORE=vault hides this warning" in first.err
@@ -87,18 +87,18 @@ def test_the_notice_comes_once_to_a_user(fallen_back: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("option", ["--json", "--quiet"])
-def test_what_was_not_shown_is_not_taken_as_seen(option: str, fallen_back: CommandLine) -> None:
+def test_notice_suppressed_by_json_or_quiet_is_shown_later(option: str, fallen_back: CommandLine) -> None:
     assert "using the encrypted vault" not in fallen_back("list", option).err
     assert "using the encrypted vault" in fallen_back("list").err
 
 
-def test_a_dry_run_leaves_no_mark(fallen_back: CommandLine) -> None:
+def test_dry_run_does_not_mark_the_notice_as_seen(fallen_back: CommandLine) -> None:
     for _ in range(2):
         assert "using the encrypted vault" in fallen_back("set", "x", "--dry-run", stdin=b"made-up").err
     assert list(Path(fallen_back.env["HOME"]).rglob("notices")) == []
 
 
-def test_where_no_mark_can_be_made_the_notice_comes_again(fallen_back: CommandLine) -> None:
+def test_notice_repeats_if_its_marker_cannot_be_written(fallen_back: CommandLine) -> None:
     (Path(fallen_back.env["HOME"]) / ".local").write_text("a file")
     for _ in range(2):
         done = fallen_back("list")
@@ -106,14 +106,14 @@ def test_where_no_mark_can_be_made_the_notice_comes_again(fallen_back: CommandLi
         assert "using the encrypted vault" in done.err
 
 
-def test_the_state_directory_is_the_users_choice(fallen_back: CommandLine) -> None:
+def test_notice_marker_is_stored_under_xdg_state_home(fallen_back: CommandLine) -> None:
     fallen_back.env["XDG_STATE_HOME"] = str(fallen_back.directory / "state")
     fallen_back("list")
     (mark,) = (fallen_back.directory / "state/factorywager/notices").iterdir()
     assert mark.read_bytes() == b""
 
 
-def test_the_library_names_no_option(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_library_fallback_warning_mentions_no_cli_option(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", "unix:path=/nowhere")
     from factorywager.blocking import Secrets
 
@@ -180,7 +180,7 @@ def _own() -> frozenset[str]:
     return frozenset(flag for options in (CommonOptions, *commands) for field in options.FIELDS for flag in field.flags)
 
 
-def test_the_command_line_spells_every_way_out_as_an_option() -> None:
+def test_rewrite_as_options_turns_library_hints_into_cli_options() -> None:
     assert rewrite_as_options("use the vault (FACTORYWAGER_STORE=vault)") == "use the vault (--store vault)"
     assert rewrite_as_options("wait (timeout=), or go on (force=True)") == "wait (--timeout), or go on (--force)"
     assert rewrite_as_options("leave it out (without='A B')") == "leave it out (--except 'A B')"
@@ -195,7 +195,7 @@ def test_a_hint_of_the_library_has_the_option_on_the_command_line(command: Comma
 
 
 @pytest.mark.parametrize("store", ["secret-service", "vault"])
-def test_doctor_spells_its_advice_as_the_command_line(store: str, command: CommandLine) -> None:
+def test_doctor_advice_uses_cli_options(store: str, command: CommandLine) -> None:
     nowhere = {"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere/bus", "FACTORYWAGER_STORE": ""}
     said = command("doctor", "--all", "--store", store, env=nowhere).out.decode()
     assert "(FACTORYWAGER_STORE" not in said

@@ -30,7 +30,7 @@ def test_a_file_over_its_limit_is_called_too_large(command: CommandLine, name: s
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["ends\\", "it\\'s \\\\ %s", "two\nlines 100%\\", "last\n"])
-def test_the_cd_of_checkup_works_in_every_shell(command: CommandLine, name: str) -> None:
+def test_cd_command_printed_by_checkup_works_in_every_shell(command: CommandLine, name: str) -> None:
     folder = command.directory / name
     folder.mkdir()
     (folder / ".env").write_text("API_TOKEN=k3Jd8sLq0Zx7Vb2Nm5Tg\n")

@@ -26,7 +26,7 @@ def _read_manifest(project: CommandLine) -> str:
     return (project.directory / "factorywager.toml").read_text()
 
 
-def test_it_undoes_add_and_the_project_stays_trusted(project: CommandLine) -> None:
+def test_project_remove_undoes_add_and_keeps_the_project_trusted(project: CommandLine) -> None:
     project("allow")
     assert project("run", "--", "true").status != 0
     assert "no stored value" in project("project", "remove", "API_TOKEN").err

@@ -53,7 +53,7 @@ def test_options_stand_before_between_and_after_arguments() -> None:
         assert (got.name, got.value, got.quick, got.count) == ("x", "y", True, 3)
 
 
-def test_what_is_not_given_has_its_default() -> None:
+def test_omitted_options_get_their_defaults() -> None:
     got = _read("x")
     assert (got.value, got.quick, got.count, got.only, got.mode) == (None, False, 1, (), None)
     assert (got.service, got.store, got.json, got.timeout, got.no_input, got.quiet) == (
@@ -90,7 +90,7 @@ def test_an_option_may_be_repeated_and_arguments_may_look_like_options() -> None
         (("x", "--timeout", "hidden"), "--timeout: expected a number of seconds greater than 0 and at most 86400"),
     ],
 )
-def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str, ...], message: str) -> None:
+def test_usage_error_describes_the_mistake_without_echoing_arguments(words: tuple[str, ...], message: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         _read(*words)
     assert caught.value.message == message
@@ -101,7 +101,7 @@ def test_a_mistake_is_named_and_what_was_typed_is_not_repeated(words: tuple[str,
 @pytest.mark.parametrize(
     ("word", "named"), [("--foo", True), ("--no-such-thing", True), ("-q", True), ("--foo=x", False), ("--Xy7", False)]
 )
-def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str, named: bool) -> None:
+def test_unknown_option_is_echoed_only_if_it_cannot_be_a_secret(word: str, named: bool) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         parse_options(Files, ["--store", "vault", "a", word], "fw any", 2)
     hidden = "unknown option in argument 2 after `any` (not shown, in case it is a secret)"
@@ -112,13 +112,13 @@ def test_what_can_only_be_an_option_is_named_where_no_secret_is_taken(word: str,
     ("mistyped", "meant"),
     [("--foo", ""), ("--hlep", ""), ("--jsn", "--json"), ("--time", "--timeout"), ("-jsn", "--json")],
 )
-def test_a_guess_is_made_only_where_an_option_is_near(mistyped: str, meant: str) -> None:
+def test_unknown_option_gets_a_suggestion_only_for_a_close_match(mistyped: str, meant: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         parse_options(Files, [mistyped], "fw any")
     assert caught.value.message.partition("did you mean ")[2].rstrip("?") == meant
 
 
-def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
+def test_mistyped_subcommand_gets_a_suggestion_from_its_group() -> None:
     assert "did you mean `fw team list`?" in str(make_unknown_command_error("team lst"))
     error = make_unknown_command_error("team foo")
     assert "did you mean" not in str(error)
@@ -138,14 +138,14 @@ def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
 
 
 @pytest.mark.parametrize("word", ["-h", "--help"])
-def test_help_is_asked_for_in_any_place(word: str) -> None:
+def test_help_flag_is_accepted_in_any_position(word: str) -> None:
     for words in ((word,), ("x", word), ("x", "--count", "2", word)):
         with pytest.raises(HelpRequested):
             _read(*words)
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_help_and_completion_know_what_the_reader_reads(name: str) -> None:
+def test_help_parser_has_the_same_options_as_the_argument_reader(name: str) -> None:
     kind = load(name).Options
     made: argparse.ArgumentParser = build_parser(name, kind, None)
     shown = {flag for action in made._actions for flag in action.option_strings}
@@ -155,7 +155,7 @@ def test_help_and_completion_know_what_the_reader_reads(name: str) -> None:
         assert " ".join(field.help.split()) in text
 
 
-def test_no_command_at_all_shows_them(capfd: pytest.CaptureFixture[str]) -> None:
+def test_no_arguments_prints_help_and_exits_2(capfd: pytest.CaptureFixture[str]) -> None:
     assert main([]) == 2
     shown = capfd.readouterr()
     assert (shown.out, "fw run -- " in shown.err) == ("", True)

@@ -1,4 +1,4 @@
-"""docs/reference has what there is: every command, option and exit status, and the shape of every document."""
+"""docs/reference covers every command, option and exit status, and the schema of every JSON document."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ _READS_THE_PAGE = pytest.mark.skipif("config.option.write_pages", reason="it wou
 
 
 @pytest.mark.parametrize(("path", "make"), [(PATH, lambda: generated(PAGE)), (SCHEMA, schema_file)])
-def test_what_is_generated_is_as_the_code_has_it(
+def test_generated_reference_and_schema_are_up_to_date(
     path: Path, make: Callable[[], str], request: pytest.FixtureRequest
 ) -> None:
     made = make()
@@ -71,7 +71,7 @@ def test_the_program_prints_the_schemas(command: CommandLine) -> None:
     assert command("schema", "--documents").out == SCHEMA.read_bytes()
 
 
-def test_notes_are_kept_and_never_lost() -> None:
+def test_regenerating_the_reference_keeps_handwritten_notes() -> None:
     """A new command needs no section; text that stands there already is a note."""
     written = PAGE.replace(SECTIONS["version"], "\nServers see it, too.\n")
     assert "<!--notes-->\n\nServers see it, too.\n" in generated(written)
@@ -245,7 +245,7 @@ _ELSEWHERE |= {"agent run", "forward", "ssh"}  # they leave the output to anothe
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", sorted(set(NAMES) - _ELSEWHERE))
-def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -> None:
+def test_every_json_output_matches_its_schema(name: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=localhost\nJWT_SECRET=\nOTHER=made-up\n")
     command.env["EDITOR"] = "true"
     command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), os.environ["PATH"]])
@@ -276,7 +276,7 @@ def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -
 
 
 @pytest.mark.parametrize("line", ["--replace", "--dry-run", "--undo", "--forget", "--list"])
-def test_every_document_of_migrate_is_as_its_schema_says(line: str, command: CommandLine) -> None:
+def test_every_json_output_of_migrate_matches_its_schema(line: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=localhost\nJWT_SECRET=\nOTHER=made-up\n")
     assert command("migrate", "--replace").status == 0
     done = command("migrate", line, "--json")

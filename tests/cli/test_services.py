@@ -1,4 +1,4 @@
-"""What the commands rest on, over any input: the database's URL, values, and what is shown."""
+"""Property tests of the commands' building blocks: database URLs, value validation and output escaping."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _TEXT = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0
 
 @pytest.mark.long
 @given(_TEXT, _TEXT, _TEXT, _TEXT)
-def test_every_part_of_the_url_comes_back(host: str, user: str, password: str, database: str) -> None:
+def test_database_url_round_trips_every_part(host: str, user: str, password: str, database: str) -> None:
     assume(":" not in host)
     with DatabaseCredentials(host, "6543", user, Secret(password), database).url().lease() as view:
         url = str(view, "ascii")
@@ -40,7 +40,7 @@ def test_every_part_of_the_url_comes_back(host: str, user: str, password: str, d
         ("db.example.com", "db.example.com"),
     ],
 )
-def test_hosts_that_are_no_plain_names(host: str, place: str) -> None:
+def test_database_url_encodes_ipv6_and_socket_hosts(host: str, place: str) -> None:
     with DatabaseCredentials(host, "5432", "u", Secret("p"), "d").url().lease() as url:
         assert str(url, "ascii") == f"postgresql://u:p@{place}:5432/d"
 
@@ -62,6 +62,6 @@ def test_values_are_accepted_just_when_they_are_text_without_nul(raw: bytes) -> 
 @pytest.mark.smoke
 @pytest.mark.long
 @given(st.text())
-def test_what_is_shown_can_be_printed_and_ordinary_text_is_left_alone(text: str) -> None:
+def test_escape_text_returns_printable_text_and_keeps_plain_text_unchanged(text: str) -> None:
     assert escape_text(text).isprintable()
     assert escape_text(text) == text or not text.isprintable()

@@ -26,7 +26,7 @@ from harness.default_store import remember_vault
     "line",
     [("list",), ("get", "x"), ("list", "--json"), ("--help",), ("get", "--help"), ("doctor", "--all"), ("demo",)],
 )
-def test_a_closed_pipe_ends_it_quietly(line: tuple[str, ...], command: CommandLine) -> None:
+def test_command_exits_quietly_on_a_closed_pipe(line: tuple[str, ...], command: CommandLine) -> None:
     command("set", "x", "made-up")
     reader, writer = os.pipe()
     os.close(reader)
@@ -42,13 +42,13 @@ def test_a_closed_pipe_ends_it_quietly(line: tuple[str, ...], command: CommandLi
 
 
 @pytest.mark.external
-def test_what_the_demonstration_had_stored_is_gone_after_a_closed_pipe(command: CommandLine) -> None:
-    test_a_closed_pipe_ends_it_quietly(("demo",), command)
+def test_demo_removes_its_secrets_after_a_closed_pipe(command: CommandLine) -> None:
+    test_command_exits_quietly_on_a_closed_pipe(("demo",), command)
     listed = command("list", "--all", "--quiet").out.decode().splitlines()
     assert [line.split()[:2] for line in listed] == [["SERVICE", "NAME"], ["com.factorywager.cli", "x"]]
 
 
-def test_bytes_that_are_no_text_come_out_as_they_are(command: CommandLine) -> None:
+def test_get_prints_binary_values_unchanged(command: CommandLine) -> None:
     terms = Terms(Deadline(60), False)
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     value = bytes(range(1, 256))
@@ -92,7 +92,7 @@ def test_nothing_slow_is_imported_on_the_way_to_a_secret(command: CommandLine) -
     assert commands == {"factorywager.cli.secrets.commands.get"}
 
 
-def test_a_bug_is_told_without_the_values_in_it(
+def test_internal_error_is_reported_without_secret_values(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     def broken(session: object, options: object) -> int:
@@ -138,7 +138,7 @@ def test_a_hyphen_is_standard_input_where_a_file_is_read(command: CommandLine) -
 
 @pytest.mark.parametrize(("line", "status"), [("list", 0), ("init", 3), ("team list", 3)])
 @pytest.mark.posix("a working directory that can be removed")
-def test_a_directory_that_is_gone(
+def test_deleted_working_directory_causes_no_internal_error(
     line: str, status: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)

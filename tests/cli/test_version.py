@@ -57,14 +57,14 @@ def test_a_checkout_reports_its_current_state(package: Path, file: str, is_chang
 
 
 @pytest.mark.parametrize("has_broken_repository", [False, True])
-def test_an_enclosing_repository_does_not_count(package: Path, tmp_path: Path, has_broken_repository: bool) -> None:
+def test_version_ignores_an_enclosing_repository(package: Path, tmp_path: Path, has_broken_repository: bool) -> None:
     commit_all(tmp_path)
     if has_broken_repository:
         (package.parents[1] / ".git").mkdir()
     assert _ask_build(package) == UNKNOWN
 
 
-def test_the_repository_of_a_git_hook_does_not_count(package: Path, tmp_path: Path) -> None:
+def test_version_ignores_git_dir_from_the_environment(package: Path, tmp_path: Path) -> None:
     commit = commit_all(package.parents[1])
     (tmp_path / "other").mkdir()
     (tmp_path / "other/file").touch()
@@ -78,7 +78,7 @@ def test_without_git_the_commit_is_unknown(package: Path, tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("record", ["", "[]", "{}"])
-def test_a_damaged_record_is_unknown(package: Path, record: str) -> None:
+def test_commit_is_unknown_if_the_build_record_is_damaged(package: Path, record: str) -> None:
     commit_all(package.parents[1])
     (package / "build.json").write_text(record)
     assert _ask_build(package) == UNKNOWN

@@ -14,7 +14,7 @@ from harness.terminal import Terminal
 
 
 @pytest.mark.parametrize("columns", [40, 80, 200])
-def test_a_table_fits_a_terminal_and_lacks_nothing(columns: int, command: CommandLine) -> None:
+def test_list_table_fits_the_terminal_without_truncating_names(columns: int, command: CommandLine) -> None:
     name = "a-name-" + "0123456789" * 9
     command("set", name, stdin=b"made up")
     terminal = Terminal(
@@ -34,7 +34,7 @@ def _said(rows: list[list[str]], available: int, spare: tuple[str, ...] = ()) ->
 
 
 @pytest.mark.parametrize("name", ["STRIPE_SECRET_KEY", "密码" * 8])
-def test_a_table_loses_its_spare_columns_then_wraps_and_breaks_no_name(name: str) -> None:
+def test_narrow_table_drops_optional_columns_then_wraps_without_splitting_names(name: str) -> None:
     rows = [["NAME", "WHY", "HASH"], [name, "it stands in a file of this folder", "0123456789abcdef"]]
     assert _said(rows, 100) == _said(rows, 100, ("HASH",))
     assert "HASH" in " ".join(_said(rows, 100))
@@ -47,7 +47,7 @@ def test_a_table_loses_its_spare_columns_then_wraps_and_breaks_no_name(name: str
     assert len(_said(rows, 60, ("HASH",))) == (2 if display_width(name) < 20 else 3)
 
 
-def test_a_name_that_no_line_can_hold_is_left_to_the_terminal() -> None:
+def test_name_wider_than_the_terminal_is_printed_unbroken() -> None:
     name = "x" * 70
     assert _said([["NAME", "AGE"], [name, "3d"]], 60) == ["NAME", name, "AGE   3d"]
 
@@ -71,7 +71,7 @@ def test_lines_are_broken_at_spaces_and_commands_in_back_quotes_stay_whole() -> 
 @pytest.mark.parametrize(
     "heads", [("ID", "WHEN", "FILES", "SERVICE", "ENTRIES", "STATE"), ("VARIABLE", "STATUS", "WHY")]
 )
-def test_no_head_and_no_word_is_ever_broken(available: int, heads: tuple[str, ...]) -> None:
+def test_table_never_splits_a_header_or_word(available: int, heads: tuple[str, ...]) -> None:
     rows = [[f"{number}-{'x' * 28}" for number, _ in enumerate(heads)] for _ in range(2)]
     said = _said([list(heads), *rows], available)
     assert max(map(display_width, said)) <= available
@@ -93,7 +93,7 @@ def test_notes_and_errors_wrap_on_a_terminal_and_are_one_line_elsewhere(columns:
     assert terminal.screen.split() == elsewhere.err.split()
 
 
-def test_list_filters_counts_and_names(command: CommandLine) -> None:
+def test_list_supports_patterns_count_and_names_options(command: CommandLine) -> None:
     for name in ("db-host", "db-port", "token"):
         command("set", name, stdin=b"made up")
     command("set", "token", "--service", "com.example.other", stdin=b"made up")
@@ -134,7 +134,7 @@ def test_colours_follow_the_option_and_then_the_environment(
 
 @pytest.mark.external
 @pytest.mark.parametrize("text", ["médico", "me\u0301dico", "日本語", "ที่นี่", "कुछ", "a\u200bb", "\u1112\u1161\u11ab"])
-def test_width_is_what_the_c_library_counts(text: str) -> None:
+def test_display_width_matches_the_c_library(text: str) -> None:
     counted = subprocess.run(
         ["wc", "-L"], input=text.encode(), env={"LC_ALL": "C.UTF-8"}, capture_output=True, check=True
     )
@@ -142,5 +142,5 @@ def test_width_is_what_the_c_library_counts(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["👨\u200d👩\u200d👧", "❤\ufe0f", "é\x1bé"])
-def test_joined_emoji_and_control_characters(text: str) -> None:
+def test_display_width_measures_joined_emoji_and_control_characters(text: str) -> None:
     assert display_width(text) == 2

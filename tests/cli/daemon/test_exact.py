@@ -52,7 +52,7 @@ _LARGE = b"made-up-" * 8750  # more than a pipe holds
 _PLAIN = {"FACTORYWAGER_READY": "0"}
 
 
-def test_a_plugin_that_reads_a_variable_on_import(fresh: Ready, tmp_path: Path) -> None:
+def test_plugin_that_reads_a_variable_on_import_bypasses_the_daemon(fresh: Ready, tmp_path: Path) -> None:
     metadata = tmp_path / "site/directory_store-1.0.dist-info"
     metadata.mkdir(parents=True)
     (metadata / "METADATA").write_text("Name: directory-store\nVersion: 1.0\n")
@@ -91,7 +91,7 @@ def _count_unread(pipe: int) -> int:
 
 
 @pytest.mark.parametrize("env", [{}, _PLAIN], ids=["daemon", "plain"])
-def test_a_full_pipe_that_does_not_block(ready: Ready, env: dict[str, str]) -> None:
+def test_get_writes_the_whole_value_to_a_full_nonblocking_pipe(ready: Ready, env: dict[str, str]) -> None:
     ready.plain("set", "large", stdin=_LARGE)
     calls = ready.plain_calls
     reading, writing = os.pipe()
@@ -106,7 +106,7 @@ def test_a_full_pipe_that_does_not_block(ready: Ready, env: dict[str, str]) -> N
     assert ready.plain_calls == calls + len(env)
 
 
-def test_a_file_that_takes_only_a_part(fresh: Ready) -> None:
+def test_get_fails_at_a_file_size_limit_with_and_without_the_daemon(fresh: Ready) -> None:
     fresh.plain("set", "large", stdin=_LARGE)
     limited = ["prlimit", "--fsize=4096"]
     fresh.env["PYTHONDONTWRITEBYTECODE"] = "1"  # Python would keep a truncated .pyc, which breaks later tests
@@ -150,7 +150,7 @@ def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: Gno
     assert (done.status, "within 3600 s" in done.err) == (11, True)
 
 
-def test_a_tool_that_sends_too_much(ready: Ready) -> None:
+def test_oversized_helper_input_gives_the_same_error_as_without_the_daemon(ready: Ready) -> None:
     """`wc` counts what is left, so both have read equally much."""
     line = "head -c 20000000 /dev/zero | { git-credential-factorywager get; echo $?; wc -c; }"
     done, plain = ready("-c", line, program="sh"), ready.plain("-c", line, program="sh")
@@ -158,7 +158,7 @@ def test_a_tool_that_sends_too_much(ready: Ready) -> None:
     assert int(done.out.split()[1]) > 17_000_000
 
 
-def test_a_tool_that_never_ends_its_input(ready: Ready) -> None:
+def test_helper_times_out_on_unclosed_stdin_with_and_without_the_daemon(ready: Ready) -> None:
     results = []
     for env in ({}, _PLAIN):
         reading, writing = os.pipe()
@@ -172,7 +172,7 @@ def test_a_tool_that_never_ends_its_input(ready: Ready) -> None:
     assert b"was not closed within 1 s" in results[0][2]
 
 
-def test_a_typed_run_repeats_its_warning(fresh: Ready) -> None:
+def test_run_repeats_its_warning_at_a_terminal_but_not_in_a_script(fresh: Ready) -> None:
     """A script sees it once; a person at a terminal sees it each time."""
     (fresh.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
     fresh.plain("set", "API_TOKEN", stdin=b"made-up-token")

@@ -1,4 +1,4 @@
-"""Whatever happens to the server, a command does what it does without one."""
+"""Whatever happens to the daemon, a command gives the same result as without one."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .conftest import Ready
 
 
 @pytest.mark.long
-def test_a_hundred_callers_at_once(ready: Ready) -> None:
+def test_one_daemon_answers_a_hundred_concurrent_clients(ready: Ready) -> None:
     with ThreadPoolExecutor(100) as pool:
         answers = list(pool.map(lambda _: ready("get", "token"), range(100)))
     assert {(done.status, done.out, done.err) for done in answers} == {(0, b"made-up-value\n", "")}
@@ -24,7 +24,7 @@ def test_a_hundred_callers_at_once(ready: Ready) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_is_killed_at_any_moment(fresh: Ready) -> None:
+def test_get_succeeds_if_the_daemon_is_killed_during_the_call(fresh: Ready) -> None:
     for _ in range(3):
         server = fresh.start()
         client = fresh.begin("get", "token")
@@ -35,7 +35,7 @@ def test_a_server_that_is_killed_at_any_moment(fresh: Ready) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_is_stopped(fresh: Ready) -> None:
+def test_get_succeeds_if_the_daemon_is_suspended(fresh: Ready) -> None:
     server = fresh.start()
     os.kill(server, signal.SIGSTOP)
     for _ in range(2):  # a worker may be there for the first
@@ -43,7 +43,7 @@ def test_a_server_that_is_stopped(fresh: Ready) -> None:
 
 
 @pytest.mark.long
-def test_an_installation_ends_the_server(fresh: Ready) -> None:
+def test_daemon_exits_when_a_package_is_installed(fresh: Ready) -> None:
     folder = fresh.home.parent / "site"
     folder.mkdir()
     fresh.env["PYTHONPATH"] = f"{folder}{os.pathsep}{fresh.env['PYTHONPATH']}"
@@ -59,7 +59,7 @@ def test_an_installation_ends_the_server(fresh: Ready) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("place", ["/dev/null", "{}/missing", "missing", "{}/long" + "/a" * 50, ""])
-def test_a_place_where_no_socket_can_be(fresh: Ready, place: str) -> None:
+def test_get_succeeds_if_the_runtime_directory_is_unusable(fresh: Ready, place: str) -> None:
     directory = place.format(fresh.runtime)
     done = fresh("get", "token", env={"XDG_RUNTIME_DIR": directory})
     assert (done.status, done.out, done.err) == (0, b"made-up-value\n", "")
@@ -67,7 +67,7 @@ def test_a_place_where_no_socket_can_be(fresh: Ready, place: str) -> None:
 
 
 @pytest.mark.long
-def test_a_full_output(ready: Ready) -> None:
+def test_get_fails_on_a_full_disk_with_and_without_the_daemon(ready: Ready) -> None:
     line = ["sh", "-c", "fw get token > /dev/full"]
     run = [
         subprocess.run(line, env={**ready.env, **env}, capture_output=True) for env in ({}, {"FACTORYWAGER_READY": "0"})
@@ -77,7 +77,7 @@ def test_a_full_output(ready: Ready) -> None:
 
 
 @pytest.mark.long
-def test_a_server_that_nobody_asks_ends(fresh: Ready) -> None:
+def test_idle_daemon_exits_and_removes_its_socket(fresh: Ready) -> None:
     path = fresh.runtime / "factorywager" / "ready-1"
     code = "import sys; from factorywager.cli.daemon.server import serve; serve(sys.argv[1], idle=0.1)"
     assert subprocess.run([sys.executable, "-c", code, path], env=fresh.env, timeout=60).returncode == 0

@@ -43,7 +43,7 @@ def _parse(done: Done) -> dict[str, str]:
     return dict(line.split("=", 1) for line in done.out.decode().splitlines())
 
 
-def test_comments_and_references(shop: Ready) -> None:
+def test_run_resolves_commented_and_interpolated_dotenv_references(shop: Ready) -> None:
     text = (shop.directory / ".env").read_text()
     assert "# SESSION_SECRET=fw://" in text
     (reference,) = re.findall(r"^DATABASE_URL=.*\$\{(\w+)\}", text, re.M)
@@ -53,7 +53,7 @@ def test_comments_and_references(shop: Ready) -> None:
     assert _parse(_run(shop, served=True, env={"SESSION_SECRET": "own"}))["SESSION_SECRET"] == "own"
 
 
-def test_a_dotenv_file_that_appears_and_changes(shop: Ready) -> None:
+def test_run_notices_a_dotenv_file_being_added_changed_and_removed(shop: Ready) -> None:
     first, local = _run(shop, served=True), shop.directory / ".env.development"
     local.write_text("LOG_LEVEL=debug\n")
     assert _run(shop, served=True) == first
@@ -65,7 +65,7 @@ def test_a_dotenv_file_that_appears_and_changes(shop: Ready) -> None:
     assert _parse(_run(shop, served=True))["SESSION_SECRET"] == _SECRET
 
 
-def test_a_reference_that_is_removed(shop: Ready) -> None:
+def test_run_stops_passing_a_secret_whose_reference_was_removed(shop: Ready) -> None:
     file = shop.directory / ".env"
     (reference,) = re.findall(r"\$\{(\w+)\}", file.read_text())
     assert reference in _parse(_run(shop, served=True))
@@ -75,7 +75,7 @@ def test_a_reference_that_is_removed(shop: Ready) -> None:
     assert _URL not in _parse(done).values()
 
 
-def test_a_start_hook_is_answered_unless_it_is_below_a_run(shop: Ready) -> None:
+def test_daemon_gives_a_start_hook_values_unless_it_is_nested_in_run(shop: Ready) -> None:
     (shop.home / ".local/share/factorywager/start-hooks").mkdir(0o700)
     words = ("run", "--changes", "--", "node", "app.js")
     stale = {"DATABASE_URL": "", "PORT": "3000"}  # as after a loader that read .env without the secrets

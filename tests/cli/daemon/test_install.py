@@ -47,7 +47,7 @@ def test_a_wheel_that_is_made_without_a_compiler_has_only_python(tmp_path: Path)
 
 
 @pytest.mark.long
-def test_an_installed_client_is_served(tmp_path: Path, fresh: Ready) -> None:
+def test_client_installed_from_a_wheel_starts_its_own_daemon(tmp_path: Path, fresh: Ready) -> None:
     """Through a link, as pipx and `uv tool` make them."""
     require("cc")
     wheel = _wheel(tmp_path / "wheel", {})

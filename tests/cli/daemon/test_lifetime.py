@@ -1,4 +1,4 @@
-"""A daemon starts only where it holds nothing up, and ends when it is of no use."""
+"""A daemon starts only where it keeps no other process waiting, and exits when it is no longer useful."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _SERVE = "import sys; from factorywager.cli.daemon.server import serve; serve(sy
 
 
 @pytest.mark.parametrize("proc", [("--proc", "/proc"), ()], ids=["its own /proc", "the host's /proc"])
-def test_a_sandbox_ends_with_its_command(fresh: Ready, proc: tuple[str, ...]) -> None:
+def test_no_daemon_starts_in_a_bwrap_sandbox(fresh: Ready, proc: tuple[str, ...]) -> None:
     sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", *proc]
     if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
         pytest.skip("this user may not make a sandbox")
@@ -72,7 +72,7 @@ def _is_served(ready: Ready, inside: list[str]) -> bool:
     return ready.plain_calls == calls
 
 
-def test_a_daemon_that_node_started_exits_for_the_shell(fresh: Ready) -> None:
+def test_daemon_started_by_node_is_replaced_for_a_shell_with_other_limits(fresh: Ready) -> None:
     """Node raises its limit of open files, and its children inherit that."""
     (node,) = require("node")
     fresh("-e", 'require("child_process").execSync("fw get token")', program=node, inside=_FEW_FILES)
@@ -82,7 +82,7 @@ def test_a_daemon_that_node_started_exits_for_the_shell(fresh: Ready) -> None:
     eventually(lambda: _is_served(fresh, _FEW_FILES), "an answer of the second server")
 
 
-def test_a_daemon_in_use_exits_only_after_three_refusals(fresh: Ready) -> None:
+def test_daemon_exits_after_declining_three_requests_in_a_row(fresh: Ready) -> None:
     server, other = fresh.start(), {"LC_ALL": "C"}
     for _ in range(2):
         fresh.served("get", "token")
@@ -100,13 +100,13 @@ def _serve(ready: Ready, idle: float) -> subprocess.Popen[bytes]:
     return server
 
 
-def test_only_answers_keep_a_daemon_running(fresh: Ready) -> None:
+def test_bare_connections_do_not_reset_the_idle_timeout(fresh: Ready) -> None:
     server = _serve(fresh, idle=3)
     eventually(lambda: not fresh.servers, "the end of the server")  # each look is a connection
     assert server.wait(WAIT_TIMEOUT) == 0
 
 
-def test_an_old_daemon_leaves_the_new_socket_alone(fresh: Ready) -> None:
+def test_exiting_old_daemon_does_not_remove_the_new_daemons_socket(fresh: Ready) -> None:
     """Logging out empties the runtime directory."""
     old = _serve(fresh, idle=600)
     try:

@@ -29,7 +29,9 @@ def _write_cgroup(root: Path, name: str, *members: int) -> None:
     (root / "own").write_text(f"0::/{name}\n")
 
 
-def test_it_exits_when_only_daemons_are_left(fresh: Ready, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_daemon_exits_when_only_daemons_remain_in_the_login_session(
+    fresh: Ready, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     from factorywager.cli.daemon import server
 
     monkeypatch.setattr(server, "_CGROUPS", str(tmp_path))

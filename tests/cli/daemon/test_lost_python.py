@@ -13,7 +13,7 @@ from harness import ready_client
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="the client is for Linux")]
 
 
-def test_the_error_names_the_repair(tmp_path: Path) -> None:
+def test_client_prints_the_reinstall_command_if_its_python_is_missing(tmp_path: Path) -> None:
     root, python = tmp_path / "factorywager", tmp_path / "python3.11"
     (root / "lib/python3.11").mkdir(parents=True)
     (root / "bin").mkdir()

@@ -119,7 +119,9 @@ def swap_and_restart(keyring: GnomeKeyring, raw: RawService) -> None:
 @pytest.mark.parametrize(
     "change", [change_value, delete_item, swap_names, add_duplicate, change_default, lock_keyring, swap_and_restart]
 )
-def test_a_change_by_another_program_shows_at_once(user: Ready, keyring: GnomeKeyring, change: Callable) -> None:
+def test_run_sees_another_programs_keyring_change_immediately(
+    user: Ready, keyring: GnomeKeyring, change: Callable
+) -> None:
     user.env["FACTORYWAGER_INTERACTIVE"] = "0"
     before = user.served(*SHOW)
     with keyring.raw() as raw:
@@ -128,7 +130,9 @@ def test_a_change_by_another_program_shows_at_once(user: Ready, keyring: GnomeKe
     assert before != first == second == user.plain(*SHOW)
 
 
-def test_signals_alone_reveal_a_change(user: Ready, keyring: GnomeKeyring, bus: Bus, tmp_path: Path) -> None:
+def test_dbus_signals_invalidate_cached_paths_without_a_file_change(
+    user: Ready, keyring: GnomeKeyring, bus: Bus, tmp_path: Path
+) -> None:
     """The caller's data directory is an old copy, so the files that it sees never change."""
     shutil.copytree(bus.home / ".local/share", tmp_path / "data")
     user.env["XDG_DATA_HOME"] = str(tmp_path / "data")
@@ -138,7 +142,7 @@ def test_signals_alone_reveal_a_change(user: Ready, keyring: GnomeKeyring, bus: 
     assert b"KEY_1=made-up-key-2\n" in user.served(*SHOW).out
 
 
-def test_a_restored_keyring_file_shows_at_once(user: Ready, keyring: GnomeKeyring, bus: Bus) -> None:
+def test_run_sees_a_restored_keyring_file_immediately(user: Ready, keyring: GnomeKeyring, bus: Bus) -> None:
     """GNOME Keyring reloads the file without a signal, and the same paths are then other entries."""
     file = bus.home / ".local/share/keyrings/login.keyring"
     backup = file.read_bytes()

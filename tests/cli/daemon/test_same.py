@@ -1,4 +1,4 @@
-"""What the server answers is what the plain program does: status, output, errors, files and audit records."""
+"""The daemon gives the same status, output, errors, files and audit records as the plain program."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def _files(ready: Ready) -> dict[str, tuple[int, int]]:
 
 
 @pytest.mark.parametrize("case", SERVED)
-def test_a_command_does_the_same(shop: Ready, case: str) -> None:
+def test_command_result_is_the_same_with_and_without_the_daemon(shop: Ready, case: str) -> None:
     words = SERVED[case]
     plain = shop.plain(*words)
     before = _files(shop)
@@ -70,7 +70,9 @@ def test_a_command_does_the_same(shop: Ready, case: str) -> None:
 
 
 @pytest.mark.parametrize(("tool", "question"), [("git", GIT), ("docker", b"https://example.com")])
-def test_a_tool_gets_the_same(shop: Ready, tool: str, question: bytes) -> None:
+def test_credential_helper_output_is_the_same_with_and_without_the_daemon(
+    shop: Ready, tool: str, question: bytes
+) -> None:
     plain = shop.plain("helper", tool, "get", stdin=question)
     assert b"made-up" in plain.out
     assert shop.served("helper", tool, "get", stdin=question) == plain
@@ -98,7 +100,7 @@ def test_reads_are_recorded_once(fresh: Ready) -> None:
 
 
 @pytest.mark.parametrize("line", ["run tty", "run stty size", "get api-token"])
-def test_a_terminal_shows_the_same(shop: Ready, line: str) -> None:
+def test_daemon_gives_the_same_status_and_line_count_at_a_terminal(shop: Ready, line: str) -> None:
     screens = []
     for variables in ({"FACTORYWAGER_READY": "0"}, {}):
         calls = shop.plain_calls
@@ -115,7 +117,7 @@ def test_a_terminal_shows_the_same(shop: Ready, line: str) -> None:
 
 
 @pytest.mark.long
-def test_a_value_is_asked_for(fresh: Ready) -> None:
+def test_run_prompts_for_a_value_while_the_daemon_is_running(fresh: Ready) -> None:
     (fresh.directory / "factorywager.toml").write_text(
         f'{MANIFEST}[secrets.ASKED]\nchain = ["prompt"]\nrequired = false\n'
     )
@@ -172,7 +174,7 @@ LINES = [
 
 @pytest.mark.long
 @pytest.mark.parametrize("line", LINES)
-def test_a_line_of_a_shell_does_the_same(shop: Ready, line: str) -> None:
+def test_shell_command_result_is_the_same_with_and_without_the_daemon(shop: Ready, line: str) -> None:
     done = []
     for variables in ({"FACTORYWAGER_READY": "0"}, {"FACTORYWAGER_READY": "1"}):
         run = subprocess.run(

@@ -1,4 +1,4 @@
-"""Who may do something else than the server gets the plain program."""
+"""A client whose execution context differs from the daemon's falls back to the plain program."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def ready(ready: Ready) -> Ready:
 
 
 @pytest.mark.parametrize("place", ELSEWHERE)
-def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str) -> None:
+def test_client_in_another_execution_context_bypasses_the_daemon(ready: Ready, place: str) -> None:
     inside: Sequence[str] = ELSEWHERE[place]
     require(inside[0])
     if subprocess.run([*inside, "true"], capture_output=True, env=ready.env).returncode != 0:
@@ -64,7 +64,7 @@ def test_a_caller_from_elsewhere_gets_the_plain_program(ready: Ready, place: str
 
 
 @pytest.mark.parametrize("known", [True, False])
-def test_a_caller_proves_that_it_may_look_at_the_server(known: bool) -> None:
+def test_daemon_rejects_a_client_without_the_right_access_proof(known: bool) -> None:
     """As the client does it: Landlock would prevent that."""
     code = (
         "import socket; from factorywager.cli.daemon.caller import read_context, adopt_client_context\n"
@@ -77,19 +77,19 @@ def test_a_caller_proves_that_it_may_look_at_the_server(known: bool) -> None:
 
 
 @pytest.mark.parametrize("name", ["LC_ALL", "LANG", "PYTHONHASHSEED", "MALLOC_ARENA_MAX", "LD_BIND_NOW"])
-def test_a_variable_that_counts_at_the_start(ready: Ready, name: str) -> None:
+def test_different_locale_or_interpreter_variable_bypasses_the_daemon(ready: Ready, name: str) -> None:
     value = "C" if name.startswith("L") and name != "LD_BIND_NOW" else "1"
     assert ready.refused("get", "token", env={name: value}).out == b"made-up-value\n"
 
 
-def test_other_variables_count_at_each_call(ready: Ready) -> None:
+def test_daemon_reads_the_service_variable_on_each_call(ready: Ready) -> None:
     """`FACTORYWAGER_SERVICE` changes the entry."""
     ready.plain("set", "--service", "com.example.other", "token", stdin=b"another-value")
     assert ready.served("get", "token", env={"FACTORYWAGER_SERVICE": "com.example.other"}).out == b"another-value\n"
     assert ready.served("get", "token").out == b"made-up-value\n"
 
 
-def test_it_can_be_turned_off(fresh: Ready) -> None:
+def test_no_daemon_starts_when_it_is_disabled(fresh: Ready) -> None:
     assert fresh.plain("get", "token").out == b"made-up-value\n"
     assert fresh.servers == []
 
@@ -97,12 +97,12 @@ def test_it_can_be_turned_off(fresh: Ready) -> None:
 @pytest.mark.parametrize(
     "words", [("version",), ("get", "--help"), ("get", "token", "--copy"), ("get",), ("run", "--mask", "true")]
 )
-def test_what_is_not_served(ready: Ready, words: tuple[str, ...]) -> None:
+def test_unsupported_commands_bypass_the_daemon(ready: Ready, words: tuple[str, ...]) -> None:
     ready.plain(*words)  # some notes appear once
     assert ready.plain(*words) == ready.refused(*words)
 
 
-def test_a_program_that_inherits_files(ready: Ready) -> None:
+def test_run_bypasses_the_daemon_when_npm_must_inherit_a_login_file(ready: Ready) -> None:
     """`run` gives npm its logins in a file that is open, if there are any."""
     npm = ready.directory / "npm"
     npm.write_text('#!/bin/sh\n[ "$1" = config ] && echo /no/npmrc || cat "${npm_config_globalconfig-/dev/null}"\n')
@@ -120,6 +120,6 @@ def test_a_command_that_writes_is_left_to_the_plain_program(ready: Ready) -> Non
     assert ready.served("helper", "git", "store", stdin=login).status == 0  # nothing is left to write
 
 
-def test_a_key_in_a_descriptor_is_left_to_the_client(ready: Ready) -> None:
+def test_identity_file_in_dev_fd_bypasses_the_daemon(ready: Ready) -> None:
     ready.served("get", "token")
     ready.refused("get", "token", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "/dev/fd/5"})

@@ -48,7 +48,7 @@ def answer_at_terminal(monkeypatch, *, agrees):
 
 
 @pytest.mark.parametrize("line", [f"delete fw://{PLAIN}", f"protect fw://{PLAIN}", f"copy fw://{LOCKED} fw://{PLAIN}"])
-def test_nothing_is_written_until_the_user_agrees(store, monkeypatch, line):
+def test_delete_protect_and_copy_write_only_after_confirmation(store, monkeypatch, line):
     before = store.access.stamp()
     answer_at_terminal(monkeypatch, agrees=False)
     assert (fw(line).status, store.access.stamp()) == (CanceledError.exit_status, before)
@@ -116,7 +116,7 @@ def test_a_protected_previous_version_is_decrypted_only_on_request(store, decryp
 
 
 @pytest.mark.parametrize(("option", "stays_declared"), [("", False), ("--yes", True)])
-def test_deleting_the_last_value_undeclares_only_after_a_question(store, monkeypatch, option, stays_declared):
+def test_delete_of_the_last_value_undeclares_only_after_a_prompt(store, monkeypatch, option, stays_declared):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     answer_at_terminal(monkeypatch, agrees=True)
     assert fw(f"delete PLAIN {option}").status == 0
@@ -137,7 +137,7 @@ def test_the_teams_value_is_deleted_only_if_the_user_says_so(store, monkeypatch,
     assert fw(f"get fw://{PLAIN} --store team").out.strip() == team_value
 
 
-def test_a_rename_onto_a_variable_with_a_value_leaves_other_profiles_alone(store, monkeypatch):
+def test_rename_onto_an_existing_variable_keeps_its_other_profile_values(store, monkeypatch):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.OLD]\n[secrets.NEW]\n[profiles.production]\n')
     values = {"OLD": "test", "OLD --profile production": "live", "NEW --profile production": "another"}
     for name, value in values.items():
@@ -166,7 +166,7 @@ def test_the_teams_entry_is_renamed_only_if_the_user_agrees(store, monkeypatch, 
 
 
 @pytest.mark.external
-def test_a_typed_line_is_replaced_only_if_the_user_agrees(store, monkeypatch):
+def test_set_replaces_a_hand_edited_dotenv_line_only_after_confirmation(store, monkeypatch):
     dotenv = Path(".env")
     dotenv.write_text("API_TOKEN=k3Jd8sLq0PzX7vBn\n")
     assert fw("import .env --yes").status == 0

@@ -88,21 +88,21 @@ def test_the_value_is_on_the_clipboard_and_printed_nowhere(desktop: XDisplay | S
     assert not [file for file in Path(os.environ["HOME"]).rglob("*") if file.is_file() and b"7Qb2" in file.read_bytes()]
 
 
-def test_it_is_emptied_when_the_time_is_over(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_clipboard_is_cleared_after_the_timeout(desktop: XDisplay | Sway, token: CommandLine) -> None:
     assert token("get", "token", "--clear", "1").status == 0
     eventually(lambda: not desktop.paste(), "the clipboard is empty")
     eventually(lambda: not _keepers(), "the process has ended")
     assert list(Path(os.environ["HOME"]).rglob("clipboard/*")) == []
 
 
-def test_what_was_copied_since_stays(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_clearing_keeps_text_that_was_copied_later(desktop: XDisplay | Sway, token: CommandLine) -> None:
     assert token("get", "token", "--clear", "1").status == 0
     desktop.copy("another text")
     eventually(lambda: not _keepers(), "the process has ended")
     assert desktop.paste() == b"another text"
 
 
-def test_what_a_clipboard_manager_has_taken_over_is_emptied(desktop: XDisplay | Sway) -> None:
+def test_value_taken_over_by_a_clipboard_manager_is_still_cleared(desktop: XDisplay | Sway) -> None:
     environment = {**os.environ, **desktop.variables}
     clipboard = KINDS["wayland" if isinstance(desktop, Sway) else "xclip"](environment)
     value = Secret(VALUE)
@@ -115,7 +115,7 @@ def test_what_a_clipboard_manager_has_taken_over_is_emptied(desktop: XDisplay | 
     assert desktop.paste() == b""
 
 
-def test_a_second_copy_has_its_whole_time(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_second_copy_replaces_the_first_clear_timer(desktop: XDisplay | Sway, token: CommandLine) -> None:
     assert token("get", "token", "--clear", LATER).status == 0
     (first,) = _keepers()
     assert len(list(Path(os.environ["HOME"]).rglob("clipboard/*"))) == 1  # tells the processes whose turn it is
@@ -125,7 +125,9 @@ def test_a_second_copy_has_its_whole_time(desktop: XDisplay | Sway, token: Comma
     assert len(_keepers()) == 1
 
 
-def test_it_outlives_the_terminal(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_copied_value_stays_on_the_clipboard_after_the_terminal_closes(
+    desktop: XDisplay | Sway, token: CommandLine
+) -> None:
     line = [sys.executable, "-m", "factorywager", "get", "token", "--clear", LATER]
     terminal = Terminal(line, env=token.env, directory=token.directory)
     terminal.expect("copied to the clipboard")
@@ -134,7 +136,7 @@ def test_it_outlives_the_terminal(desktop: XDisplay | Sway, token: CommandLine) 
     assert len(_keepers()) == 1
 
 
-def test_zero_seconds_are_for_ever(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_clear_0_never_clears_the_clipboard(desktop: XDisplay | Sway, token: CommandLine) -> None:
     assert token("get", "token", "--clear", LATER).status == 0
     (first,) = _keepers()
     done = token("get", "token", "--clear", "0", "--json")
@@ -154,7 +156,7 @@ def test_the_process_that_empties_an_x11_clipboard_does_not_have_the_value(x: XD
     assert occurrences(keeper, b"clipboard.keeper")
 
 
-def test_a_generated_value_and_a_code(x: XDisplay, token: CommandLine) -> None:
+def test_set_generate_and_otp_copy_instead_of_printing(x: XDisplay, token: CommandLine) -> None:
     token.env.update(x.variables)
     done = token("set", "new", "--generate", "--copy")
     assert (done.status, done.out) == (0, b"")
@@ -178,7 +180,7 @@ def test_a_pass_entry_is_copied_as_pass_copies_it(x: XDisplay, token: CommandLin
         assert (done.status, x.paste(), note in done.err) == (0, copied, True)
 
 
-def test_a_clipboard_manager_is_asked_to_forget_it(sway: Sway, token: CommandLine) -> None:
+def test_wayland_copy_sets_the_password_manager_hint(sway: Sway, token: CommandLine) -> None:
     token.env.update(sway.variables)
     assert token("get", "token", "--copy").status == 0
     assert sway.paste("--type", "x-kde-passwordManagerHint") == b"secret"
@@ -192,7 +194,7 @@ def test_a_long_value_is_pasted_whole(sway: Sway, token: CommandLine) -> None:
     assert len(sway.paste()) == 1_000_000
 
 
-def test_xsel_serves_where_xclip_is_not(x: XDisplay, token: CommandLine, tmp_path: Path) -> None:
+def test_xsel_is_used_if_xclip_is_missing(x: XDisplay, token: CommandLine, tmp_path: Path) -> None:
     (xsel,) = require("xsel")
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/xsel").symlink_to(xsel)
@@ -215,7 +217,7 @@ esac
 
 
 @pytest.mark.parametrize("name", ["termux", "powershell"])
-def test_programs_of_other_systems(name: str, tmp_path: Path) -> None:
+def test_termux_and_powershell_clipboards_are_set_and_cleared(name: str, tmp_path: Path) -> None:
     for program in ("termux-clipboard-set", "termux-clipboard-get", "powershell.exe"):
         (tmp_path / program).write_text(_DOUBLE)
         (tmp_path / program).chmod(0o755)
@@ -244,7 +246,7 @@ def test_programs_of_other_systems(name: str, tmp_path: Path) -> None:
         ({"DISPLAY": ":0", "WAYLAND_DISPLAY": "gone"}, "xclip", "xclip"),
     ],
 )
-def test_the_clipboard_that_is_chosen(
+def test_choose_clipboard_depends_on_the_environment_and_installed_tools(
     environment: dict[str, str], programs: str, kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for program in programs.split():
@@ -254,7 +256,9 @@ def test_the_clipboard_that_is_chosen(
     assert choose_clipboard({**environment, "PATH": str(tmp_path)}) == kind
 
 
-def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wayland_socket_in_the_working_directory_is_not_contacted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Without XDG_RUNTIME_DIR, the name of a display is no path; in /tmp, another user could listen there."""
     monkeypatch.chdir(tmp_path)
     with socket.socket(socket.AF_UNIX) as listener:
@@ -274,7 +278,7 @@ def test_a_socket_in_this_directory_is_no_compositor(tmp_path: Path, monkeypatch
         ({"DISPLAY": ":9999"}, "cannot access the clipboard: xclip"),
     ],
 )
-def test_without_a_clipboard(variables: dict[str, str], said: str, token: CommandLine) -> None:
+def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said: str, token: CommandLine) -> None:
     require("xclip")
     done = token("get", "token", "--copy", env=variables)
     assert (done.status, done.out) == (17, b"")
@@ -304,7 +308,7 @@ def _get(*options: str) -> list[str]:
 SEQUENCE = f"\x1b]52;c;{b64encode(VALUE.encode()).decode()}\a"
 
 
-def test_over_ssh_it_goes_to_the_terminal(token: CommandLine) -> None:
+def test_copy_over_ssh_uses_osc_52(token: CommandLine) -> None:
     terminal = _at_terminal(token, *_get("--clear", "0"))
     terminal.expect(SEQUENCE)
     terminal.expect("(OSC 52, which some terminals ignore); it will not be cleared")
@@ -321,14 +325,14 @@ def test_a_terminals_clipboard_is_emptied_whatever_it_holds(token: CommandLine) 
     assert terminal.end() == 0
 
 
-def test_at_logout_nothing_holds_the_terminal(token: CommandLine) -> None:
+def test_osc_52_clipboard_is_cleared_early_when_the_session_ends(token: CommandLine) -> None:
     terminal = _at_terminal(token, *_get("--clear", LATER))
     terminal.expect(SEQUENCE)
     terminal.expect("\x1b]52;c;IA==\a\x1b]52;c;\a")
     assert terminal.end() == 0
 
 
-def test_screen_passes_it_on(token: CommandLine) -> None:
+def test_copy_works_through_gnu_screen(token: CommandLine) -> None:
     (screen,) = require("screen")
     assert token("set", "token", stdin=b"x" * 1000).status == 0
     (token.directory / "screenrc").write_text("startup_message off\n")
@@ -341,7 +345,7 @@ def test_screen_passes_it_on(token: CommandLine) -> None:
     assert terminal.end() == 0
 
 
-def test_tmux_passes_it_on_and_keeps_nothing(token: CommandLine) -> None:
+def test_copy_works_through_tmux_and_leaves_no_buffer(token: CommandLine) -> None:
     (tmux,) = require("tmux")
     line = f"{' '.join(_get('--clear', '0'))}; {tmux} list-buffers; echo buffers: none; read line"
     terminal = _at_terminal(token, tmux, "-f", os.devnull, "-S", "socket", "new-session", line)
@@ -352,7 +356,7 @@ def test_tmux_passes_it_on_and_keeps_nothing(token: CommandLine) -> None:
     assert terminal.end() == 0
 
 
-def test_tmux_knows_of_no_clipboard(token: CommandLine) -> None:
+def test_copy_reports_if_tmux_finds_no_terminal_clipboard(token: CommandLine) -> None:
     (tmux,) = require("tmux")
     line = f"{' '.join(_get())}; read line"
     terminal = _at_terminal(token, tmux, "-f", os.devnull, "-S", "socket", "new-session", line, TERM="screen")

@@ -20,18 +20,18 @@ from harness.command_line import CommandLine
     ],
     ids=["password", "address", "zone", "socket"],
 )
-def test_every_url_that_is_printed_is_read(given: DatabaseCredentials) -> None:
+def test_parse_url_round_trips_generated_urls(given: DatabaseCredentials) -> None:
     read = parse_url(given.url())
     assert read == {**given._asdict(), "password": given.password.reveal()}
 
 
-def test_what_a_url_lacks_is_left_out() -> None:
+def test_parse_url_omits_missing_parts() -> None:
     assert parse_url(Secret("postgres://db.example/shop")) == {"host": "db.example", "database": "shop"}
     assert parse_url(Secret("postgresql://me@db.example")) == {"host": "db.example", "user": "me"}
 
 
 @pytest.mark.parametrize("url", ["mysql://u:p@h/d", "postgresql://u:p@h/d?sslmode=require", "postgresql://u:p@h/d#x"])
-def test_a_url_that_five_entries_cannot_hold_is_refused(url: str) -> None:
+def test_parse_url_rejects_other_schemes_queries_and_fragments(url: str) -> None:
     with pytest.raises(ArgumentValueError, match="nothing was stored"):
         parse_url(Secret(url))
 
@@ -44,5 +44,5 @@ def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:
     assert (done.status, "cannot be combined with other arguments" in done.err) == (2, True)
 
 
-def test_what_is_missing_is_named_where_nobody_can_be_asked(command: CommandLine) -> None:
+def test_store_db_names_the_missing_field_if_it_cannot_prompt(command: CommandLine) -> None:
     assert 'cannot show the prompt "User"' in command("store-db", "localhost", "5432").err

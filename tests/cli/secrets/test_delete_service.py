@@ -42,12 +42,14 @@ def test_only_the_named_service_is_deleted(filled: CommandLine) -> None:
         ("--service local.shop --yes", 2, "missing argument: NAME"),
     ],
 )
-def test_nothing_is_deleted_by_accident(filled: CommandLine, line: str, status: int, message: str) -> None:
+def test_delete_all_deletes_nothing_without_a_service_and_confirmation(
+    filled: CommandLine, line: str, status: int, message: str
+) -> None:
     done = filled("delete", *line.split(), env={"FACTORYWAGER_SERVICE": "local.shop"})
     assert (done.status, message in done.err, _count(filled)) == (status, True, 4), done.err
 
 
-def test_internal_services_need_the_option(command: CommandLine) -> None:
+def test_deleting_an_internal_service_requires_the_internal_flag(command: CommandLine) -> None:
     team = ("--service", "com.factorywager.team")
     assert command("set", "key", *team, "--internal", stdin=b"example-value").status == 0
     assert command("delete", "--all", *team, "--yes").status == 2

@@ -1,4 +1,4 @@
-"""`edit`: real editors, whose text is on no disk; a script in an editor's place where it is about what is stored."""
+"""`edit`: real editors leave no text on disk. Tests of what is stored use a script as the editor."""
 
 from __future__ import annotations
 
@@ -112,14 +112,14 @@ def test_the_editor_gets_a_private_folder(token: CommandLine) -> None:
         ("emacsclient", []),
     ],
 )
-def test_what_an_editor_is_told(name: str, options: list[str], token: CommandLine) -> None:
+def test_edit_passes_editor_specific_options(name: str, options: list[str], token: CommandLine) -> None:
     log = _editor(token, f"{NEW}\n", name)
     assert token("edit", "token").status == 0
     arguments, folder, _ = eval(log.read_text())
     assert arguments[:-1] == [option.format(folder) for option in options]
 
 
-def test_an_empty_variable_names_no_editor(token: CommandLine) -> None:
+def test_blank_editor_variable_falls_back_to_vi(token: CommandLine) -> None:
     _editor(token, f"{NEW}\n", "vi")
     token.env |= {"EDITOR": " ", "PATH": f"{token.directory}:{os.environ['PATH']}"}
     assert token("edit", "token").status == 0
@@ -129,7 +129,7 @@ def test_an_empty_variable_names_no_editor(token: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("text", "stored"), [("a\nb\n", "a\nb"), ("a\n\n", "a\n"), ("no end", "no end"), ("a\r\n", "a")]
 )
-def test_one_newline_at_the_end_is_the_editors(text: str, stored: str, token: CommandLine) -> None:
+def test_edit_strips_one_trailing_newline(text: str, stored: str, token: CommandLine) -> None:
     _editor(token, text)
     assert token("edit", "token").status == 0
     assert token("get", "-n", "token").out == stored.encode()
@@ -142,7 +142,7 @@ def test_an_unchanged_text_is_not_stored(token: CommandLine) -> None:
     assert len(json.loads(token("history", "token", "--json").out)) == 1
 
 
-def test_an_emptied_text(token: CommandLine) -> None:
+def test_emptied_text_deletes_the_secret_only_with_yes(token: CommandLine) -> None:
     _editor(token, "")
     done = token("edit", "token")
     assert (done.status, "the value is empty; nothing was stored" in done.err) == (2, True)
@@ -151,7 +151,7 @@ def test_an_emptied_text(token: CommandLine) -> None:
     assert token("get", "token").status == 3
 
 
-def test_a_new_entry_and_its_dry_run(token: CommandLine) -> None:
+def test_edit_creates_a_new_secret_except_in_a_dry_run(token: CommandLine) -> None:
     _editor(token, NEW)
     done = token("edit", "new", "--dry-run")
     assert (done.status, "Would store" in done.err) == (0, True)
@@ -160,7 +160,7 @@ def test_a_new_entry_and_its_dry_run(token: CommandLine) -> None:
     assert token("get", "new").out == f"{NEW}\n".encode()
 
 
-def test_the_expiry_date_stays(token: CommandLine) -> None:
+def test_edit_keeps_the_expiry_date(token: CommandLine) -> None:
     assert token("set", "token", "--expires", "90d", stdin=b"one").status == 0
     before = json.loads(token("list", "--json").out)[0]["expires"]
     _editor(token, NEW)
@@ -183,7 +183,7 @@ def test_the_expiry_date_stays(token: CommandLine) -> None:
         ),
     ],
 )
-def test_what_stores_nothing(editor: str, status: int, said: str, token: CommandLine) -> None:
+def test_failed_edit_stores_nothing_and_leaves_no_copy(editor: str, status: int, said: str, token: CommandLine) -> None:
     token.env["EDITOR"] = editor
     done = token("edit", "token")
     assert (done.status, said in done.err) == (status, True), done.err
@@ -191,7 +191,7 @@ def test_what_stores_nothing(editor: str, status: int, said: str, token: Command
     assert _copies() == []
 
 
-def test_without_memory_there_is_no_file(token: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_edit_fails_without_an_in_memory_file_system(token: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     from factorywager.cli.secrets.editor import Editor
     from factorywager.errors import PlatformError
     from factorywager.system.supervision import files
@@ -206,7 +206,7 @@ def _at_terminal(command: CommandLine) -> Terminal:
     return Terminal(line, env={**command.env, "TERM": "dumb", "COLUMNS": "200"}, directory=command.directory)
 
 
-def test_an_emptied_text_deletes_after_a_question(token: CommandLine) -> None:
+def test_emptied_text_prompts_before_deleting_the_secret(token: CommandLine) -> None:
     _editor(token, "\n")
     for answer, status in (("n", 6), ("y", 0)):
         terminal = _at_terminal(token)

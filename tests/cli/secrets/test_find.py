@@ -1,4 +1,4 @@
-"""`find`: what it prints, the next command takes."""
+"""`find` prints references that other commands accept."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ def filled(command: CommandLine) -> CommandLine:
         ("?with", ["fw://com.example.shop/a%20name%3Fwith%23signs"]),
     ],
 )
-def test_parts_of_names_and_services(text: str, found: list[str], filled: CommandLine) -> None:
+def test_find_matches_substrings_of_names_and_services(text: str, found: list[str], filled: CommandLine) -> None:
     done = filled("find", text)
     assert (done.status, done.out.decode().splitlines(), done.err) == (0, found, "")
 
 
-def test_every_command_takes_what_it_prints(filled: CommandLine) -> None:
+def test_get_set_history_and_delete_accept_the_printed_reference(filled: CommandLine) -> None:
     (reference,) = filled("find", "with").out.decode().splitlines()
     assert filled("get", reference).out == b"com.example.shop a name?with#signs\n"
     assert filled("set", reference, stdin=b"new").status == 0
@@ -44,20 +44,20 @@ def test_every_command_takes_what_it_prints(filled: CommandLine) -> None:
     assert filled("delete", reference).status == 0
 
 
-def test_another_store_is_a_part_of_the_reference(filled: CommandLine) -> None:
+def test_reference_includes_an_explicitly_selected_store(filled: CommandLine) -> None:
     filled.env["FACTORYWAGER_STORE"] = "auto"
     done = filled("find", "smtp", "--store", "vault")
     assert done.out == b"fw://vault@com.example.blog/smtp\n"
     assert filled("get", done.out.decode().strip()).out == b"com.example.blog smtp\n"
 
 
-def test_what_the_project_says_of_an_entry(filled: CommandLine) -> None:
+def test_find_matches_the_description_in_the_manifest(filled: CommandLine) -> None:
     declared = '[project]\nname = "com.example.blog"\n[secrets.SMTP]\nabout = "The mail server"\n'
     (filled.directory / "factorywager.toml").write_text(declared)
     assert filled("find", "mail server").out == b"fw://com.example.blog/smtp\n"
 
 
-def test_nothing_is_status_3_and_values_are_not_searched(filled: CommandLine) -> None:
+def test_find_does_not_search_values_and_exits_3_without_a_match(filled: CommandLine) -> None:
     done = filled("find", "shop stripe")
     assert (done.status, done.out) == (3, b"")
     assert "no secret's name or service contains" in done.err

@@ -26,7 +26,7 @@ REST = b"\r\nlogin: alice\notpauth://totp/a?secret=JBSWY3DPEHPK3PXP"
         (b"\xff\nlogin: alice", False),
     ],
 )
-def test_only_clear_cases_are_pass_entries(value: bytes, expected: bool) -> None:
+def test_is_pass_entry_accepts_only_unambiguous_pass_format(value: bytes, expected: bool) -> None:
     assert is_pass_entry(Secret(value)) is expected
 
 

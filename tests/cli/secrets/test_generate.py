@@ -1,4 +1,4 @@
-"""`set --generate`: random values as they were asked for, which nobody sees unless they ask."""
+"""`set --generate` stores a random value in the requested form, and shows it only on request."""
 
 from __future__ import annotations
 
@@ -41,14 +41,16 @@ def test_by_default_there_are_32_letters_and_digits(command: CommandLine) -> Non
         (["--symbols", ""], 32, ""),
     ],
 )
-def test_length_and_symbols(options: list[str], length: int, symbols: str, command: CommandLine) -> None:
+def test_generate_honours_the_length_and_symbols_options(
+    options: list[str], length: int, symbols: str, command: CommandLine
+) -> None:
     value = _value(command, *options)
     assert len(value) == length
     assert set(value) <= ALPHANUMERIC | set(symbols)
     assert bool(set(value) & set(symbols)) == bool(symbols)
 
 
-def test_words(command: CommandLine) -> None:
+def test_words_option_generates_a_passphrase_from_the_eff_list(command: CommandLine) -> None:
     words = _value(command, "--words", "7").split("-")
     known = files("factorywager.project").joinpath("eff_large_wordlist.txt").read_text().split()
     assert len(known) == len(set(known)) == 6**5
@@ -56,7 +58,7 @@ def test_words(command: CommandLine) -> None:
     assert set("-".join(words).split("-")) <= {part for word in known for part in word.split("-")}
 
 
-def test_every_class_is_there_and_no_character_is_preferred() -> None:
+def test_passwords_contain_every_character_class_without_bias() -> None:
     """Seven characters in 4,000 passwords: each count is within six standard deviations."""
     recipe = {"kind": "password", "length": 8, "characters": "abAB12!"}
     passwords = [generate_random(recipe).decode() for _ in range(4000)]
@@ -66,11 +68,11 @@ def test_every_class_is_there_and_no_character_is_preferred() -> None:
         assert abs(counts[one] - counts[other]) < 6 * (counts[one] + counts[other]) ** 0.5
 
 
-def test_a_short_password_of_many_classes_ends() -> None:
+def test_password_can_be_shorter_than_its_number_of_character_classes() -> None:
     assert len(generate_random({"kind": "password", "length": 1, "characters": "aA1!"})) == 1
 
 
-def test_show_and_json(command: CommandLine) -> None:
+def test_show_prints_the_generated_value_as_text_or_json(command: CommandLine) -> None:
     done = command("set", "x", "--generate", "--show")
     assert command("get", "x").out == done.out
     document = json.loads(command("set", "x", "--generate", "--show", "--json").out)
@@ -84,7 +86,7 @@ def test_show_and_json(command: CommandLine) -> None:
         ("max_length = 12\npattern = '^[a-z]'", None),
     ],
 )
-def test_a_declaration_is_obeyed(declaration: str, said: str | None, command: CommandLine) -> None:
+def test_generate_follows_the_manifest_declaration(declaration: str, said: str | None, command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{declaration}\n')
     assert command("set", "TOKEN", "--generate").status == 0
     value = command("get", "TOKEN").out.decode().strip()
@@ -99,7 +101,9 @@ def test_a_declaration_is_obeyed(declaration: str, said: str | None, command: Co
         ('generate = { kind = "command", command = ["true"] }', 2, "fw setup TOKEN"),
     ],
 )
-def test_a_declaration_that_cannot_be_obeyed(declaration: str, status: int, said: str, command: CommandLine) -> None:
+def test_generate_fails_if_it_cannot_satisfy_the_declaration(
+    declaration: str, status: int, said: str, command: CommandLine
+) -> None:
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{declaration}\n')
     done = command("set", "TOKEN", "--generate")
     assert done.status == status
@@ -120,7 +124,7 @@ def test_a_declaration_that_cannot_be_obeyed(declaration: str, status: int, said
         (["x", "--generate", "--copy"], "no clipboard is available"),
     ],
 )
-def test_what_is_refused_stores_nothing(line: list[str], said: str, command: CommandLine) -> None:
+def test_invalid_generate_options_store_nothing(line: list[str], said: str, command: CommandLine) -> None:
     done = command("set", *line)
     assert done.status in (2, 17)
     assert said in done.err

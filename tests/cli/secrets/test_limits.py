@@ -25,14 +25,14 @@ def _declare(command: CommandLine, pattern: str, value: str) -> None:
 
 
 @pytest.mark.parametrize("words", [("set", LONG), ("set", "a", "--service", LONG), ("rename", "short", LONG)])
-def test_a_new_name_has_a_limit(words: tuple[str, ...], command: CommandLine) -> None:
+def test_commands_reject_a_new_name_over_the_length_limit(words: tuple[str, ...], command: CommandLine) -> None:
     command("set", "short", stdin=b"example")
     done = command(*words, stdin=b"example")
     assert (done.status, "the limit is 4,096" in done.err, LONG in done.err) == (2, True, False)
     assert command("list", "--all", "--names").out == b"com.factorywager.cli/short\n"
 
 
-def test_the_library_has_the_same_limit() -> None:
+def test_library_rejects_a_new_name_over_the_length_limit() -> None:
     secrets = Secrets("memory", service="com.example.shop")
     secrets.set(LONG[1:], "example")
     for store in (
@@ -71,14 +71,14 @@ def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLi
 
 
 @pytest.mark.long
-def test_a_slow_pattern_ends_in_a_thread_too(command: CommandLine) -> None:
+def test_slow_pattern_times_out_in_a_worker_thread(command: CommandLine) -> None:
     _declare(command, SLOW, SLOW_VALUE)
     with ThreadPoolExecutor(1) as pool, pytest.raises(FactoryWagerError, match="took more than 1 s"):
         pool.submit(resolve, "TOKEN", directory=command.directory).result()
 
 
 @pytest.mark.parametrize(("value", "status"), [("grün-a1B2-c3", 0), ("_a1B2", 14)])
-def test_a_repeated_group_still_decides(value: str, status: int, command: CommandLine) -> None:
+def test_pattern_with_nested_quantifiers_still_validates_values(value: str, status: int, command: CommandLine) -> None:
     _declare(command, "^([a-zA-Zü0-9]+-?)*$", value)
     assert command("run", "--", "true").status == status
 
@@ -95,7 +95,7 @@ def test_advice_works_for_a_name_that_looks_like_an_option(command: CommandLine)
     assert command(*shlex.split(advice), "--done").status == 0
 
 
-def test_braces_in_a_setting_are_text_for_init(command: CommandLine) -> None:
+def test_init_keeps_template_braces_in_a_setting_as_text(command: CommandLine) -> None:
     (command.directory / ".env").write_text("GREETING='Hello {{name}}'\nAPI_TOKEN={{ vault_api_token }}\n")
     assert command("init").status == 0
     assert command("run", "--", "printenv", "GREETING").out == b"Hello {{name}}\n"

@@ -55,13 +55,13 @@ def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: Co
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
 
 
-def test_a_list_says_whose_entries_are_shared(blog: CommandLine) -> None:
+def test_list_shows_the_service_of_shared_entries(blog: CommandLine) -> None:
     assert blog("delete", "database-url").status == 0
     assert b"com.factorywager.cli  database-url" in blog("list").out
     assert b"com.factorywager.cli" not in blog("list", *SHARED).out
 
 
-def test_what_only_the_shared_service_has_is_found(blog: CommandLine) -> None:
+def test_reads_fall_back_to_the_shared_service(blog: CommandLine) -> None:
     blog("set", "npm-token", *SHARED, stdin=b"made-up")
     done = blog("get", "npm-token")
     assert done.out == b"made-up\n"
@@ -76,7 +76,7 @@ def test_what_only_the_shared_service_has_is_found(blog: CommandLine) -> None:
     assert blog("list", "--count", *SHARED).out == b"2\n"
 
 
-def test_a_declared_variable_has_the_value_that_a_program_gets(blog: CommandLine) -> None:
+def test_get_of_a_declared_variable_prefers_the_environment_to_a_shared_entry(blog: CommandLine) -> None:
     """An entry of the same name in the shared service is another project's."""
     blog("delete", "database-url")
     assert blog("get", "DATABASE_URL", env={"DATABASE_URL": "postgres://here"}).out == b"postgres://here\n"
@@ -85,7 +85,7 @@ def test_a_declared_variable_has_the_value_that_a_program_gets(blog: CommandLine
     assert "which all projects share" in done.err
 
 
-def test_fixed_names_are_kept_where_they_are(blog: CommandLine) -> None:
+def test_token_commands_use_the_project_entry_only_if_it_exists(blog: CommandLine) -> None:
     """`store-token` and `get-token` agree, in a project too."""
     blog("store-token", stdin=b"everybodys")
     assert blog("get-token").out == blog("get-token", *SHARED).out == b"everybodys\n"
@@ -96,12 +96,12 @@ def test_fixed_names_are_kept_where_they_are(blog: CommandLine) -> None:
     assert blog("get-token", *SHARED).out == b"everybodys\n"
 
 
-def test_a_named_service_counts_alone(blog: CommandLine) -> None:
+def test_explicit_service_disables_the_project_lookup(blog: CommandLine) -> None:
     assert blog("get", "database-url", env={"FACTORYWAGER_SERVICE": "com.example.none"}).status == 3
     assert blog("get", "DATABASE_URL", *SHARED).status == 3
 
 
-def test_a_project_file_that_is_not_valid_hides_no_mistake(blog: CommandLine) -> None:
+def test_get_fails_if_the_manifest_is_invalid(blog: CommandLine) -> None:
     (blog.directory / "factorywager.toml").write_text("[project\n")
     done = blog("get", "database-url")
     assert (done.status, done.out) == (2, b"")
@@ -136,7 +136,7 @@ def test_set_keeps_a_change_of_the_manifest_during_its_prompt(command: CommandLi
 
 
 @pytest.mark.long
-def test_at_a_terminal_the_root_asks_about_an_app_s_variable(command: CommandLine) -> None:
+def test_set_at_the_monorepo_root_prompts_before_duplicating_an_app_variable(command: CommandLine) -> None:
     (command.directory / ".git").mkdir()
     (command.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
     app = command.directory / "apps/web"
@@ -152,14 +152,14 @@ def test_at_a_terminal_the_root_asks_about_an_app_s_variable(command: CommandLin
     assert "WEB_TOKEN" not in (command.directory / "factorywager.toml").read_text()
 
 
-def test_an_entry_s_other_name_leads_to_it_for_writing_too(command: CommandLine) -> None:
+def test_set_by_an_alias_updates_the_declared_variable(command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_PASSWORD=made-up\n")
     assert command("import").status == 0
     assert "Stored DATABASE_PASSWORD" in command("set", "db-password", stdin=b"new").err
     assert command("run", "--", "printenv", "DATABASE_PASSWORD").out == command("get", "db-password").out == b"new\n"
 
 
-def test_an_empty_list_names_the_way_to_the_others(command: CommandLine) -> None:
+def test_empty_list_suggests_all_if_other_services_have_secrets(command: CommandLine) -> None:
     assert "--all" not in command("list").err
     command("set", "--service", "com.example.other", "token", stdin=b"made-up")
     assert "Run `fw list --all`" in command("list").err
@@ -173,14 +173,14 @@ def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: Co
     assert "did you mean token-y?" in command("delete", "token-yy").err
 
 
-def test_a_value_is_stored_even_if_the_project_s_file_takes_no_declaration(command: CommandLine) -> None:
+def test_set_stores_the_value_even_if_the_manifest_cannot_be_edited(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
     assert (done.status, "Stored NEW_KEY" in done.err) == (0, True)
     assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 
-def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: CommandLine) -> None:
+def test_commands_warn_if_a_required_secret_becomes_invalid_or_is_deleted(blog: CommandLine) -> None:
     file = blog.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.DATABASE_URL]", '[secrets.DATABASE_URL]\ntype = "url"'))
     assert "`fw run` will fail" not in blog("set", "database-url", stdin=b"postgres://new").err

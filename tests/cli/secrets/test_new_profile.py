@@ -55,7 +55,7 @@ def test_set_creates_the_profile_and_keeps_every_line(command: CommandLine, name
     assert "already allowed" in command("allow").err
 
 
-def test_an_app_of_a_monorepo_gets_the_profile_itself(command: CommandLine, manifest) -> None:
+def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(command: CommandLine, manifest) -> None:
     assert command.shell("git init -q").status == 0
     command.directory /= "web"
     command.directory.mkdir()
@@ -89,14 +89,14 @@ def test_a_typo_gets_a_suggestion_and_creates_nothing(command: CommandLine, mani
         ("import --undo --profile qa", {}),
     ],
 )
-def test_other_unknown_profiles_are_errors_at_a_terminal(command: CommandLine, manifest, line, variables) -> None:
+def test_unknown_profile_is_an_error_when_no_prompt_applies(command: CommandLine, manifest, line, variables) -> None:
     terminal = at_terminal(command, *line.split(), **variables)
     assert terminal.end() == USAGE_ERROR
     assert "unknown profile" in terminal.screen
     assert manifest.read_text() == MANIFEST
 
 
-def test_a_script_is_told_the_profiles_and_how_to_add_one(command: CommandLine, manifest) -> None:
+def test_unknown_profile_error_lists_the_profiles_and_how_to_add_one(command: CommandLine, manifest) -> None:
     done = command("set", "TOKEN", "--profile", "stagin", stdin=b"made-up")
     assert done.status == USAGE_ERROR
     assert "did you mean staging? choose from: default, staging; to create a profile, run" in done.err

@@ -1,4 +1,4 @@
-"""A name that a person has from a file or a project leads to its entry, or the hint names that."""
+"""A name taken from a file or a project resolves to its entry, or the hint suggests that entry."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def migrated(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("line", ["get {}", "delete {}", "history {}", "get {} --version 1"])
-def test_a_variable_s_name_is_led_to_its_entry(line: str, migrated: CommandLine) -> None:
+def test_variable_name_gets_its_entry_name_as_a_suggestion(line: str, migrated: CommandLine) -> None:
     for typed in ("DATABASE_PASSWORD", "database_password", "database-pasword"):
         done = migrated(*line.format(typed).split(), "--service", "local.shop")
         assert done.status == 3
@@ -27,14 +27,14 @@ def test_a_variable_s_name_is_led_to_its_entry(line: str, migrated: CommandLine)
     assert "did you mean" not in migrated(*line.format("else").split(), "--service", "local.shop").err
 
 
-def test_the_seven_names_of_the_default_service_are_known(command: CommandLine) -> None:
+def test_legacy_variable_name_maps_to_its_default_service_entry(command: CommandLine) -> None:
     command("store-token", stdin=b"made-up")
     assert command("get", "TIER_API_TOKEN").out == b"made-up\n"
     assert "did you mean tier-api-token?" in command("delete", "TIER_API_TOKEN").err
 
 
 @pytest.mark.long
-def test_a_folder_s_latest_migration_says_where_its_entries_are(migrated: CommandLine) -> None:
+def test_hint_suggests_the_service_of_the_folders_last_migration(migrated: CommandLine) -> None:
     for line in ("get api-token", "get-token", "get-db", "list", "delete api-token"):
         assert "secrets are in another service; add `--service local.shop`" in migrated(*line.split()).err
     (migrated.directory / "other").mkdir()
@@ -42,7 +42,7 @@ def test_a_folder_s_latest_migration_says_where_its_entries_are(migrated: Comman
     assert "local.shop" not in migrated("list").err
 
 
-def test_get_db_reads_what_a_migration_has_named(migrated: CommandLine) -> None:
+def test_get_db_reads_migrated_database_entries(migrated: CommandLine) -> None:
     url = b"postgresql://me:made-up@db:5432/shop\n"
     assert migrated("get-db", "--url", "--service", "local.shop").out == url
     migrated("store-db", "db.example", "5432", "me", "-", "shop", "--service", "local.shop", stdin=b"made-up")
@@ -59,7 +59,7 @@ def project(migrated: CommandLine) -> CommandLine:
 
 
 @pytest.mark.long
-def test_get_prints_what_the_project_declares(project: CommandLine) -> None:
+def test_get_resolves_variables_declared_in_the_manifest(project: CommandLine) -> None:
     for name in ("API_TOKEN", "api-token"):
         assert project("get", name).out == b"made-up-token-1\n"
     assert project("get", "PORT").out == b"80\n"
@@ -72,7 +72,7 @@ def test_get_prints_what_the_project_declares(project: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_project_s_variable_is_its_entry_for_what_can_be_undone(project: CommandLine) -> None:
+def test_reversible_commands_accept_a_project_variable_name(project: CommandLine) -> None:
     assert "Stored API_TOKEN" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
     shown = project("run", "--only", "API_TOKEN", "--", "printenv", "API_TOKEN", env={"ABSENT": "x"})
     assert shown.out == b"made-up-token-2\n"
@@ -84,8 +84,8 @@ def test_a_project_s_variable_is_its_entry_for_what_can_be_undone(project: Comma
 
 
 @pytest.mark.long
-def test_a_reference_and_a_whole_name_lead_to_their_entry(migrated: CommandLine) -> None:
-    """Files have the first, and messages the second."""
+def test_references_resolve_and_qualified_names_get_a_service_hint(migrated: CommandLine) -> None:
+    """Files contain references, and messages contain qualified names."""
     for name in ("api-token", "API_TOKEN", "local.shop/api-token"):
         assert "did you mean --service local.shop api-token?" in migrated("get", name, "--service", "com.example.x").err
     migrated("set", "fw://com.example.y/api-token", stdin=b"made-up")

@@ -1,4 +1,4 @@
-"""`otp`: the codes of RFC 6238 and of oathtool, from what services show."""
+"""`otp` gives the codes of RFC 6238 and of oathtool, from the setup keys and URLs that services show."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def _seeded(name: str) -> str:
 
 
 @pytest.mark.parametrize("moment", VECTORS)
-def test_the_vectors_of_rfc_6238(moment: int) -> None:
+def test_totp_matches_the_rfc_6238_test_vectors(moment: int) -> None:
     assert tuple(Totp.parse(_seeded(name)).code_at(moment) for name in SEEDS) == VECTORS[moment]
 
 
@@ -50,7 +50,7 @@ def test_the_vectors_of_rfc_6238(moment: int) -> None:
         ("&algorithm=sha-512&period=15", ["--totp=sha512", "--time-step-size=15s"]),
     ],
 )
-def test_the_codes_of_oathtool(query: str, options: list[str]) -> None:
+def test_totp_matches_oathtool(query: str, options: list[str]) -> None:
     (oathtool,) = require("oathtool")
     moments = [0, 59, 1_700_000_000, 1_700_000_029, 1_700_000_030]
     for moment in moments:
@@ -77,11 +77,11 @@ def test_the_codes_of_oathtool(query: str, options: list[str]) -> None:
         URL.replace("&issuer", "&image=https%3A%2F%2Fexample.com%2Fa.png&issuer"),
     ],
 )
-def test_a_secret_as_services_show_it(value: str) -> None:
+def test_totp_parse_accepts_common_setup_key_formats(value: str) -> None:
     assert Totp.parse(value) == Totp(b"Hello!\xde\xad\xbe\xef")
 
 
-def test_steam() -> None:
+def test_steam_code_encodes_the_totp_number_in_steams_alphabet() -> None:
     """The same number as a code of digits, in Steam's letters."""
     number = int(Totp.parse(f"{URL}&digits=8").code_at(59))
     code = Totp.parse(f"{URL}&encoder=steam&digits=5").code_at(59)
@@ -111,14 +111,14 @@ def test_steam() -> None:
         ("otpauth:///x?secret=made-up", "invalid otpauth:// URL"),
     ],
 )
-def test_what_has_no_codes(value: str, said: str) -> None:
+def test_totp_parse_rejects_invalid_seeds(value: str, said: str) -> None:
     with pytest.raises(CorruptError) as raised:
         Totp.parse(value)
     assert said in raised.value.message
     assert "made-up" not in repr((raised.value.__cause__, raised.value.__context__))
 
 
-def test_the_command(command: CommandLine) -> None:
+def test_otp_prints_the_current_code(command: CommandLine) -> None:
     assert command("set", "example", stdin=URL.encode()).status == 0
     before = time.time()
     done = command("otp", "example")
@@ -146,7 +146,7 @@ def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> Non
         f"otpauth://totp/Steam:a?secret={SECRET}&digits=5",
     ],
 )
-def test_every_notation_for_steam_means_keepassxc_s(value: str) -> None:
+def test_all_steam_notations_parse_like_keepassxcs(value: str) -> None:
     """tests/formats/password_managers/test_keepass_items.py compares that one with keepassxc-cli."""
     assert Totp.parse(value) == Totp.parse(f"{URL}&encoder=steam&digits=5")
 

@@ -96,7 +96,7 @@ def test_a_profile_s_own_value_is_changed(shop: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_due_and_undo_leave_an_inherited_value(shop: CommandLine) -> None:
+def test_rotate_plan_and_undo_do_not_change_an_inherited_value(shop: CommandLine) -> None:
     _store(shop, "shop/session-key", b"made-up-dev")
     assert shop("rotate", "SESSION_KEY").status == 0
     rotated = _read(shop, "shop/session-key")

@@ -1,4 +1,4 @@
-"""`copy` and `rename`: what an entry has goes along, nothing is lost or overwritten, and references are named."""
+"""`copy` and `rename` keep history and dates, lose or overwrite nothing, and report references to the old name."""
 
 from __future__ import annotations
 
@@ -59,14 +59,14 @@ def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
     assert _values(filled, "new") == [*VALUES]
 
 
-def test_a_date_is_brought_to_an_entry_that_has_the_value(filled: CommandLine) -> None:
+def test_copy_sets_the_expiry_date_on_a_target_with_the_same_value(filled: CommandLine) -> None:
     assert filled("set", "new", stdin=b"three").status == 0
     assert filled("copy", "old", "new").status == 0
     dates = _info(filled)
     assert dates["new"]["expires"] == dates["old"]["expires"]
 
 
-def test_copy_to_another_service(filled: CommandLine) -> None:
+def test_copy_to_another_service_keeps_the_history(filled: CommandLine) -> None:
     for line in (["copy", "old", "--to-service", "com.example.a"], ["copy", "old", "fw://com.example.b/x"]):
         assert filled(*line).status == 0
     assert _values(filled, "old", "--service", "com.example.a") == [*VALUES]
@@ -75,7 +75,9 @@ def test_copy_to_another_service(filled: CommandLine) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(("store", "other"), [("vault", "secret-service"), ("secret-service", "vault")])
-def test_to_another_store_and_back(store: str, other: str, keyring: GnomeKeyring, command: CommandLine) -> None:
+def test_rename_between_stores_keeps_history_and_expiry(
+    store: str, other: str, keyring: GnomeKeyring, command: CommandLine
+) -> None:
     keyring.start()
     command.env["FACTORYWAGER_STORE"] = store
     for value in VALUES:
@@ -90,7 +92,7 @@ def test_to_another_store_and_back(store: str, other: str, keyring: GnomeKeyring
     assert _info(command)["new"]["expires"] == expires
 
 
-def test_what_a_store_cannot_keep_is_lost_only_with_leave(filled: CommandLine) -> None:
+def test_rename_requires_yes_if_the_target_store_would_drop_history(filled: CommandLine) -> None:
     assert filled("team", "init", "alice").status == 0
     done = filled("rename", "old", "--to-store", "team")
     assert done.status == 12
@@ -103,7 +105,7 @@ def test_what_a_store_cannot_keep_is_lost_only_with_leave(filled: CommandLine) -
     assert _values(filled, "old") == []
 
 
-def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLine) -> None:
+def test_copy_drops_the_oldest_versions_over_the_targets_limit(command: CommandLine) -> None:
     former = [Former(Secret(f"value-{number}"), None) for number in range(12)]
     with closing(Operations(VaultStore())) as operations:
         kept, lost = run(moving.fit_to_store(moving.SourceEntry(Secret("value-12"), former, None, None), operations))
@@ -113,7 +115,7 @@ def test_the_oldest_values_go_if_another_store_has_kept_more(command: CommandLin
 
 
 @pytest.mark.parametrize("verb", ["copy", "rename"])
-def test_another_value_is_not_overwritten(verb: str, filled: CommandLine) -> None:
+def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, filled: CommandLine) -> None:
     assert filled("set", "new", stdin=b"another").status == 0
     done = filled(verb, "old", "new")
     assert (done.status, "already has a different value; nothing was changed" in done.err) == (12, True)
@@ -134,7 +136,7 @@ def test_another_value_is_not_overwritten(verb: str, filled: CommandLine) -> Non
         (["copy", "old", "--to-service", "com.factorywager.vault"], 2, "reserved for FactoryWager"),
     ],
 )
-def test_what_is_refused_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
+def test_rejected_copy_or_rename_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
     done = filled(*line)
     assert (done.status, said in done.err) == (status, True), done.err
     assert _values(filled, "old") == [*VALUES]
@@ -142,8 +144,10 @@ def test_what_is_refused_changes_nothing(line: list[str], status: int, said: str
 
 
 @pytest.mark.long
-def test_killed_at_any_line(filled: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The value is never gone, and the same command ends the work."""
+def test_rename_killed_at_any_line_keeps_the_value_and_can_be_rerun(
+    filled: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The value is never lost, and running the same command again finishes the rename."""
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     names, killed, step = ["old", "new"], 0, stride(4)
     for number in count(1, step):
@@ -166,7 +170,7 @@ def test_killed_at_any_line(filled: CommandLine, monkeypatch: pytest.MonkeyPatch
     assert killed > 80 // step
 
 
-def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
+def test_rename_reports_references_to_the_old_name(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\n")
     assert command("migrate", "--replace", "--declare").status == 0
     done = command("rename", "api-token", "other")
@@ -180,7 +184,7 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
     assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"
 
 
-def test_a_leaked_value_stays_leaked(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rename_keeps_the_leaked_status(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     assert command("set", "old", stdin=b"made-up").status == 0
     with closing(Operations(VaultStore())) as operations:
         run(leaks.record_leaks(operations, {Ref(DEFAULT_SERVICE, "old"): "a public page"}, 1_800_000_000))
@@ -190,7 +194,9 @@ def test_a_leaked_value_stays_leaked(command: CommandLine, monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize(("answer", "status", "value"), [("n", 6, b"another\n"), ("y", 0, b"three\n")])
-def test_a_person_is_asked(answer: str, status: int, value: bytes, filled: CommandLine) -> None:
+def test_copy_prompts_before_overwriting_at_a_terminal(
+    answer: str, status: int, value: bytes, filled: CommandLine
+) -> None:
     assert filled("set", "new", stdin=b"another").status == 0
     line = [sys.executable, "-m", "factorywager", "copy", "old", "new"]
     terminal = Terminal(line, env={**filled.env, "TERM": "dumb"}, directory=filled.directory)

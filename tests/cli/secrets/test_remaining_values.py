@@ -60,7 +60,7 @@ def test_missing_ok_warns_while_the_team_file_has_the_value(shop: CommandLine) -
 
 
 @pytest.mark.parametrize("verb", ["delete", "purge"])
-def test_removing_the_own_entry_warns_of_the_one_behind_it(verb: str, shop: CommandLine) -> None:
+def test_deleting_a_project_entry_warns_that_the_shared_one_remains(verb: str, shop: CommandLine) -> None:
     shop("set", "key", *SHARED, stdin=b"old")
     assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
     done = shop(verb, "key")
@@ -77,7 +77,7 @@ def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
-def test_a_broken_manifest_hides_only_entries_that_may_be_its_own(fault: str, shop: CommandLine) -> None:
+def test_broken_manifest_blocks_only_names_that_may_be_the_projects(fault: str, shop: CommandLine) -> None:
     shop("set", "key", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", stdin=b"own")
@@ -94,7 +94,7 @@ def test_a_broken_manifest_hides_only_entries_that_may_be_its_own(fault: str, sh
         assert (done.status, done.out) == (2 if fault == "mistake" else 4, b"")
 
 
-def test_set_does_not_allow_a_manifest_that_somebody_else_changed(shop: CommandLine) -> None:
+def test_set_does_not_trust_a_manifest_that_was_changed_externally(shop: CommandLine) -> None:
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
     assert shop("allow").status == 0
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')

@@ -66,7 +66,9 @@ def _follow(shop: CommandLine, message: str) -> Done:
         (("STRIPE_KEY",), {"FACTORYWAGER_SERVICE": "local.shop"}),
     ],
 )
-def test_every_way_to_name_it_finds_one_entry(shop: CommandLine, words: tuple[str, ...], env: dict[str, str]) -> None:
+def test_every_spelling_resolves_to_the_same_entry(
+    shop: CommandLine, words: tuple[str, ...], env: dict[str, str]
+) -> None:
     assert shop("set", *words, stdin=b"example-new", env=env).status == 0
     assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/stripe-key"])
     assert shop("get", *words, env=env).out == b"example-new\n"
@@ -77,7 +79,7 @@ def test_every_way_to_name_it_finds_one_entry(shop: CommandLine, words: tuple[st
     assert _list_all(shop) == []
 
 
-def test_another_profile_s_service_is_the_project_s(shop: CommandLine) -> None:
+def test_value_set_in_a_profiles_service_is_used_by_run(shop: CommandLine) -> None:
     assert shop("set", "STRIPE_KEY", "--service", "local.shop/live", stdin=b"example-live").status == 0
     assert _list_all(shop) == ["local.shop/stripe-key", "local.shop/live/STRIPE_KEY"]
     assert _run(shop, "STRIPE_KEY", "--profile", "live") == "example-live"
@@ -85,13 +87,13 @@ def test_another_profile_s_service_is_the_project_s(shop: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("target", [("STRIPE_KEY", *SHOP), ("fw://local.shop/STRIPE_KEY",)])
-def test_copy_creates_no_twin(shop: CommandLine, target: tuple[str, ...]) -> None:
+def test_copy_to_another_spelling_creates_no_duplicate(shop: CommandLine, target: tuple[str, ...]) -> None:
     shop("set", "other", stdin=b"example-new")
     assert shop("copy", "other", *target, "--yes").status == 0
     assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/other", "local.shop/stripe-key"])
 
 
-def test_an_undeclared_name_has_one_entry_too(shop: CommandLine) -> None:
+def test_spellings_of_an_undeclared_name_share_one_entry(shop: CommandLine) -> None:
     _set_outside(shop, "HF_TOKEN", b"example-old")
     assert shop("set", "hf-token", stdin=b"example-new").status == 0
     assert shop("get", "HF_TOKEN").out == shop("get", "hf-token").out == b"example-new\n"
@@ -114,14 +116,14 @@ def test_two_declared_variables_may_differ_only_in_case(shop: CommandLine) -> No
     assert (_run(shop), _run(shop, "stripe_key")) == ("example-old", "example-own")
 
 
-def test_two_variables_with_one_former_name_stay_apart(shop: CommandLine) -> None:
+def test_variables_with_the_same_legacy_alias_keep_separate_values(shop: CommandLine) -> None:
     for name in ("DATABASE_PASSWORD", "DB_PASSWORD"):
         shop("set", name, stdin=name.encode())
     assert [_run(shop, name) for name in ("DATABASE_PASSWORD", "DB_PASSWORD")] == ["DATABASE_PASSWORD", "DB_PASSWORD"]
     assert [shop("delete", "DB_PASSWORD").status for _ in range(2)] == [0, 3]
 
 
-def test_existing_twins_stay_readable_and_are_named(shop: CommandLine) -> None:
+def test_existing_duplicate_spellings_stay_readable_and_cause_a_warning(shop: CommandLine) -> None:
     assert "also has stripe-key" in _set_outside(shop, "STRIPE_KEY", b"example-twin").err
     assert shop("get", "STRIPE_KEY").out == shop("get", "stripe-key", *SHOP).out == b"example-old\n"
     assert shop("get", "STRIPE_KEY", *SHOP).out == b"example-twin\n"
@@ -131,7 +133,7 @@ def test_existing_twins_stay_readable_and_are_named(shop: CommandLine) -> None:
     assert (_run(shop), len(_list_all(shop))) == ("example-new", 1)
 
 
-def test_a_service_of_no_project_takes_exact_names(shop: CommandLine) -> None:
+def test_service_outside_a_project_matches_names_exactly(shop: CommandLine) -> None:
     tool = ("--service", "com.example.tool")
     shop("set", "HF_TOKEN", *tool, stdin=b"example-one")
     assert shop("get", "hf-token", *tool).status == 3
@@ -152,7 +154,7 @@ def test_purge_finds_a_deleted_variable(shop: CommandLine) -> None:
     assert json.loads(shop("delete", "STRIPE_KEY", "--missing-ok", "--json").out)["name"] == "stripe-key"
 
 
-def test_a_fixed_name_is_one_entry_for_every_command(shop: CommandLine) -> None:
+def test_jwt_signing_key_is_the_same_entry_for_every_command(shop: CommandLine) -> None:
     assert shop("generate-jwt").status == 0
     first = shop("get", "jwt-signing-key").out
     assert shop("rotate", "jwt-signing-key").status == 0
@@ -183,7 +185,7 @@ def test_set_warns_if_run_does_not_read_the_store(shop: CommandLine) -> None:
     assert "`fw run` does not read local.shop/from-ci" in shop("set", "FROM_CI", stdin=b"example-value").err
 
 
-def test_doctor_reports_twins_with_the_command_that_removes_one(shop: CommandLine) -> None:
+def test_doctor_reports_duplicate_spellings_with_a_command_to_remove_one(shop: CommandLine) -> None:
     _set_outside(shop, "STRIPE_KEY", b"example-twin")
     (twins,) = json.loads(shop("doctor", "--json").out)["sections"]["project"]
     assert twins["detail"] == "local.shop has both stripe-key and STRIPE_KEY; `fw run` uses stripe-key"
@@ -191,7 +193,7 @@ def test_doctor_reports_twins_with_the_command_that_removes_one(shop: CommandLin
     assert (_run(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
 
 
-def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:
+def test_set_and_delete_warn_of_an_overriding_dotenv_line(command: CommandLine) -> None:
     (command.directory / "package.json").write_text('{"dependencies": {"dotenv": "16.4.5"}}')
     (command.directory / "app.js").write_text('require("dotenv").config()\n')
     (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
@@ -210,7 +212,7 @@ def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_variable_that_only_the_team_file_has(command: CommandLine) -> None:
+def test_commands_find_a_variable_stored_only_in_the_team_file(command: CommandLine) -> None:
     (command.directory / ".git").mkdir()
     (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
     assert command("team", "init", "alice").status == command("import", "--store", "team").status == 0
@@ -227,7 +229,7 @@ def test_a_variable_that_only_the_team_file_has(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_monorepo_s_root_knows_the_variables_of_its_apps(command: CommandLine) -> None:
+def test_commands_at_a_monorepo_root_find_the_variables_of_its_apps(command: CommandLine) -> None:
     (command.directory / ".git").mkdir()
     (command.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
     (app := command.directory / "apps/web").mkdir(parents=True)

@@ -62,7 +62,7 @@ def test_stores_check_their_limits_without_a_connection(kind: type[Store], longe
         check_limits(unconnected, Ref("service", "n" * long_name), Secret("x"))
 
 
-def test_every_rejected_entry_is_named_and_no_value_is() -> None:
+def test_limit_error_lists_every_rejected_entry_without_values() -> None:
     values = {"A": "made-up-value", "B": "fits", "C": "made-up-other"}
     planned = [PlannedEntry(name, Ref("service", name), Secret(value)) for name, value in values.items()]
     with pytest.raises(TooLongError) as raised:
@@ -82,7 +82,7 @@ def test_a_name_over_the_general_limit_is_rejected() -> None:
         )
 
 
-def test_a_dry_run_knows_the_limit() -> None:
+def test_dry_run_rejects_a_value_over_the_limit() -> None:
     with pytest.raises(TooLongError):
         run(DryRunOperations(SmallStore()).set(Ref("com.example.tool", "name"), Secret("made-up-value")))
 
@@ -97,7 +97,7 @@ def test_a_dry_run_of_a_restore_names_what_does_not_fit(tmp_path: Path, monkeypa
     assert [(type(error), error.name) for error in restoring.failed] == [(TooLongError, "long")]
 
 
-def test_sync_predicts_and_skips_what_does_not_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sync_predicts_and_skips_values_over_the_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))
     other = SmallStore()
     machine = Machine(tmp_path / "home", other)

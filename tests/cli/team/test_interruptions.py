@@ -147,7 +147,7 @@ def test_a_push_in_the_middle_of_a_restriction_is_a_conflict(team):
 
 
 @pytest.mark.parametrize("line", ["team restrict production", "team remove bob"])
-def test_a_push_beside_a_change_of_members_is_kept_or_fails(team, line):
+def test_push_concurrent_with_a_membership_change_is_kept_or_fails(team, line):
     alice, bob, _ = team
     if "remove" in line:
         alice.do("team restrict production bob")

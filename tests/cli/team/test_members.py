@@ -28,7 +28,7 @@ def list_members(person):
     return [member["name"] for member in team["members"]], team["profiles"][0]["members"]
 
 
-def test_a_new_member_gets_a_profile_only_when_it_is_typed(restricted, tmp_path):
+def test_team_add_grants_a_profile_only_with_an_explicit_option(restricted, tmp_path):
     alice, _, _ = restricted
     dave = Colleague(tmp_path, "dave")
     done = alice.fw(f"team add dave {dave.do('team key')}", FACTORYWAGER_PROFILE="production")
@@ -84,13 +84,13 @@ def test_a_member_is_removed_from_one_profile(restricted):
 
 
 @pytest.mark.parametrize("profile", ["default", "default,production", ""])
-def test_a_profile_without_members_removes_nobody(restricted, profile):
+def test_team_remove_rejects_a_profile_that_has_no_member_list(restricted, profile):
     alice, _, _ = restricted
     before = alice.read_files()
     assert (alice.fw(["team", "remove", "bob", "--profile", profile]).status, alice.read_files()) == (2, before)
 
 
-def test_without_a_restriction_the_option_is_ignored_aloud(team, tmp_path):
+def test_profile_option_is_ignored_with_a_warning_if_unrestricted(team, tmp_path):
     alice, _, _ = team
     assert alice.fw("team remove bob --profile prodution").status == 2
     for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
@@ -99,7 +99,7 @@ def test_without_a_restriction_the_option_is_ignored_aloud(team, tmp_path):
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
 
 
-def test_an_outsider_is_told_who_must_finish_a_removal(restricted):
+def test_removal_by_a_non_member_of_the_profile_lists_who_must_finish_it(restricted):
     alice, _, carol = restricted
     for _ in range(2):
         done = carol.fw("team remove bob")
@@ -116,7 +116,7 @@ def test_an_outsider_is_told_who_must_finish_a_removal(restricted):
     assert list_members(alice) == (["alice", "carol"], ["alice"])
 
 
-def test_a_conflict_in_the_profile_is_resolved_as_listed(restricted):
+def test_profile_conflict_is_resolved_by_the_command_that_list_prints(restricted):
     alice, bob, _ = restricted
     alice.push_value(NEW)
     alice.share()
@@ -157,7 +157,7 @@ def test_a_file_that_a_commit_deleted_is_restored(restricted):
     assert alice.do(f"{GET} --store team") == f"{LIVE}\n"
 
 
-def test_a_file_that_was_not_committed_is_named(team):
+def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice, bob, _ = team
     alice.do("team restrict production bob")
     alice.git("commit -qam incomplete", "push -q")

@@ -107,7 +107,7 @@ def test_a_file_that_git_ignores_is_rejected(team):
 
 
 @pytest.mark.long
-def test_running_it_again_does_not_change_the_members(restricted):
+def test_repeated_restrict_does_not_change_the_members(restricted):
     alice, _, carol = restricted
     before = alice.read_files()
     alice.do("team restrict production bob")
@@ -119,7 +119,7 @@ def test_running_it_again_does_not_change_the_members(restricted):
 @pytest.mark.parametrize(
     ("before", "after"), [("", ">=1.6"), ("requires = '>=1.4'  # old", ">=1.6"), ('requires = ">= 1.6.0"', ">= 1.6.0")]
 )
-def test_the_requirement_is_raised_and_never_lowered(tmp_path, before, after):
+def test_restrict_raises_the_required_version_and_never_lowers_it(tmp_path, before, after):
     text = re.sub(r"(?m)^\[", "[tool.factorywager.", format_manifest(project=before))
     text = f'[project]\nname = "app"\n\n{text}'.replace("\n", "\r\n")
     alice = create_team(tmp_path, {"pyproject.toml": text})
@@ -144,7 +144,7 @@ def test_the_root_manages_a_profile_that_only_an_app_has(tmp_path):
         assert b"to replace" in alice.fw(command).out
 
 
-def test_every_project_that_uses_the_file_gets_the_requirement(tmp_path):
+def test_restrict_sets_the_required_version_in_every_project_of_the_team(tmp_path):
     files = {f"{name}/factorywager.toml": format_manifest(name) for name in ("api", "web", "other")}
     files["api/worker/factorywager.toml"] = '[project]\nname = "worker"\n'  # it is read together with api's
     files["api/apart/factorywager.toml"] = format_manifest("apart", "root = true")
@@ -178,7 +178,7 @@ def test_entries_that_would_stay_in_the_main_file_are_rejected(tmp_path, text):
     assert "in /production" in done.err
 
 
-def test_heirs_and_shared_values_are_named(tmp_path):
+def test_restrict_reports_inheriting_profiles_and_shared_values(tmp_path):
     shared = '[secrets.SENTRY]\nchain = ["company"]\n[sources.company]\nkind = "team"\nservice = "company"\n'
     text = format_manifest(profiles='europe = { inherits = ["production"] }', secrets=shared)
     said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production").err

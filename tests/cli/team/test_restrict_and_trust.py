@@ -105,7 +105,7 @@ def test_another_project_s_entries_must_be_restricted_too(shop):
     assert shop.alice.fw(RESTRICT).status == 2
 
 
-def test_only_the_projects_of_this_team_get_the_requirement(shop):
+def test_restrict_sets_the_required_version_only_in_this_teams_projects(shop):
     text = shop.manifest.read_text()
     texts = {"web": text, "other": text, "plain": '[project]\nname = "plain"\n', "broken": "["}
     texts["newer"] = text.replace("[project]", '[project]\nrequires = ">= 1.6.0"')
@@ -116,7 +116,7 @@ def test_only_the_projects_of_this_team_get_the_requirement(shop):
     assert "broken" in said
 
 
-def test_only_the_listed_members_read_and_the_rest_is_named(shop):
+def test_restrict_locks_out_other_members_and_reports_remaining_exposure(shop):
     shop.declare(f'{SHARED}[profiles.europe]\ninherits = ["production"]')
     said = shop.alice.fw(f"{RESTRICT} bob").err
     assert [word for word in ("SENTRY", "europe", "--exposed") if word not in said] == []
@@ -155,7 +155,7 @@ def test_a_file_that_changes_during_the_question_is_not_trusted(tmp_path_factory
 
 
 @pytest.mark.parametrize(("option", "is_warned"), [("", True), ("--force", False)])
-def test_a_second_team_is_rejected_at_a_terminal_and_else_named(shop, option, is_warned):
+def test_second_team_init_fails_at_a_terminal_and_warns_in_a_script(shop, option, is_warned):
     commit = "git -c user.name=Ada -c user.email=ada@example.com commit -qm"
     script = f"git add *.toml; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
     subprocess.run(["sh", "-ec", script], cwd=shop.directory, check=True, timeout=60)

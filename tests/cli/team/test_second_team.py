@@ -45,7 +45,7 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     assert "until adopt is merged" in alice.fw("team init alice").err
 
 
-def test_a_team_can_start_over(pair):
+def test_team_init_works_after_the_team_file_was_deleted(pair):
     alice, _ = pair
     alice.git("rm -q factorywager.team", "commit -qm delete")  # origin/adopt has the file, but is merged
     alice.do("team init alice")
@@ -59,7 +59,7 @@ def test_force_ignores_an_abandoned_branch(pair):
 
 
 @pytest.mark.parametrize("is_in_both", [False, True])
-def test_two_merged_teams_are_named_and_repaired(pair, is_in_both):
+def test_two_merged_teams_are_reported_and_repaired(pair, is_in_both):
     alice, bob = pair
     bob.do("team init bob")
     bob.do("set API_KEY --store team", "bobs4Rt5Yu6Io7P")

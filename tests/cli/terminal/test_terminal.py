@@ -39,7 +39,7 @@ def test_a_secret_is_asked_for_and_not_shown(start: Start, command: CommandLine)
     assert command("get-token").out == b"typed made-up\n"
 
 
-def test_a_dash_at_a_terminal_is_asked_for_too(start: Start, command: CommandLine) -> None:
+def test_set_with_a_dash_prompts_at_a_terminal(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", "-")
     terminal.expect("Value for x: ")
     terminal.type("typed\n")
@@ -59,7 +59,7 @@ def test_ctrl_c_ends_a_question_and_restores_the_terminal(start: Start, command:
 
 
 @pytest.mark.parametrize("answer", ["\n", "\x04"], ids=["enter", "end-of-file"])
-def test_no_answer_is_a_cancellation(answer: str, start: Start) -> None:
+def test_empty_input_cancels_the_prompt(answer: str, start: Start) -> None:
     terminal = start("set", "x")
     terminal.expect("Value for x: ")
     terminal.type(answer)
@@ -67,7 +67,7 @@ def test_no_answer_is_a_cancellation(answer: str, start: Start) -> None:
     assert "error: no value was entered" in terminal.screen
 
 
-def test_a_line_longer_than_a_terminal_hands_over_is_read_whole(start: Start, command: CommandLine) -> None:
+def test_prompt_reads_a_line_longer_than_the_tty_buffer(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x")
     terminal.expect("Value for x: ")
     terminal.type("a" * 9000)
@@ -81,7 +81,7 @@ HEADED = PEM.replace("KEY-----\nT", "KEY-----\nProc-Type: 4,ENCRYPTED\n\nT", 1)
 
 
 @pytest.mark.parametrize("value", [PEM, HEADED, "two\nlines", "ends with a newline\n", "an \x1b[31mescape\x1b"])
-def test_what_a_terminal_marks_as_pasted_is_read_whole(value: str, start: Start, command: CommandLine) -> None:
+def test_prompt_reads_a_bracketed_paste_whole(value: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="xterm")
     terminal.expect("\x1b[?2004h")
     terminal.expect("Value for x: ")
@@ -93,7 +93,7 @@ def test_what_a_terminal_marks_as_pasted_is_read_whole(value: str, start: Start,
 
 
 @pytest.mark.parametrize("value", [PEM, HEADED], ids=["plain", "with a header and an empty line"])
-def test_a_pem_block_is_read_whole_where_nothing_marks_a_paste(value: str, start: Start, command: CommandLine) -> None:
+def test_prompt_reads_a_pem_block_whole_without_bracketed_paste(value: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
     terminal.expect("Value for x: ")
     terminal.type(value)
@@ -103,7 +103,7 @@ def test_a_pem_block_is_read_whole_where_nothing_marks_a_paste(value: str, start
 
 
 @pytest.mark.parametrize("pasted", ["one\ntwo\n", "one\ntwo", "\none\n", PEM + PEM])
-def test_lines_that_nothing_marks_as_pasted_are_refused(pasted: str, start: Start, command: CommandLine) -> None:
+def test_prompt_rejects_several_lines_without_bracketed_paste(pasted: str, start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
     terminal.expect("Value for x: ")
     terminal.type(pasted)
@@ -144,7 +144,7 @@ def test_a_hidden_answer_can_be_edited(start: Start, command: CommandLine) -> No
     assert command("get", "-n", "x").out == b"one x\x17"
 
 
-def test_half_an_answer_in_a_window_that_is_closed_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_closing_the_terminal_mid_input_cancels_the_prompt(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the shell is sent a signal (`SIGHUP`); a program that it has started reads the end of the terminal."""
     reading, typing = os.pipe()
     monkeypatch.setattr(unix, "open_terminal", lambda path: reading)
@@ -160,7 +160,7 @@ def test_half_an_answer_in_a_window_that_is_closed_is_none(monkeypatch: pytest.M
 @pytest.mark.parametrize(
     ("answer", "status"), [("y", 0), ("YES", 0), ("n", 6), ("", 6), ("yess\nn", 6), ("yess\ny", 0)]
 )
-def test_a_deletion_is_confirmed(answer: str, status: int, start: Start, command: CommandLine) -> None:
+def test_delete_asks_for_confirmation(answer: str, status: int, start: Start, command: CommandLine) -> None:
     command("set", "x", stdin=b"made up")
     terminal = start("delete", "x")
     terminal.expect("Delete com.factorywager.cli/x from the vault? [y/N]: ")
@@ -171,7 +171,7 @@ def test_a_deletion_is_confirmed(answer: str, status: int, start: Start, command
 
 @pytest.mark.parametrize(("key", "status"), [("\x04", 6), ("\x03", 130), ("y\x03", 130), ("y\x04\x04", 6)])
 @pytest.mark.parametrize("line", ["delete db-password", "store-db host 5432 me after shop"], ids=["delete", "store-db"])
-def test_an_answer_that_is_broken_off_changes_nothing(
+def test_interrupted_confirmation_changes_nothing(
     key: str, status: int, line: str, start: Start, command: CommandLine
 ) -> None:
     command("set", "db-password", stdin=b"before")
@@ -182,19 +182,19 @@ def test_an_answer_that_is_broken_off_changes_nothing(
     assert command("get", "-n", "db-password").out == b"before"
 
 
-def test_a_deletion_of_nothing_is_not_asked_about(start: Start) -> None:
+def test_delete_of_a_missing_secret_does_not_prompt(start: Start) -> None:
     assert start("delete", "x").end() == 3
 
 
 @pytest.mark.parametrize("unasked", ["--yes", "-y", "--no-input"])
-def test_a_deletion_is_not_asked_about_with(unasked: str, start: Start, command: CommandLine) -> None:
+def test_delete_does_not_prompt_with_yes_or_no_input(unasked: str, start: Start, command: CommandLine) -> None:
     command("set", "x", stdin=b"made up")
     assert start("delete", "x", unasked).end() == 0
     assert command("get", "x").status == 3
 
 
 @pytest.mark.parametrize("answer", ["y", ""])
-def test_replacing_a_database_login_is_confirmed(answer: str, start: Start, command: CommandLine) -> None:
+def test_store_db_asks_before_replacing_credentials(answer: str, start: Start, command: CommandLine) -> None:
     command("set", "db-password", stdin=b"before")
     terminal = start("store-db", "host", "5432", "me", "-", "mydb")
     terminal.expect(": ")
@@ -205,7 +205,7 @@ def test_replacing_a_database_login_is_confirmed(answer: str, start: Start, comm
     assert command("get", "-n", "db-password").out == (b"after" if answer else b"before")
 
 
-def test_the_same_value_is_not_asked_about(start: Start, command: CommandLine) -> None:
+def test_set_of_an_unchanged_value_needs_no_confirmation(start: Start, command: CommandLine) -> None:
     command("set", "x", stdin=b"same")
     terminal = start("set", "x")
     terminal.expect(": ")
@@ -213,7 +213,7 @@ def test_the_same_value_is_not_asked_about(start: Start, command: CommandLine) -
     assert terminal.end() == 0
 
 
-def test_the_key_of_a_sealed_vault_is_not_lost_unasked(start: Start, command: CommandLine) -> None:
+def test_changing_a_sealed_vaults_key_requires_confirmation(start: Start, command: CommandLine) -> None:
     own = ("--service", "com.factorywager.vault", "--internal")
     command("set", "key", *own, "--yes", stdin=b"made up")
     for refused in (command("delete", "key", *own), command("set", "key", *own, stdin=b"another")):
@@ -237,7 +237,7 @@ def test_a_hint_names_no_option_that_the_command_lacks(line: list[str], command:
 
 
 @pytest.mark.parametrize("silent", ["--no-input", "variable"])
-def test_nothing_is_asked_when_nothing_may_be(silent: str, start: Start) -> None:
+def test_set_fails_instead_of_prompting_in_non_interactive_mode(silent: str, start: Start) -> None:
     terminal = (
         start("set", "x", "--no-input") if silent == "--no-input" else start("set", "x", FACTORYWAGER_INTERACTIVE="0")
     )
@@ -259,7 +259,7 @@ def test_the_question_goes_to_the_terminal_when_stdout_does_not(start: Start, co
     assert "Value for" not in (command.directory / "err").read_text()
 
 
-def test_what_store_db_lacks_is_asked_for(start: Start, command: CommandLine) -> None:
+def test_store_db_prompts_for_missing_fields(start: Start, command: CommandLine) -> None:
     terminal = start("store-db", "db.example.com")
     for question, answer in (("Port [5432]: ", ""), ("User: ", "wager"), ("Database: ", "mydb"), ("Password: ", "pw")):
         terminal.expect(question)
@@ -300,7 +300,7 @@ def test_a_new_passphrase_is_asked_for_twice_and_an_old_one_once(start: Start, c
 
 
 @pytest.mark.long
-def test_colours_are_for_terminals_and_for_those_who_want_them(start: Start, command: CommandLine) -> None:
+def test_colour_is_used_only_at_a_terminal_without_no_color(start: Start, command: CommandLine) -> None:
     plain = start("get", "nothing", NO_COLOR="1", TERM="xterm")
     assert plain.end() == 3
     assert "\x1b" not in plain.screen
@@ -319,7 +319,9 @@ def test_colours_are_for_terminals_and_for_those_who_want_them(start: Start, com
         ("LOG_LEVEL", ["log-level"]),
     ],
 )
-def test_which_values_go_is_asked(answer: str, taken: list[str], start: Start, command: CommandLine) -> None:
+def test_migrate_asks_which_variables_to_move(
+    answer: str, taken: list[str], start: Start, command: CommandLine
+) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=db\nLOG_LEVEL=debug\nSTRIPE_KEY=rk_made_up_17_aZ93kQ\n")
     terminal = start("migrate")
     terminal.expect("LOG_LEVEL  (setting)")
@@ -336,7 +338,7 @@ def test_which_values_go_is_asked(answer: str, taken: list[str], start: Start, c
     assert sorted(entry["name"] for entry in listed) == taken
 
 
-def test_nothing_is_asked_if_nothing_looks_like_a_secret(start: Start, command: CommandLine) -> None:
+def test_migrate_does_not_prompt_if_no_value_looks_like_a_secret(start: Start, command: CommandLine) -> None:
     (command.directory / ".env").write_text("LOG_LEVEL=debug\n")
     terminal = start("migrate")
     assert terminal.end() == 0
@@ -367,7 +369,7 @@ def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> N
     assert entry["service"] == "com.factorywager.cli"
 
 
-def test_the_tools_are_named_before_the_question(start: Start, command: CommandLine) -> None:
+def test_migrate_warns_about_affected_tools_before_prompting(start: Start, command: CommandLine) -> None:
     (command.directory / ".git-credentials").write_text("https://bob:made-up-1@example.com\n")
     terminal = start("migrate", "--replace", ".git-credentials")
     terminal.expect("will get the reference")
@@ -386,7 +388,7 @@ def test_a_question_escapes_what_could_move_the_cursor(start: Start) -> None:
 
 
 @pytest.mark.external
-def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command: CommandLine) -> None:
+def test_migrate_offers_the_git_credential_helper_instead_of_references(start: Start, command: CommandLine) -> None:
     require("git")
     kept = Path(command.env["HOME"], ".git-credentials")
     kept.write_text("https://bob:made-up-1@example.com\n")
