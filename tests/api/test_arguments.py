@@ -109,9 +109,7 @@ def bun_says() -> dict[str, dict[str, Any]]:
 @pytest.mark.external
 @pytest.mark.parametrize("row", TABLE, ids=_id)
 @pytest.mark.parametrize("facade", [Secrets, AsyncSecrets], ids=["blocking", "asyncio"])
-def test_a_wrong_call_is_answered_as_bun_answers_it(
-    row: Row, facade: type, bun_says: dict[str, dict[str, Any]]
-) -> None:
+def test_invalid_call_raises_the_same_error_as_bun(row: Row, facade: type, bun_says: dict[str, dict[str, Any]]) -> None:
     theirs = bun_says[_id(row)]["thrown"]
     assert theirs["sync"], "Bun throws before it returns a promise"
     verb = getattr(facade(MemoryStore()), row.verb)
@@ -150,13 +148,15 @@ def test_a_wrong_call_is_answered_as_bun_answers_it(
     ],
 )
 @pytest.mark.parametrize("facade", [Secrets, AsyncSecrets], ids=["blocking", "asyncio"])
-def test_other_wrong_calls(call, kind: type[ArgumentError], facade: type) -> None:
+def test_invalid_calls_outside_the_bun_table_raise_argument_errors(
+    call, kind: type[ArgumentError], facade: type
+) -> None:
     with pytest.raises(kind) as caught:
         call(facade(MemoryStore()))
     assert caught.value.code == kind.code
 
 
-def test_python_s_own_signature_errors_stay() -> None:
+def test_extra_or_misspelled_arguments_raise_type_error() -> None:
     with pytest.raises(TypeError):
         Secrets("memory").get("com.example", "n", "extra")
     with pytest.raises(TypeError):

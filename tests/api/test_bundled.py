@@ -31,7 +31,7 @@ _NAMED = [
 
 
 @pytest.mark.parametrize(("module", "named"), _NAMED, ids=["keyrings", "stores", "drivers", "formats"])
-def test_a_module_that_is_chosen_by_its_name_is_seen_to_be_imported(module: ModuleType, named: set[str]) -> None:
+def test_dynamically_loaded_modules_have_static_imports_for_bundlers(module: ModuleType, named: set[str]) -> None:
     """These programs read the imports of a module, also those for type checkers."""
     seen = set()
     for node in ast.walk(ast.parse(inspect.getsource(module))):
@@ -43,7 +43,7 @@ def test_a_module_that_is_chosen_by_its_name_is_seen_to_be_imported(module: Modu
         import_module(f".{name}", module.__package__)
 
 
-def test_an_application_does_not_take_itself_for_a_python(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_python_argv_fails_in_a_frozen_application(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "frozen", True, raising=False)
     with pytest.raises(PlatformError):
         python_argv("-c", "pass")

@@ -63,19 +63,19 @@ def secrets(monkeypatch: pytest.MonkeyPatch) -> Iterator[Secrets]:
             yield secrets
 
 
-def test_a_get_of_the_secret_service(secrets: Secrets) -> None:
+def test_secret_service_get_stays_within_its_call_budget(secrets: Secrets) -> None:
     does(119, lambda: secrets.get(SERVICE, NAMES[0]))
 
 
-def test_fifty_of_the_secret_service(secrets: Secrets) -> None:
+def test_secret_service_get_many_stays_within_its_call_budget(secrets: Secrets) -> None:
     does(1075, lambda: secrets.get_many(SERVICE, NAMES))
 
 
-def test_a_set_of_the_secret_service(secrets: Secrets) -> None:
+def test_secret_service_set_stays_within_its_call_budget(secrets: Secrets) -> None:
     does(287, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))  # with the sync of the keyring's folder
 
 
-def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:
+def test_async_secret_service_get_stays_within_its_call_budget(secrets: Secrets) -> None:
     async def main() -> None:
         found: list[Counter[str]] = []
         async with AsyncSecrets("secret-service") as secrets:
@@ -88,14 +88,14 @@ def test_a_get_of_the_secret_service_in_asyncio(secrets: Secrets) -> None:
 
 
 @pytest.mark.parametrize(("store", "most"), [("vault", 76), ("memory", 45)])
-def test_a_get_of_a_store_in_this_process(store: str, most: int) -> None:
+def test_vault_and_memory_get_stay_within_their_call_budgets(store: str, most: int) -> None:
     with Secrets(store) as secrets:
         secrets.set(SERVICE, NAMES[0], "made-up")
         does(most, lambda: secrets.get(SERVICE, NAMES[0]))
         secrets.delete(SERVICE, NAMES[0])
 
 
-def test_a_get_of_the_cache() -> None:
+def test_cached_get_stays_within_its_call_budget() -> None:
     with Secrets("memory", cache=60) as secrets:
         secrets.set(SERVICE, NAMES[0], "made-up")
         secrets.get(SERVICE, NAMES[0])

@@ -83,7 +83,7 @@ def test_wrong_arguments_are_errors_at_the_call(
 
 
 @pytest.mark.parametrize("option", ["store", "service", "timeout", "observers", "cache"])
-def test_wrong_options_of_a_facade(option: str) -> None:
+def test_constructors_reject_invalid_options(option: str) -> None:
     wrong = {"store": [5, []], "service": [5, "", b"x"], "observers": [5, [5], len]}
     for value in wrong.get(option, ["60", 0, -1, [], True]):
         for kind in (Secrets, AsyncSecrets):
@@ -91,7 +91,7 @@ def test_wrong_options_of_a_facade(option: str) -> None:
                 kind(**{option: value})
 
 
-def test_a_bound_service_serves_every_verb(make: Callable[..., Any]) -> None:
+def test_every_method_uses_the_bound_service(make: Callable[..., Any]) -> None:
     facade = make(service=SERVICE)
     run = _settle
     run(facade.set("a", "1"))
@@ -129,7 +129,7 @@ def test_methods_have_their_public_names() -> None:
     coroutine.close()
 
 
-def test_a_configuration_of_a_bound_facade(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hybrid_config_uses_the_service_bound_to_its_secrets_object(monkeypatch: pytest.MonkeyPatch) -> None:
     with blocking.HybridConfig(Secrets(MemoryStore(), service=SERVICE, interactive=False)) as config:
         Secrets(config._secrets.operations.store, service=SERVICE, interactive=False).set("n", "v")
         monkeypatch.setenv("OTHER_ONE", "from the environment")
@@ -143,7 +143,7 @@ def test_a_configuration_of_a_bound_facade(monkeypatch: pytest.MonkeyPatch) -> N
     assert blocking.HybridConfig(Secrets("memory"), service="com.example.own")._service == "com.example.own"
 
 
-def test_a_secret_hashes_measures_and_is_false_when_empty() -> None:
+def test_secret_supports_hash_len_and_truthiness() -> None:
     one, same, other = Secret("caf\u00e9"), Secret("caf\u00e9".encode()), Secret("x")
     assert hash(one) == hash(same) != hash(other)
     assert {one, same, other} == {one, other}
@@ -169,7 +169,7 @@ def test_helper_classes_reject_an_argument_that_is_not_a_facade(kind: Any, given
 
 
 @pytest.mark.parametrize("name", [5, None, b"x"])
-def test_a_name_that_is_no_text_is_refused(name: Any) -> None:
+def test_hybrid_config_rejects_a_name_that_is_not_a_string(name: Any) -> None:
     config = blocking.HybridConfig(Secrets(MemoryStore()))
     with pytest.raises(ArgumentTypeError, match="to be strings"):
         config.resolve(name)
@@ -177,7 +177,7 @@ def test_a_name_that_is_no_text_is_refused(name: Any) -> None:
         blocking.HybridConfig(services=name or 5)
 
 
-def test_a_configuration_has_a_database_url(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_database_url_combines_the_store_and_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     secrets = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     config = blocking.HybridConfig(secrets)
     secrets.set_many({"db-host": "db.example", "db-port": "5432", "db-user": "me", "db-database": "shop/eu"})
@@ -197,7 +197,7 @@ def test_a_configuration_has_a_database_url(monkeypatch: pytest.MonkeyPatch) -> 
     assert asyncio.run(_url(aio.HybridConfig(AsyncSecrets(secrets.operations.store), service="com.example.x"))) == ""
 
 
-def test_the_parts_of_a_login_belong_together() -> None:
+def test_database_user_and_password_are_read_from_one_snapshot() -> None:
     """Another process may replace both at any moment."""
     store = MemoryStore()
     other = Secrets(store, service=SERVICE, interactive=False)
@@ -213,7 +213,7 @@ def test_the_parts_of_a_login_belong_together() -> None:
     assert config.get_database_url() == "postgresql://old:old@db:1/shop"
 
 
-def test_all_that_is_missing_is_one_error() -> None:
+def test_missing_values_are_reported_in_one_error() -> None:
     config = blocking.HybridConfig(Secrets(MemoryStore(), service=SERVICE, interactive=False))
     with pytest.raises(NotFoundError, match="5 values are missing") as caught:
         config.get_database_url()
@@ -246,7 +246,7 @@ def test_change_kinds_and_outcomes_are_string_enums() -> None:
     assert {*Outcome} == {"ok", "missing", "cached", "canceled", "failed"}
 
 
-def test_an_expiry_date_counts_in_a_mapping_too(make: Callable[..., Any]) -> None:
+def test_set_accepts_expires_in_the_mapping_form(make: Callable[..., Any]) -> None:
     secrets, moment = make(), datetime(2100, 1, 1, tzinfo=UTC)
     _settle(secrets.set({"service": SERVICE, "name": "n", "value": "v", "expires": moment}))
     (info,) = _settle(secrets.list(SERVICE))
@@ -255,7 +255,7 @@ def test_an_expiry_date_counts_in_a_mapping_too(make: Callable[..., Any]) -> Non
         secrets.set({"service": SERVICE, "name": "n", "value": "v", "expires": "2100-01-01"})
 
 
-def test_a_database_url_is_made_of_what_a_migration_has_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_database_url_accepts_migrated_entry_names(monkeypatch: pytest.MonkeyPatch) -> None:
     secrets = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     secrets.set_many({"database-host": "db", "database-port": "1", "database-user": "me", "database-name": "shop"})
     monkeypatch.setenv("DATABASE_PASSWORD", "made-up")
@@ -267,7 +267,7 @@ def test_a_database_url_is_made_of_what_a_migration_has_named(monkeypatch: pytes
     ("verb", "arguments"),
     [("get", ("token", "sk-default")), ("safe_get", ("token", "sk-default")), ("get_many", ("token",))],
 )
-def test_a_name_in_the_place_of_the_service_is_not_silent(make, verb: str, arguments: tuple[str, ...], cache) -> None:
+def test_passing_a_name_as_the_service_warns(make, verb: str, arguments: tuple[str, ...], cache) -> None:
     secrets = make(service=SERVICE, cache=cache)
     _settle(secrets.set("token", "stored"))
     with pytest.warns(BestPracticeWarning, match="'token' was read as a service") as caught:

@@ -1,4 +1,4 @@
-"""The error hierarchy: codes, exit statuses, texts, and that it is exactly what its module's picture shows."""
+"""The error hierarchy: codes, exit statuses and messages, and that it matches the diagram in its module's docstring."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_codes_and_exit_statuses_are_distinct() -> None:
     assert all(2 < status < 64 for status in statuses)  # 1 and 2 are taken; 64 and up are sysexits(3) and signals
 
 
-def test_the_picture_shows_every_leaf_with_its_code_and_status() -> None:
+def test_module_docstring_lists_every_error_with_its_code_and_status() -> None:
     rows = re.findall(r"(\w+Error) +(?:\(\w+\) +)?(ERR_\w+) +(\d+)", errors.__doc__)
     assert {name: (code, int(status)) for name, code, status in rows} == {
         kind.__name__: (kind.code, kind.exit_status) for kind in LEAVES
@@ -52,7 +52,7 @@ def test_the_picture_shows_every_leaf_with_its_code_and_status() -> None:
 
 
 @pytest.mark.parametrize("kind", LEAVES, ids=lambda kind: kind.__name__)
-def test_leaves_survive_pickling_and_copying(kind: type[FactoryWagerError]) -> None:
+def test_errors_survive_pickling_and_copying(kind: type[FactoryWagerError]) -> None:
     error = kind("it broke", hint="mend it", store="vault", service="com.example", name="token", native=-25308)
     for twin in (pickle.loads(pickle.dumps(error)), copy.deepcopy(error)):
         assert type(twin) is kind

@@ -1,4 +1,4 @@
-"""When the interpreter or the system has no more to give: no files, no threads, no memory, no modules."""
+"""The library when file descriptors, threads, memory or modules are unavailable."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class Last:
 """
 
 
-def test_a_finalizer_can_read_what_was_read_before(tmp_path: Path) -> None:
+def test_finalizer_at_exit_can_read_a_previously_read_secret(tmp_path: Path) -> None:
     read = f'{_AT_THE_END}\nsecrets.get(SERVICE, "token")\nsys.modules["last"] = Last(secrets.get)'
     assert _run(read, tmp_path / "vault") == ["one"]
 
@@ -100,7 +100,7 @@ interpreters.destroy(second)
 
 
 @pytest.mark.parametrize("store", ["vault", "secret-service"])
-def test_a_finalizer_in_a_cycle_writes_and_reads(
+def test_finalizer_in_a_reference_cycle_can_set_and_get(
     store: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:
     """As a client that keeps its token when it ends.  The collector has ended the connection and its keys by then."""
@@ -159,7 +159,7 @@ def test_a_store_alive_at_exit_prints_no_errors(
 
 
 @pytest.mark.parametrize("name", ["stdin", "stderr"])
-def test_a_standard_stream_that_was_deleted(name: str, tmp_path: Path) -> None:
+def test_get_works_if_sys_stdin_or_stderr_was_deleted(name: str, tmp_path: Path) -> None:
     program = f'import sys\ndel sys.{name}\nprint(attempt(secrets.get, SERVICE, "token"))'
     assert _run(program, tmp_path / "vault") == ["one"]
 
@@ -183,7 +183,7 @@ def full(call, *args):
 """
 
 
-def test_without_descriptors_every_call_says_so_and_works_again_afterwards(tmp_path: Path) -> None:
+def test_calls_report_descriptor_exhaustion_and_recover_afterwards(tmp_path: Path) -> None:
     """Also the first call of its kind, which still has modules to import."""
     program = f"""{_NO_FILES}
 print(full(secrets.get, SERVICE, "token"))
@@ -209,7 +209,7 @@ def no_threads(monkeypatch: pytest.MonkeyPatch) -> Callable[[], None]:
     return lambda: monkeypatch.setattr(threading.Thread, "start", refuse)
 
 
-def test_asyncio_without_threads(no_threads: Callable[[], None], tmp_path: Path) -> None:
+def test_async_api_works_if_no_thread_can_be_started(no_threads: Callable[[], None], tmp_path: Path) -> None:
     """More calls than there are workers: none may be left waiting for a thread that never began."""
     from factorywager.flow import workers
 
@@ -226,7 +226,7 @@ def test_asyncio_without_threads(no_threads: Callable[[], None], tmp_path: Path)
 
 
 @pytest.mark.parametrize("store", ["vault", "secret-service"])
-def test_a_cache_without_threads_reads_and_keeps_nothing(
+def test_cache_is_bypassed_if_no_thread_can_be_started(
     store: str, no_threads: Callable[[], None], fake_secret_service: Callable[..., FakeSecretService]
 ) -> None:
     fake_secret_service()
@@ -238,7 +238,7 @@ def test_a_cache_without_threads_reads_and_keeps_nothing(
         assert secrets.operations.cache.take_counts() == {}
 
 
-def test_a_secret_without_memory_is_python_s_own_error() -> None:
+def test_secret_raises_memory_error_when_out_of_memory() -> None:
     program = """
 import resource
 from factorywager import Secret

@@ -1,4 +1,4 @@
-"""`get_or_create`: however many ask at once, a value is made once, and all get the one that is stored."""
+"""`get_or_create` creates a value once, and all concurrent callers get the stored value."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Maker:
         return self()
 
 
-def test_threads_get_one_value() -> None:
+def test_concurrent_threads_create_the_value_once() -> None:
     store, make = Slow(), Maker()
     facades = [Secrets(store, service=SERVICE) for _ in range(CALLERS)]  # each with connections of its own
     got = kit.in_threads([lambda own=own: own.get_or_create("key", make) for own in facades])
@@ -87,7 +87,7 @@ def test_threads_and_tasks_get_one_value() -> None:
     assert len(maker.made) == 1
 
 
-def test_if_one_fails_the_next_one_makes_it() -> None:
+def test_waiting_caller_creates_the_value_if_the_first_factory_fails() -> None:
     secrets, maker = Secrets(Slow(), service=SERVICE), Maker()
     entered, go_on = threading.Event(), threading.Event()
 
@@ -156,13 +156,13 @@ def test_waiting_for_another_creator_times_out(facade: str, open_secrets: Callab
     assert kit.in_threads([first, second])[0] == "made"  # the time that it takes to make one does not count
 
 
-def test_a_coroutine_function_needs_asyncio() -> None:
+def test_blocking_api_rejects_an_async_factory() -> None:
     with pytest.raises(ArgumentTypeError, match="use AsyncSecrets"):
         Secrets(MemoryStore(), service=SERVICE).get_or_create("key", Maker().awaited)  # type: ignore[arg-type]
     gc.collect()  # a coroutine that was never awaited would be reported here
 
 
-def test_what_a_coroutine_function_returns_is_checked() -> None:
+def test_async_factory_returning_a_non_string_is_rejected() -> None:
     async def make() -> Any:
         return 5
 
@@ -170,7 +170,7 @@ def test_what_a_coroutine_function_returns_is_checked() -> None:
         asyncio.run(AsyncSecrets(MemoryStore(), service=SERVICE).get_or_create("key", make))
 
 
-def test_a_home_that_cannot_be_written_to_is_no_obstacle(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_or_create_works_with_an_unwritable_state_directory(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", "/dev/null")
     secrets = Secrets(Slow(), service=SERVICE)
     assert secrets.get_or_create("key", lambda: "made") == secrets.get("key") == "made"

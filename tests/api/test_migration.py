@@ -37,7 +37,7 @@ def secrets() -> blocking.Secrets:
     return blocking.Secrets(factorywager.MemoryStore())
 
 
-def test_the_classes_read_the_seven_migrated_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_config_and_manager_classes_read_the_migrated_variables(monkeypatch: pytest.MonkeyPatch) -> None:
     with monkeypatch.context() as patch:
         for variable in (*NAMES, "OTHER_TOKEN"):
             patch.setenv(variable, f"value of {variable}")
@@ -50,14 +50,14 @@ def test_the_classes_read_the_seven_migrated_variables(monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize("text", ["", f"fw://{SERVICE}/tier-api-token", "op://vault/item/field"])
-def test_an_empty_variable_or_a_reference_leaves_the_secret(text: str, secrets, monkeypatch) -> None:
+def test_empty_variable_or_reference_does_not_overwrite_the_secret(text: str, secrets, monkeypatch) -> None:
     secrets.set(SERVICE, "tier-api-token", "stored")
     monkeypatch.setenv("TIER_API_TOKEN", text)
     assert blocking.migrate_from_env_file(secrets) == {}
     assert secrets.get(SERVICE, "tier-api-token") == "stored"
 
 
-def test_the_service_of_the_given_object_is_used(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_migration_uses_the_service_of_the_given_secrets_object(monkeypatch: pytest.MonkeyPatch) -> None:
     secrets = blocking.Secrets(factorywager.MemoryStore(), service="com.example.tool")
     monkeypatch.setenv("JWT_SECRET", "key")
     assert blocking.migrate_from_env_file(secrets) == {"JWT_SECRET": "jwt-signing-key"}

@@ -1,4 +1,4 @@
-"""What is not text: its error names the entry, is caught as failures are, and warnings point at the caller's line."""
+"""Non-UTF-8 values: errors name the entry and are caught like other failures; warnings point at the caller's line."""
 
 from __future__ import annotations
 
@@ -29,7 +29,9 @@ def secrets() -> Secrets:
     return secrets
 
 
-def test_hybrid_takes_the_variable_and_says_why(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hybrid_config_warns_and_uses_the_environment_for_a_binary_value(
+    secrets: Secrets, monkeypatch: pytest.MonkeyPatch
+) -> None:
     config = blocking.HybridConfig(secrets, service=SERVICE)
     monkeypatch.setenv("BYTES", "from the environment")
     with pytest.warns(UnreadableWarning, match=f"{SERVICE}/bytes"):
@@ -40,13 +42,13 @@ def test_hybrid_takes_the_variable_and_says_why(secrets: Secrets, monkeypatch: p
 
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows's environment is text")
-def test_a_variable_that_is_not_text_is_named(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_non_utf8_environment_variable_is_named_in_the_error(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(os.environb, b"ABSENT", b"\xff")
     with pytest.raises(CorruptError, match=r"the environment variable ABSENT is not valid UTF-8"):
         blocking.HybridConfig(secrets, service=SERVICE).resolve("absent")
 
 
-def test_the_manager_names_the_entry(secrets: Secrets) -> None:
+def test_secrets_manager_error_names_the_binary_entry(secrets: Secrets) -> None:
     manager = blocking.SecretsManager(secrets, service=SERVICE)
     with pytest.raises(CorruptError, match=f"memory: {SERVICE}/bytes"):
         manager.retrieve_securely("bytes")
@@ -54,7 +56,7 @@ def test_the_manager_names_the_entry(secrets: Secrets) -> None:
         assert manager.safe_get("bytes") is None
 
 
-def test_a_database_field_names_the_entry(secrets: Secrets) -> None:
+def test_database_load_error_names_the_binary_entry(secrets: Secrets) -> None:
     for field in ("port", "user", "password", "database"):
         secrets.set(f"db-{field}", "1")
     secrets.set("db-host", Secret(b"\xff"))
@@ -170,7 +172,9 @@ def test_a_missing_entry_still_raises_not_found(secrets: Secrets) -> None:
         blocking.HybridConfig(secrets, service=SERVICE).resolve("nowhere-at-all")
 
 
-def test_observers_hear_what_the_caller_gets(facade: str, open_secrets: Callable[..., Caller]) -> None:
+def test_observer_events_match_the_outcome_that_the_caller_sees(
+    facade: str, open_secrets: Callable[..., Caller]
+) -> None:
     events: list[Event] = []
     store = MemoryStore()
     secrets = open_secrets(store, service=SERVICE, observers=[events.append])

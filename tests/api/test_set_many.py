@@ -55,7 +55,7 @@ class EachForItself(OneByOne):
 
 
 @pytest.mark.parametrize(("kind", "stored"), [(OneByOne, ("a",)), (EachForItself, ("a", "c"))])
-def test_the_error_names_the_first_that_failed_and_all_that_are_stored(
+def test_set_many_error_lists_the_first_failure_and_the_stored_names(
     kind: type[OneByOne], stored: tuple[str, ...]
 ) -> None:
     secrets = Secrets(kind("b"))
@@ -67,14 +67,14 @@ def test_the_error_names_the_first_that_failed_and_all_that_are_stored(
     assert tuple(secrets.get_many(SERVICE, ["a", "b", "c"])) == stored
 
 
-def test_nothing_is_said_to_be_stored_when_nothing_is() -> None:
+def test_set_many_error_lists_no_stored_names_if_none_was_stored() -> None:
     with pytest.raises(StorageFullError) as caught:
         Secrets(EachForItself("a")).set_many(SERVICE, {"a": "made-up"})
     assert caught.value.stored == ()
     assert "stored" not in str(caught.value)
 
 
-def test_reading_one_of_many_in_memory_looks_at_one() -> None:
+def test_memory_store_get_many_does_not_scan_every_entry() -> None:
     """It looked at every entry of the store, which cost 1,700 times as much as `get`."""
 
     class Counted(dict):  # type: ignore[type-arg]

@@ -106,7 +106,7 @@ def test_no_frame_of_a_helper_class_shows_the_value() -> None:
     assert _shown(_error(lambda: HybridConfig(facade).resolve("n", default=VALUE))) == []
 
 
-def test_the_callers_own_frames_stay() -> None:
+def test_callers_own_frames_keep_their_local_variables() -> None:
     """The positive control, and what SECURITY.md says."""
     facade = Secrets(Failing(), service=SERVICE, interactive=False)
 
@@ -171,7 +171,7 @@ def _read(raw: str) -> Flow[list[FoundValue]]:
     yield
 
 
-def test_no_error_is_shown_that_quotes_a_file() -> None:
+def test_traceback_omits_a_parser_error_that_quotes_the_file() -> None:
     """As `configparser`'s do."""
     error = _error(lambda: run(_read(f"[pypi]\n{VALUE}\n")))
     assert isinstance(error, CorruptError)

@@ -61,7 +61,7 @@ def _closed() -> io.StringIO:
 
 
 @pytest.mark.parametrize("make", [_Writer, _closed, lambda: None], ids=["without isatty", "closed", "none"])
-def test_any_stream_may_stand_in_place_of_the_standard_ones(
+def test_calls_work_with_closed_missing_or_custom_standard_streams(
     make: Callable[[], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for name in ("DISPLAY", "WAYLAND_DISPLAY", "FACTORYWAGER_INTERACTIVE"):
@@ -126,7 +126,9 @@ def test_a_tilde_that_no_shell_expanded_is_the_home(tmp_path: Path, monkeypatch:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere the working directory cannot be removed")
-def test_a_working_directory_that_is_gone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_deleted_working_directory_fails_only_a_relative_vault_path(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     gone = tmp_path / "gone"
     gone.mkdir()
     monkeypatch.chdir(gone)
@@ -144,7 +146,7 @@ def test_a_working_directory_that_is_gone(tmp_path: Path, monkeypatch: pytest.Mo
 
 @pytest.mark.external
 @pytest.mark.parametrize("timeout", [float("inf"), 1e300, 10**400, 1e10, 2_500_000])
-def test_any_long_timeout_is_a_timeout(
+def test_huge_or_infinite_timeouts_are_accepted(
     timeout: float, fake_secret_service: Callable[..., FakeSecretService], tmp_path: Path
 ) -> None:
     from factorywager.stores.vault.store import VaultStore
@@ -165,7 +167,7 @@ def test_any_long_timeout_is_a_timeout(
 
 
 @pytest.mark.parametrize("name", ["timeout", "cache"])
-def test_what_is_no_length_of_time_is_refused_by_name(name: str) -> None:
+def test_invalid_timeout_or_cache_duration_is_rejected(name: str) -> None:
     for given in ("5", b"5", [5], True, object()):
         with pytest.raises(ArgumentTypeError, match=name):
             Secrets("memory", **{name: given})  # type: ignore[arg-type]
@@ -183,7 +185,7 @@ def test_an_infinite_deadline_is_a_valid_lock_timeout() -> None:
 # --- other loops --------------------------------------------------------------------------------------
 
 
-def test_a_coroutine_that_asyncio_does_not_drive_says_so() -> None:
+def test_async_call_without_an_asyncio_loop_suggests_the_blocking_api() -> None:
     """As under trio, which drives it with `send` as well."""
     coroutine = AsyncSecrets(MemoryStore()).get(SERVICE, "token")
     with pytest.raises(UnavailableError, match="no asyncio event loop is running") as caught:
@@ -192,7 +194,7 @@ def test_a_coroutine_that_asyncio_does_not_drive_says_so() -> None:
 
 
 @pytest.mark.external
-def test_eventlet_removes_poll(
+def test_secret_service_works_without_select_poll_as_under_eventlet(
     fake_secret_service: Callable[..., FakeSecretService], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fake_secret_service()
@@ -253,7 +255,7 @@ class _KeepsWhatItHas(MemoryStore):
         raise PlatformError("cannot delete")
 
 
-def test_what_is_stored_is_named_also_when_a_deletion_fails() -> None:
+def test_set_many_error_lists_stored_names_if_a_deletion_fails() -> None:
     values = {f"n{number}": "made-up" for number in range(48)}
     with pytest.raises(StoreError) as caught:
         Secrets(_KeepsWhatItHas()).set_many(SERVICE, {**values, "gone": ""})

@@ -49,7 +49,7 @@ def _count_decisions(code: ast.AST) -> int:
         ("def outer():\n def inner(): return a or b", 1),
     ],
 )
-def test_every_form_of_decision_counts(code: str, decisions: int) -> None:
+def test_complexity_counter_counts_every_kind_of_branch(code: str, decisions: int) -> None:
     assert _count_decisions(ast.parse(code)) == decisions
 
 

@@ -278,12 +278,12 @@ _NAMES = (
 CODES = [pytest.param(room, code, id=f"{room}-{code!r}") for room, native in STORES.items() for code in native.meanings]
 
 
-def test_every_store_with_native_codes_is_here() -> None:
+def test_table_covers_every_store_with_native_codes() -> None:
     assert set(STORES) == {path.parent.name for path in ROOMS.glob("*/translate.py")}
 
 
 @pytest.mark.parametrize(("room", "code"), CODES)
-def test_a_code_is_one_class_with_one_hint(room: str, code: Any) -> None:
+def test_each_native_code_maps_to_one_error_class_and_hint(room: str, code: Any) -> None:
     native = STORES[room]
     error = native.translate(code)
     again = native.translate(code)
@@ -295,12 +295,12 @@ def test_a_code_is_one_class_with_one_hint(room: str, code: Any) -> None:
 
 
 @pytest.mark.parametrize(("room", "code"), NAMED)
-def test_what_semantics_names_is_as_it_says(room: str, code: int) -> None:
+def test_key_native_codes_map_to_the_hand_listed_error_classes(room: str, code: int) -> None:
     assert type(STORES[room].translate(code)) is NAMED[room, code]
 
 
 @pytest.mark.parametrize("room", STORES)
-def test_a_code_nobody_knows_is_a_platform_error_that_says_what_to_do(room: str) -> None:
+def test_unknown_native_code_becomes_a_platform_error_with_a_hint(room: str) -> None:
     error = STORES[room].translate(STORES[room].unknown)
     assert type(error) is errors.PlatformError
     assert error.hint
@@ -322,7 +322,7 @@ def test_a_code_nobody_knows_is_a_platform_error_that_says_what_to_do(room: str)
         (f"{_S}IsLocked", errors.LockedError),
     ],
 )
-def test_a_reply_s_error_is_acted_upon(name: str, kind: type[Exception]) -> None:
+def test_dbus_error_reply_raises_the_matching_exception(name: str, kind: type[Exception]) -> None:
     fields = {HeaderFields.reply_serial: 7, HeaderFields.error_name: name, HeaderFields.signature: "s"}
     header = Header(Endianness.little, MessageType.error, MessageFlag.no_reply_expected, 1, -1, 1, fields)
     with pytest.raises(kind):

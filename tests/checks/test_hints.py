@@ -134,7 +134,7 @@ def test_the_parser_accepts_every_command_in_a_message():
 
 
 @pytest.mark.parametrize("command", ["import - --keep", "rotate NAME --leak", "secret rotate NAME", "frobnicate"])
-def test_a_wrong_command_is_found(command):
+def test_hint_check_detects_an_invalid_command(command):
     assert find_mistake(command)
 
 

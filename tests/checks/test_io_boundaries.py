@@ -1,4 +1,4 @@
-"""Rooms that nothing goes round: files are opened, and programs are started, in one place each."""
+"""Only designated modules open files and start programs."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def test_programs_are_started_in_one_place() -> None:
     assert {name for name, tree in trees("subprocess").items() if imports(tree, "subprocess")} == MAY_START
 
 
-def test_forks_are_heard_of_in_one_place() -> None:
+def test_only_the_listed_modules_use_fork_functions() -> None:
     assert {name for name, tree in trees(IMPORTS_OS).items() if calls(tree, FORK_CALLS)} == MAY_FORK
 
 

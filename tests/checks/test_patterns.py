@@ -38,7 +38,7 @@ def list_strings(node):
 
 
 @pytest.mark.parametrize("pattern", ["(?:ab?c)*+", "(a(?>b))++", r"(?:[)]\)){0,3}+", "(?>(?:ab)?+)*+"])
-def test_a_plain_possessive_group_is_noticed(pattern):
+def test_check_detects_a_non_atomic_possessive_group(pattern):
     assert has_unsafe_group(pattern)
 
 

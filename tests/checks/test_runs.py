@@ -101,7 +101,7 @@ def test_a_test_whose_program_is_missing_is_skipped(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_the_bare_command_runs_no_test_that_starts_a_program(tmp_path: Path) -> None:
+def test_plain_pytest_runs_no_test_that_starts_a_subprocess(tmp_path: Path) -> None:
     (tmp_path / "test_whole.py").write_text("import not_installed\npytestmark = pytest.mark.external\n")
     printed = _run(tmp_path, "-m", "not long", module=STARTING, statuses=(1,))
     assert "1 failed, 1 passed, 1 deselected" in printed
@@ -110,7 +110,7 @@ def test_the_bare_command_runs_no_test_that_starts_a_program(tmp_path: Path) -> 
 
 
 @pytest.mark.long
-def test_every_case_runs_unless_sets_is_given(tmp_path: Path) -> None:
+def test_all_parameter_sets_run_unless_the_sets_option_is_given(tmp_path: Path) -> None:
     def list_cases(*options: str) -> list[int]:
         (tmp_path / "cases").write_text("")
         _run(tmp_path, "-m", "not long", *options, module=TABLE)

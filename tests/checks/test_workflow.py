@@ -23,7 +23,7 @@ def _list_lines(jobs: dict[str, Any]) -> list[tuple[str, str]]:
     return [(job, line) for job, step in steps for line in step.get("run", "").splitlines()]
 
 
-def test_every_system_has_a_job_that_ends() -> None:
+def test_every_operating_system_has_a_job_with_a_timeout() -> None:
     assert {job: body["runs-on"].split("-")[0] for job, body in JOBS.items()} == {
         "linux": "ubuntu",
         "macos": "macos",
@@ -46,7 +46,7 @@ def test_actions_are_pinned_by_commit(name: str) -> None:
     assert all(len(commits) == 1 for commits in by_name.values())
 
 
-def test_a_release_has_no_right_that_its_job_does_not_need() -> None:
+def test_release_jobs_have_minimal_permissions() -> None:
     assert RELEASE["permissions"] == {}
     rights = {job: body["permissions"] for job, body in RELEASE["jobs"].items()}
     assert rights["build"] == rights["audit"] == {"contents": "read"}
@@ -60,7 +60,7 @@ def test_a_release_is_published_only_after_an_audit() -> None:
     assert "pip_audit --strict " in RELEASE["jobs"]["audit"]["steps"][-1]["run"]
 
 
-def test_pythons_are_those_that_the_package_supports() -> None:
+def test_matrix_uses_the_oldest_and_newest_supported_python() -> None:
     supported = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text())
     for job in ("macos", "windows"):
         assert JOBS[job]["strategy"]["matrix"]["python"] == [supported[0], supported[-1]]
@@ -85,7 +85,7 @@ def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
 
 
 @pytest.mark.parametrize(("job", "line"), _list_lines(RELEASE["jobs"]))
-def test_a_command_of_the_release_exists(job: str, line: str) -> None:
+def test_release_steps_use_existing_scripts_and_lock_files(job: str, line: str) -> None:
     match shlex.split(line):
         case ["python", "-m", "pip", "install", "--require-hashes", "-r", lock]:
             assert (ROOT / lock).is_file()
@@ -112,7 +112,7 @@ def test_the_scripts_that_the_jobs_start_are_executable() -> None:
     assert all(os.access(ROOT / script, os.X_OK) for script in scripts)
 
 
-def test_every_program_of_ci_has_its_packages() -> None:
+def test_ci_prepare_lists_packages_for_every_program() -> None:
     programs, packages = (
         re.search(rf"^{name}=\((.*)\)$", (ROOT / ".ci/prepare").read_text(), re.M)[1]
         for name in ("programs", "packages")

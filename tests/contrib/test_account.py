@@ -47,7 +47,7 @@ def tool(request: pytest.FixtureRequest, vault: Path, tmp_path: Path) -> Path:
 
 
 @pytest.mark.long
-def test_a_person_logs_in_and_out(tool: Path, run: Callable[..., CompletedProcess[str]]) -> None:
+def test_login_whoami_and_logout_work_at_a_terminal(tool: Path, run: Callable[..., CompletedProcess[str]]) -> None:
     terminal = Terminal([sys.executable, str(tool), "login"], env=os.environ, directory=tool.parent)
     terminal.expect("Token: ")
     assert not terminal.echoes
@@ -64,7 +64,7 @@ def test_a_person_logs_in_and_out(tool: Path, run: Callable[..., CompletedProces
     assert "Log in with a token" in run("python", "tool.py", "--help").stdout
 
 
-def test_a_person_who_changes_their_mind_sees_no_traceback(vault: Path, tmp_path: Path) -> None:
+def test_ctrl_c_at_the_login_prompt_shows_no_traceback(vault: Path, tmp_path: Path) -> None:
     (tmp_path / "tool.py").write_text(
         "from factorywager.contrib.account import Account\nAccount('com.example.tool', identify=str).login()\n"
     )
@@ -81,7 +81,7 @@ def test_a_token_can_be_piped_in(tool: Path, run: Callable[..., CompletedProcess
     assert run("python", "tool.py", "whoami").stdout == "alice\n"
 
 
-def test_a_server_s_name_for_the_user_controls_no_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_whoami_escapes_control_characters_in_the_user_name(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TOOL_TOKEN", TOKEN)
     cli = click.Group()
     cli.command()(Account("com.example.tool", identify=lambda _: "al\x1b[2Jice", variable="TOOL_TOKEN").whoami)
@@ -109,7 +109,9 @@ account = Account("com.example.tool", identify=refuse, variable="TOOL_TOKEN")
 
 
 @pytest.mark.long
-def test_an_exception_of_the_author_s_function_is_a_line(tool: Path, run: Callable[..., CompletedProcess[str]]) -> None:
+def test_exception_in_identify_is_shown_as_one_masked_line(
+    tool: Path, run: Callable[..., CompletedProcess[str]]
+) -> None:
     tool.write_text(tool.read_text().replace("cli =", f"{REFUSING}\ncli ="))
     for done in (run("python", "tool.py", "login", stdin=TOKEN), run("python", "tool.py", "whoami", TOOL_TOKEN=TOKEN)):
         assert (done.returncode, done.stdout) == (1, "")
@@ -119,7 +121,7 @@ def test_an_exception_of_the_author_s_function_is_a_line(tool: Path, run: Callab
     assert "refuse" in debugged.stderr
 
 
-def test_a_program_can_catch_what_its_function_raises(isolated_secrets: IsolatedSecrets) -> None:
+def test_exception_in_identify_propagates_to_the_caller(isolated_secrets: IsolatedSecrets) -> None:
     def refuse(token: str) -> str:
         raise KeyError(token)
 
@@ -138,7 +140,7 @@ def test_a_program_can_catch_what_its_function_raises(isolated_secrets: Isolated
     ("given", "said"),
     [("", "no system keyring found, so the token is stored in an encrypted file\n"), (", no_keyring=''", "")],
 )
-def test_the_author_has_the_text_about_a_missing_keyring(
+def test_missing_keyring_notice_is_shown_once_and_can_be_disabled(
     tmp_path: Path, run: Callable[..., CompletedProcess[str]], given: str, said: str
 ) -> None:
     program = f"from factorywager.contrib.account import Account\nAccount('com.example.tool', len{given}).login()\n"
@@ -148,13 +150,13 @@ def test_the_author_has_the_text_about_a_missing_keyring(
     assert run("python", "login.py", stdin=TOKEN, **env).stderr == f"logged in as {len(TOKEN)}\n"
 
 
-def test_no_token_is_an_error_without_our_own_words(isolated_secrets: IsolatedSecrets) -> None:
+def test_login_with_an_empty_token_fails_with_a_plain_error(isolated_secrets: IsolatedSecrets) -> None:
     account = Account("com.example.tool", identify=str)
     done = CliRunner().invoke(click.command()(account.login), input="\n")
     assert (done.exit_code, done.stderr) == (2, "error: the value is empty; nothing was stored\n")
 
 
-def test_errors_are_exits(isolated_secrets: IsolatedSecrets) -> None:
+def test_library_errors_become_exit_codes_in_click_and_typer(isolated_secrets: IsolatedSecrets) -> None:
     @exits()
     def fail(name: str = "nothing") -> None:
         """Fail."""

@@ -84,7 +84,7 @@ def django(run: Run, project: Path) -> Run:
 
 
 @pytest.mark.long
-def test_django_works_with_the_values(vault: Path, django: Run) -> None:
+def test_django_starts_and_migrates_with_settings_from_the_store(vault: Path, django: Run) -> None:
     secrets = Secrets()
     secrets.set("com.example.shop", "django-secret-key", "k" * 50 + "é")
     secrets.set("com.example.shop", "database-url", "sqlite:///shop.sqlite3")
@@ -119,7 +119,7 @@ assert mail.outbox[0].message().as_string().startswith("Content-Type")
 
 
 @pytest.mark.long
-def test_a_value_is_text_wherever_django_takes_one(vault: Path, django: Run, project: Path) -> None:
+def test_secret_settings_work_wherever_django_expects_a_string(vault: Path, django: Run, project: Path) -> None:
     with (project / "shop_settings.py").open("a") as file:
         file.write(TEXTS)
     with (project / "factorywager.toml").open("a") as file:
@@ -146,7 +146,7 @@ def test_an_image_is_built_without_any_secret(django: Run) -> None:
 
 
 @pytest.mark.long
-def test_what_is_missing_is_said_as_django_says_it(vault: Path, django: Run) -> None:
+def test_missing_secret_raises_improperly_configured(vault: Path, django: Run) -> None:
     done = django("-c", "from django.conf import settings; str(settings.SECRET_KEY)")
     assert "ImproperlyConfigured: " in done.stderr
     assert "DJANGO_SECRET_KEY" in done.stderr.splitlines()[-1]
@@ -155,7 +155,7 @@ def test_what_is_missing_is_said_as_django_says_it(vault: Path, django: Run) -> 
 
 
 @pytest.mark.external
-def test_a_url_that_is_none_is_not_shown(vault: Path, django: Run) -> None:
+def test_invalid_database_url_is_not_shown_in_the_error(vault: Path, django: Run) -> None:
     Secrets().set("com.example.shop", "database-url", "made-up://user:hidden@host:port/x")
     done = django("-c", "from django.db import connection; connection.ensure_connection()")
     assert "DATABASE_URL is not a valid database URL" in done.stderr

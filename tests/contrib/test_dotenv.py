@@ -26,7 +26,7 @@ def file(tmp_path: Path, isolated_secrets: IsolatedSecrets) -> Path:
     return path
 
 
-def test_the_arguments_are_python_dotenvs() -> None:
+def test_signatures_match_python_dotenv() -> None:
     assert inspect.signature(load_dotenv) == inspect.signature(dotenv.load_dotenv)
     assert inspect.signature(dotenv_values) == inspect.signature(dotenv.dotenv_values)
     assert find_dotenv is dotenv.find_dotenv
@@ -39,7 +39,7 @@ def test_only_references_are_replaced(file: Path) -> None:
     assert dotenv_values(stream=io.StringIO("A=fw://com.example.shop/token")) == {"A": "made up $PLAIN 密码"}
 
 
-def test_the_environment_gets_the_values(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_load_dotenv_sets_variables_and_honours_override(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "environ", {**os.environ, "PLAIN": "mine"})
     assert load_dotenv(file) is True
     assert (os.environ["PLAIN"], os.environ["TOKEN"]) == ("mine", "made up $PLAIN 密码")
@@ -47,7 +47,7 @@ def test_the_environment_gets_the_values(file: Path, monkeypatch: pytest.MonkeyP
     assert os.environ["PLAIN"] == "one"
 
 
-def test_what_the_environment_has_is_not_looked_for(
+def test_load_dotenv_does_not_resolve_a_variable_that_is_already_set(
     file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """In CI the variable is set, and there is no store."""

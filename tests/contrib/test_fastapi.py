@@ -34,7 +34,7 @@ def load_application(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FastAPI
     return names["app"]
 
 
-def test_it_has_the_values_before_the_first_request(
+def test_app_loads_its_secrets_before_the_first_request(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, isolated_secrets: IsolatedSecrets
 ) -> None:
     with pytest.raises(NotFoundError, match="DATABASE_URL"):
@@ -50,7 +50,7 @@ def test_it_has_the_values_before_the_first_request(
         assert client.get("/length").json() == 7
 
 
-def test_a_secret_in_an_answer_is_stars() -> None:
+def test_secret_in_a_response_is_masked() -> None:
     application = FastAPI()
 
     @application.get("/token")

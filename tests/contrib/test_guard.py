@@ -82,7 +82,7 @@ def written(tmp_path: Path) -> list[str]:
     return found
 
 
-def test_nothing_is_written_with_a_value_and_nothing_is_lost(written: list[str]) -> None:
+def test_guard_masks_every_secret_and_keeps_the_other_output(written: list[str]) -> None:
     plain, guarded = written
     assert plain.count("made-up-token-0815xyz") == 12
     masked = plain.replace("made-up-token-0815xyz", "[masked:API_TOKEN]").replace("another-value", "[masked:OTHER]")

@@ -1,4 +1,4 @@
-"""Real notebooks in a real kernel: what they hold afterwards."""
+"""Real notebooks in a real kernel, and what is saved in them."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def _run(directory: Path, *cells: str) -> str:
 
 
 @pytest.mark.long
-def test_a_notebook_has_the_values_and_keeps_none(directory: Path) -> None:
+def test_notebook_can_use_secrets_but_saves_them_masked(directory: Path) -> None:
     saved = _run(
         directory,
         "%load_ext factorywager",
@@ -58,7 +58,7 @@ def test_a_notebook_has_the_values_and_keeps_none(directory: Path) -> None:
 
 
 @pytest.mark.long
-def test_what_is_missing_is_said_in_a_line(directory: Path) -> None:
+def test_secrets_magic_reports_a_missing_secret(directory: Path) -> None:
     with pytest.raises(CellExecutionError) as failure:
         _run(directory, "%load_ext factorywager", "%secrets absent --service com.example.shop")
     assert "secret not found" in str(failure.value)

@@ -29,7 +29,7 @@ CHOSEN = {"PYTHON_KEYRING_BACKEND": "factorywager.contrib.keyring.Keyring"}
 
 
 @pytest.mark.long
-def test_installing_it_changes_nobodys_backend(keyring: GnomeKeyring, run: Run) -> None:
+def test_installation_does_not_change_the_default_keyring_backend(keyring: GnomeKeyring, run: Run) -> None:
     code = "import keyring; print(keyring.get_keyring())"
     keyring.start()
     assert run("python", "-c", code).stdout.startswith("keyring.backends.SecretService.Keyring (priority: 5)")
@@ -39,7 +39,7 @@ def test_installing_it_changes_nobodys_backend(keyring: GnomeKeyring, run: Run) 
 
 
 @pytest.mark.long
-def test_it_serves_whoever_names_it(vault: Path, run: Run) -> None:
+def test_backend_works_when_selected_explicitly(vault: Path, run: Run) -> None:
     assert run("keyring", "set", "com.example.tool", "alice", stdin="made up\n", **CHOSEN).returncode == 0
     assert run("keyring", "get", "com.example.tool", "alice", **CHOSEN).stdout == "made up\n"
     assert run("keyring", "get", "com.example.tool", "bob", **CHOSEN).returncode == 1
@@ -55,7 +55,7 @@ def theirs(keyring: GnomeKeyring, monkeypatch: pytest.MonkeyPatch) -> SecretServ
     return SecretService.Keyring()
 
 
-def test_what_python_keyring_wrote_stays_readable(theirs: SecretService.Keyring) -> None:
+def test_passwords_written_by_python_keyring_are_readable(theirs: SecretService.Keyring) -> None:
     ours = Keyring()
     theirs.set_password("https://example.com/simple/", "alice", "密码 one")
     assert ours.get_password("https://example.com/simple/", "alice") == "密码 one"
@@ -67,7 +67,7 @@ def test_what_python_keyring_wrote_stays_readable(theirs: SecretService.Keyring)
 
 
 @pytest.mark.filterwarnings("ignore:Empty usernames are deprecated")
-def test_a_program_need_not_know_the_user(theirs: SecretService.Keyring) -> None:
+def test_backend_accepts_none_as_the_username(theirs: SecretService.Keyring) -> None:
     """Python-keyring's own backends take ``None``, though its types do not."""
     for backend in (theirs, Keyring()):
         service = type(backend).__module__
@@ -113,7 +113,7 @@ def test_a_locked_keyring_is_not_a_missing_password(
         Keyring().delete_password("com.example.tool", "alice")
 
 
-def test_no_store_is_an_error_of_python_keyring(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unavailable_store_raises_keyring_init_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", "disabled:")
     with pytest.raises(InitError):
@@ -123,12 +123,12 @@ def test_no_store_is_an_error_of_python_keyring(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.parametrize("password", [None, "one\0two", "\ud800"])
-def test_what_no_entry_can_hold_is_refused(vault: Path, password: str) -> None:
+def test_set_password_rejects_none_nul_and_surrogates(vault: Path, password: str) -> None:
     with pytest.raises(PasswordSetError):
         Keyring().set_password("com.example.tool", "alice", password)
 
 
-def test_texts_that_look_like_encoded_ones_stay_as_they_are(vault: Path) -> None:
+def test_strings_that_look_percent_encoded_round_trip(vault: Path) -> None:
     ring = Keyring()
     texts = ["%:", "%:%:", "%:a%20b", "%25", "a%20b", "\0", "\ud800", "a\tb"]
     for text in texts:

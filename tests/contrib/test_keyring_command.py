@@ -1,4 +1,4 @@
-"""The program that stands for `keyring`, held against python-keyring's own, and asked by pip and uv."""
+"""The replacement for the `keyring` command, compared with python-keyring's own, and called by pip and uv."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ URL = "https://example.com/simple/"
     ],
     ids=" ".join,
 )
-def test_it_answers_as_python_keyrings_does(vault: Path, run: Run, argv: tuple[str, ...]) -> None:
+def test_get_output_matches_python_keyrings_command(vault: Path, run: Run, argv: tuple[str, ...]) -> None:
     Keyring().set_password(URL, USER, PASSWORD)
     theirs, ours = run("keyring", *argv, **CHOSEN), run("factorywager-keyring", *argv)
     assert (ours.returncode, ours.stderr) == (theirs.returncode, "")
@@ -49,8 +49,8 @@ def test_it_answers_as_python_keyrings_does(vault: Path, run: Run, argv: tuple[s
         assert ours.stdout == theirs.stdout
 
 
-def test_it_writes_nothing_but_its_answer(vault: Path, run: Run) -> None:
-    """Not even that the vault serves because nothing else does, which other programs say once."""
+def test_get_prints_only_the_password_without_a_fallback_notice(vault: Path, run: Run) -> None:
+    """It omits even the notice about the vault fallback, which other programs show once."""
     Keyring().set_password(URL, USER, PASSWORD)
     done = run(
         "factorywager-keyring", "get", URL, USER, FACTORYWAGER_STORE="auto", DBUS_SESSION_BUS_ADDRESS="disabled:"
@@ -58,7 +58,7 @@ def test_it_writes_nothing_but_its_answer(vault: Path, run: Run) -> None:
     assert (done.stdout, done.stderr) == (f"{PASSWORD}\n", "")
 
 
-def test_it_stores_and_removes(vault: Path, run: Run) -> None:
+def test_set_and_del_store_and_remove_a_password(vault: Path, run: Run) -> None:
     assert run("factorywager-keyring", "set", URL, USER, stdin=f"{PASSWORD}\n").returncode == 0
     assert Keyring().get_password(URL, USER) == PASSWORD
     assert run("factorywager-keyring", "del", URL, USER).returncode == 0
@@ -67,7 +67,7 @@ def test_it_stores_and_removes(vault: Path, run: Run) -> None:
 
 
 @pytest.mark.long
-def test_what_went_wrong_is_no_missing_password(vault: Path, run: Run) -> None:
+def test_failures_are_distinguishable_from_a_missing_password(vault: Path, run: Run) -> None:
     locked = run("factorywager-keyring", "get", URL, USER, FACTORYWAGER_STORE="secret-service")
     assert (locked.returncode, locked.stdout) == (10, "")
     assert locked.stderr.startswith("error: ")
@@ -91,7 +91,9 @@ def linked(tmp_path: Path) -> str:
 
 
 @pytest.mark.long
-def test_pip_asks_it(vault: Path, index: Index, run: Run, linked: str, tmp_path: Path) -> None:
+def test_pip_authenticates_through_the_keyring_command(
+    vault: Path, index: Index, run: Run, linked: str, tmp_path: Path
+) -> None:
     url = index.url.replace("//", f"//{USER}@")  # pip before 26.2 asks for no password without a user
     pip = ("python", "-m", "pip", "download", "--no-deps", "--no-input", "-d", "got", "-i", url)
     Keyring().set_password(index.url, USER, PASSWORD)
@@ -101,7 +103,9 @@ def test_pip_asks_it(vault: Path, index: Index, run: Run, linked: str, tmp_path:
 
 
 @pytest.mark.long
-def test_uv_asks_it(vault: Path, index: Index, run: Run, linked: str, tmp_path: Path) -> None:
+def test_uv_authenticates_through_the_keyring_command(
+    vault: Path, index: Index, run: Run, linked: str, tmp_path: Path
+) -> None:
     url = index.url.replace("//", f"//{USER}@")
     uv = ("uv", "pip", "install", "--no-cache", "--python", sys.executable, "--target", "got", "--index-url", url)
     assert run(*uv, "--keyring-provider", "subprocess", PACKAGE, PATH=linked).returncode != 0

@@ -63,14 +63,16 @@ def _raise(logger: logging.Logger) -> None:
     ],
     ids=["text", "argument", "mapping", "extra", "structure", "error", "json", "message", "stack", "traceback"],
 )
-def test_a_value_is_hidden(log: tuple[logging.Logger, io.StringIO], write: Callable[[logging.Logger], None]) -> None:
+def test_secret_is_masked_in_any_part_of_a_record(
+    log: tuple[logging.Logger, io.StringIO], write: Callable[[logging.Logger], None]
+) -> None:
     logger, stream = log
     write(logger)
     assert "made-up" not in stream.getvalue()
     assert "[masked:API_TOKEN]" in stream.getvalue()
 
 
-def test_everything_else_stays(log: tuple[logging.Logger, io.StringIO]) -> None:
+def test_records_without_secrets_are_unchanged(log: tuple[logging.Logger, io.StringIO]) -> None:
     logger, stream = log
     logger.info("%d of %s made-up, 4711", 3, "密码")
     assert stream.getvalue() == "3 of 密码 made-up, 4711 \n"
@@ -131,7 +133,7 @@ def test_the_projects_secrets_are_hidden_and_its_other_values_are_not(
     assert capsys.readouterr().err == "[masked:STRIPE_KEY] on localhost:8000\n"
 
 
-def test_a_message_is_one_text_only_if_it_must_be(log: tuple[logging.Logger, io.StringIO]) -> None:
+def test_message_is_preformatted_only_if_masking_requires_it(log: tuple[logging.Logger, io.StringIO]) -> None:
     """Its arguments stay in any case, for formatters that read them."""
     logger, _ = log
     records: list[logging.LogRecord] = []
@@ -155,7 +157,7 @@ class BraceRecord(logging.LogRecord):
         return str(self.msg).format(*self.args or ())
 
 
-def test_records_of_another_class(log: tuple[logging.Logger, io.StringIO]) -> None:
+def test_custom_log_record_classes_are_masked(log: tuple[logging.Logger, io.StringIO]) -> None:
     logger, stream = log
     for message, args in (("{} {:>4}", (TOKEN, 3)), ("{}{}", (TOKEN[:9], TOKEN[9:])), ("{:,d}", (47110815,))):
         logger.handle(BraceRecord("com.example.tool", logging.INFO, __file__, 1, message, args, None))
@@ -165,7 +167,7 @@ def test_records_of_another_class(log: tuple[logging.Logger, io.StringIO]) -> No
 @pytest.mark.parametrize(
     ("style", "form"), [("%", "%(message)s %(id)d"), ("{", "{message} {id:d}"), ("$", "$message $id")]
 )
-def test_every_style_of_formatter(style: str, form: str) -> None:
+def test_masking_works_with_every_formatter_style(style: str, form: str) -> None:
     plain, clean = both(
         streaming(logging.Formatter(form, style=style)),  # type: ignore[arg-type]
         lambda logger: logging.LoggerAdapter(logger, {"id": PIN}).info("sent %(a)s", {"a": logs.TOKEN}),
@@ -204,7 +206,7 @@ def test_other_handlers_get_the_record_as_it_is() -> None:
     assert logs.TOKEN not in first.stream.getvalue()
 
 
-def test_filters_behind_it_see_the_clean_record() -> None:
+def test_later_filters_see_the_masked_record() -> None:
     def add_field(record: logging.LogRecord) -> bool:
         record.request = record.getMessage().upper()
         return "drop" not in record.getMessage()
@@ -237,7 +239,7 @@ def test_queues_and_buffers_hold_no_value() -> None:
     assert logs.TOKEN not in out.getvalue()
 
 
-def test_on_a_logger_it_serves_all_its_handlers() -> None:
+def test_filter_on_a_logger_masks_its_handlers_output() -> None:
     out = io.StringIO()
     logger = logging.Logger("com.example.tool")
     logger.addFilter(RedactingFilter(logs.VALUES))
@@ -259,7 +261,7 @@ def test_names_of_threads_and_loggers_are_hidden() -> None:
     assert clean == "client.[masked:API_TOKEN] of [masked:API_TOKEN] a\n"
 
 
-def test_an_object_without_a_text_costs_no_line() -> None:
+def test_record_with_an_unprintable_object_is_still_logged() -> None:
     class Hostile:
         def __str__(self) -> str:
             raise RuntimeError
@@ -268,7 +270,7 @@ def test_an_object_without_a_text_costs_no_line() -> None:
     assert clean == "INFO <unprintable Hostile object> [masked:API_TOKEN]\n"
 
 
-def test_a_failure_of_the_filter_costs_no_line(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_redaction_logs_a_placeholder_line(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object) -> None:
         raise MemoryError
 

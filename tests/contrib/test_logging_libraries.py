@@ -22,7 +22,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("use_colors", [False, True])
-def test_uvicorn(use_colors: bool) -> None:
+def test_uvicorn_logs_are_masked(use_colors: bool) -> None:
     """Its formatter for access needs five arguments; with colours, the other one reads a second message."""
     formatters = pytest.importorskip("uvicorn.logging")
     access = formatters.AccessFormatter(
@@ -40,7 +40,7 @@ def test_uvicorn(use_colors: bool) -> None:
     assert clean == masked(plain) != plain
 
 
-def test_gunicorn() -> None:
+def test_gunicorn_access_logs_are_masked() -> None:
     """Its arguments are a dict that has an answer for every name."""
     atoms = pytest.importorskip("gunicorn.glogging").SafeAtoms({"h": "::1", "r": f"GET /?token={TOKEN}", "s": 200})
     plain, clean = both(streaming(), lambda logger: logger.info('%(h)s "%(r)s" %(s)s %({x-request-id}i)s', atoms))
@@ -48,7 +48,7 @@ def test_gunicorn() -> None:
     assert TOKEN in atoms["r"]
 
 
-def test_rich() -> None:
+def test_rich_tracebacks_with_locals_are_masked() -> None:
     from rich.console import Console
     from rich.logging import RichHandler
 
@@ -66,7 +66,7 @@ def test_rich() -> None:
     _has_no_value(plain, clean)
 
 
-def test_python_json_logger() -> None:
+def test_python_json_logger_output_is_masked() -> None:
     formatter = pytest.importorskip("pythonjsonlogger.json").JsonFormatter("%(levelname)s %(message)s")
     plain, clean = both(streaming(formatter), fail)
     assert clean == masked(plain) != plain
@@ -84,7 +84,7 @@ STRUCTLOG = {
 
 
 @pytest.mark.parametrize("renderers", STRUCTLOG.values(), ids=STRUCTLOG)
-def test_structlog_alone(renderers: list[Any]) -> None:
+def test_standalone_structlog_output_is_masked(renderers: list[Any]) -> None:
     def write(*processors: Any) -> str:
         out = io.StringIO()
         fail(structlog.wrap_logger(structlog.PrintLogger(out), list(processors)).bind(token=TOKEN, ids={PIN}))
@@ -98,7 +98,7 @@ def test_structlog_alone(renderers: list[Any]) -> None:
 @pytest.mark.parametrize("renderers", STRUCTLOG.values(), ids=STRUCTLOG)
 @pytest.mark.parametrize("is_foreign", [False, True], ids=["structlog", "logging"])
 @pytest.mark.parametrize("where", ["filter", "processor"])
-def test_structlog_through_logging(renderers: list[Any], is_foreign: bool, where: str) -> None:
+def test_structlog_output_through_stdlib_logging_is_masked(renderers: list[Any], is_foreign: bool, where: str) -> None:
     """The formatter drops the record's own traceback, and needs a dict as its message."""
 
     def formatter(*processors: Any) -> logging.Formatter:
@@ -116,7 +116,7 @@ def test_structlog_through_logging(renderers: list[Any], is_foreign: bool, where
     _has_no_value(plain, clean)
 
 
-def test_structlog_before_logging() -> None:
+def test_structlog_processor_masks_after_wrap_for_formatter() -> None:
     """The processor gets the arguments of a function of `logging`."""
 
     def write(logger: logging.Logger) -> None:
@@ -128,7 +128,7 @@ def test_structlog_before_logging() -> None:
     assert "ValueError: refused [masked:API_TOKEN]" in clean
 
 
-def test_structlog_with_the_processor_behind_the_renderer() -> None:
+def test_structlog_processor_masks_after_the_console_renderer() -> None:
     """Colours then stand between the parts of a value."""
     out = io.StringIO()
     processors = [structlog.dev.ConsoleRenderer(colors=True), RedactingProcessor({"T": "made-up-123"})]
@@ -152,7 +152,7 @@ class InterceptHandler(logging.Handler):
         logger.opt(depth=depth, exception=record.exc_info).log(record.levelname, record.getMessage())
 
 
-def test_loguru() -> None:
+def test_loguru_messages_and_tracebacks_are_masked() -> None:
     """It writes the variables in each line of source, with their attributes."""
     logger = pytest.importorskip("loguru").logger
     logger.remove()
@@ -176,7 +176,7 @@ def test_loguru() -> None:
     assert "ValueError: refused [masked:API_TOKEN]" in out.getvalue()
 
 
-def test_sentry() -> None:
+def test_sentry_events_are_masked() -> None:
     """An event has the variables of every frame, and with a mere message also those of the callers."""
     sentry_sdk = pytest.importorskip("sentry_sdk")
     from sentry_sdk.integrations.logging import EventHandler
@@ -206,7 +206,7 @@ def test_sentry() -> None:
     assert variables["token"] == "'[masked:API_TOKEN]'"
 
 
-def test_sentry_traces() -> None:
+def test_sentry_span_names_are_masked() -> None:
     """Names and addresses in a trace do not pass `before_send`."""
     sentry_sdk = pytest.importorskip("sentry_sdk")
     from sentry_sdk.transport import Transport

@@ -36,7 +36,7 @@ def _with_anyio(main: Awaitable[None]) -> None:
 
 @pytest.mark.parametrize("run", [uvloop.run, _with_anyio], ids=["uvloop", "anyio"])
 @pytest.mark.parametrize("store", ["vault", "secret-service"])
-def test_other_loops_work(
+def test_async_secrets_works_on_uvloop_and_anyio(
     store: str, run: Callable[[Awaitable[None]], None], request: pytest.FixtureRequest, vault: object
 ) -> None:
     if store == "secret-service":
@@ -44,7 +44,7 @@ def test_other_loops_work(
     run(_use(store))
 
 
-def test_trio_is_refused_with_the_way_that_works(vault: object) -> None:
+def test_trio_is_rejected_with_a_hint_to_use_a_thread(vault: object) -> None:
     secrets = AsyncSecrets(service="com.example.loops")
 
     async def main() -> None:

@@ -35,7 +35,7 @@ class User(Discreet):
         self.password = TOKEN
 
 
-def test_an_object_without_a_secret_stays() -> None:
+def test_object_without_a_secret_is_passed_through_unchanged() -> None:
     walk = ObjectWalk(Redactor({"TOKEN": TOKEN}))
     for harmless in (Discreet(), Headers(accept="text/html"), Key.TEST):
         assert walk(harmless) is harmless

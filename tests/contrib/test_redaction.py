@@ -97,7 +97,7 @@ OBJECTS: dict[str, Any] = {
 
 
 @pytest.mark.parametrize("value", OBJECTS.values(), ids=OBJECTS)
-def test_its_texts_have_masks(redactor: Redactor, value: Any) -> None:
+def test_str_repr_and_format_of_a_redacted_object_are_masked(redactor: Redactor, value: Any) -> None:
     before = copy.deepcopy(value) if not isinstance(value, MappingProxyType | Client) else None
     clean = redactor.within(value)
     texts = {write: (write(value), write(clean)) for write in (str, repr, "{}".format)}
@@ -118,7 +118,7 @@ def test_fields_that_no_text_shows_are_hidden_too(redactor: Redactor) -> None:
     assert dict(headers) == {"authorization": "[masked:API_TOKEN]"}
 
 
-def test_an_object_forwards_what_a_formatter_asks_for(redactor: Redactor) -> None:
+def test_redacted_object_forwards_attributes_and_methods(redactor: Redactor) -> None:
     clean = redactor.within(Client())
     assert clean.headers == {"Authorization": "Bearer [masked:API_TOKEN]"}
     url = redactor.within(httpx2.URL(f"https://example.com/?key={TOKEN}"))
@@ -126,7 +126,7 @@ def test_an_object_forwards_what_a_formatter_asks_for(redactor: Redactor) -> Non
     assert url.copy_with(path="/a").path == "/a"
 
 
-def test_a_number_can_still_be_written_as_one(redactor: Redactor) -> None:
+def test_redacted_number_still_accepts_numeric_formats(redactor: Redactor) -> None:
     clean = redactor.within(PIN)
     assert ("%d".__mod__(clean), f"{clean:.2f}", json.dumps(clean)) == ("0", "[masked:PIN]", '"[masked:PIN]"')
 
@@ -140,12 +140,12 @@ def test_an_object_without_values_is_returned_itself(redactor: Redactor, value: 
 
 
 @pytest.mark.parametrize("value", [None, SecretStr("made-up"), 12345678])
-def test_a_value_that_is_no_text_is_refused_by_its_name(value: Any) -> None:
+def test_redactor_rejects_a_non_string_value_and_names_its_key(value: Any) -> None:
     with pytest.raises(ArgumentTypeError, match=f"the value of 'API_TOKEN' .* not {type(value).__name__}"):
         Redactor({"API_TOKEN": value})
 
 
-def test_names_stay_apart(redactor: Redactor) -> None:
+def test_dict_keys_with_the_same_mask_stay_distinct(redactor: Redactor) -> None:
     assert redactor.within({TOKEN: 1, TOKEN.encode().hex(): 2, "a": 3}) == {
         "[masked:API_TOKEN]": 1,
         "[masked:API_TOKEN]'": 2,
@@ -153,7 +153,7 @@ def test_names_stay_apart(redactor: Redactor) -> None:
     }
 
 
-def test_cycles_and_generators_stay_what_they_are(redactor: Redactor) -> None:
+def test_redaction_preserves_cycles_and_does_not_consume_generators(redactor: Redactor) -> None:
     cycle: dict[str, Any] = {"token": TOKEN}
     cycle["again"] = [cycle]
     clean = redactor.within(cycle)
@@ -186,13 +186,13 @@ class HostileDict(dict[str, str]):
     __iter__ = __len__ = __repr__ = items
 
 
-def test_hostile_objects_become_a_text(redactor: Redactor) -> None:
+def test_objects_that_raise_become_an_unprintable_placeholder(redactor: Redactor) -> None:
     assert str(redactor.within(Hostile())) == "<unprintable Hostile object>"
     assert str(redactor.within([Hostile(), TOKEN])) == "[<unprintable Hostile object>, '[masked:API_TOKEN]']"
     assert str(redactor.within(HostileDict(a=TOKEN))) == "<unprintable HostileDict object>"
 
 
-def test_large_and_deep_structures(redactor: Redactor) -> None:
+def test_large_and_deeply_nested_structures_are_masked(redactor: Redactor) -> None:
     assert TOKEN not in str(redactor.within([*range(200_000), TOKEN]))
     deep: list[Any] = [TOKEN]
     for _ in range(300):
@@ -244,7 +244,7 @@ ERRORS: dict[str, Callable[[], Any]] = {
 
 
 @pytest.mark.parametrize("fail", ERRORS.values(), ids=ERRORS)
-def test_a_traceback_has_the_same_lines(redactor: Redactor, fail: Callable[[], Any]) -> None:
+def test_redacted_traceback_differs_only_in_masked_values(redactor: Redactor, fail: Callable[[], Any]) -> None:
     try:
         fail()
     except Exception:
@@ -308,7 +308,7 @@ class Frame:
     f_code = tb_frame = property(lambda self: self)
 
 
-def test_frames_that_are_not_pythons(redactor: Redactor) -> None:
+def test_non_native_traceback_frames_are_truncated(redactor: Redactor) -> None:
     _, _, frames = redactor.within((ValueError, ValueError(TOKEN), Frame()))
     assert traceback.extract_tb(frames)[0].name == "[rest of traceback truncated]"
 
@@ -329,7 +329,7 @@ WRITERS: dict[str, Callable[[str], str]] = {
 
 @pytest.mark.parametrize("write", WRITERS.values(), ids=WRITERS)
 @pytest.mark.parametrize("coloured", COLOURED.values(), ids=COLOURED)
-def test_colours_within_a_value(redactor: Redactor, write: Callable[[str], str], coloured: str) -> None:
+def test_secret_split_by_colour_codes_is_masked(redactor: Redactor, write: Callable[[str], str], coloured: str) -> None:
     text = redactor.text(f"sent {write(coloured)} to alice")
     assert "[masked:API_TOKEN]" in text
     assert TOKEN[3:9] not in text
@@ -356,7 +356,7 @@ def test_threads_share_a_redactor(redactor: Redactor) -> None:
 
 
 @pytest.mark.parametrize("value", ["abc-4711-xyz", "pw.1.True.22", "4711"])
-def test_a_value_that_rich_highlights(value: str) -> None:
+def test_secret_highlighted_by_rich_is_masked(value: str) -> None:
     from rich.console import Console
 
     console = Console(force_terminal=True, color_system="standard", width=200)

@@ -43,7 +43,7 @@ def _list_targets(page: str) -> list[str]:
     return re.findall(r'(?:href|src)="([^"]*)"', page)
 
 
-def test_a_folder_records_its_commit_and_changes(tmp_path: Path) -> None:
+def test_wheel_records_the_commit_and_uncommitted_changes(tmp_path: Path) -> None:
     source = copy_project(tmp_path)
     assert read_record(_build(source, "wheel")) == {"commit": None, "modified": None, "native_client": False}
     commit = commit_all(source)
@@ -107,7 +107,7 @@ def test_a_bad_repository_address_is_rejected(repository: str, monkeypatch: pyte
         _render_description()
 
 
-def test_code_is_not_taken_for_a_link() -> None:
+def test_rewrite_links_ignores_code_spans_and_blocks() -> None:
     rewrite_links = runpy.run_path(str(ROOT / "hatch_build.py"))["rewrite_links"]
     code = "`calls[0](x)`\n```python\ncalls[0](x)\n```\n"
     assert rewrite_links(f"{code}[`a[0]` and\nb](c.md#d)", "", None) == f"{code}`a[0]` and\nb"

@@ -171,7 +171,7 @@ def modules() -> Mapping[str, set[str]]:
     return {name: {canonicalize_name(each) for each in owners} for name, owners in packages_distributions().items()}
 
 
-def test_the_cli_extra_has_all_but_keepass_and_the_library_s() -> None:
+def test_cli_extra_includes_all_but_the_keepass_and_library_extras() -> None:
     assert closure("cli") == closure(*EXTRAS - {"keepass", "settings", "django", "testing"}) | {"factorywager"}
 
 
@@ -180,14 +180,16 @@ def test_the_installation_page_lists_every_extra_with_packages() -> None:
     assert set(listed) == {extra for extra in EXTRAS if PROJECT["optional-dependencies"][extra]}
 
 
-def test_every_extra_has_a_program() -> None:
+def test_every_extra_has_a_test_program() -> None:
     assert PROGRAMS.keys() == {"none", *EXTRAS}
 
 
 @pytest.mark.parametrize(
     "extra", [pytest.param(each, marks=[pytest.mark.long] * (each != "none")) for each in PROGRAMS]
 )
-def test_an_extra_names_all_that_it_needs(extra: str, modules: Mapping[str, set[str]], directory: Path) -> None:
+def test_each_extra_declares_every_package_that_it_imports(
+    extra: str, modules: Mapping[str, set[str]], directory: Path
+) -> None:
     there = closure(*[extra] * (extra != "none")) | {"factorywager", "pip"}
     absent = {name for name, owners in modules.items() if not owners & there}
     path = {"PYTHONPATH": os.environ.get("PYTHONPATH", "")}

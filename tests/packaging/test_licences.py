@@ -1,4 +1,4 @@
-"""What users install is under licences that ask nothing of them, except for one extra, which says so."""
+"""Runtime dependencies have permissive licences, except for one extra, which is documented."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _strange(names: set[str]) -> dict[str, list[str]]:
     }
 
 
-def test_what_users_install_is_permissive() -> None:
+def test_runtime_dependencies_have_permissive_licences() -> None:
     extras = PROJECT["optional-dependencies"].keys() - {"test", "test-quick", "keepass"}
     assert _strange(closure(*extras)) == {}
 

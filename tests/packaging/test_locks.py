@@ -1,4 +1,4 @@
-"""What CI and a release install: locked with hashes, and in step with pyproject.toml."""
+"""What CI and a release install: locked with hashes, and in sync with pyproject.toml."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def test_everything_in_a_lock_has_a_hash(lock: str) -> None:
         ),
     ],
 )
-def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[str]) -> None:
+def test_lock_files_satisfy_every_declared_requirement(lock: str, texts: list[str]) -> None:
     """`.ci/lock` writes them."""
     pinned = _pinned(lock)
     for wanted in _wanted(*texts):
@@ -67,7 +67,7 @@ def test_a_lock_has_all_that_is_needed_as_it_is_allowed(lock: str, texts: list[s
         assert all(wanted.specifier.contains(version) for version in versions), wanted
 
 
-def test_the_lowest_versions_are_the_bounds() -> None:
+def test_lowest_lock_pins_the_declared_lower_bounds() -> None:
     """A bound between two releases would be tested as the release above it."""
     base = _wanted(*SETTINGS["project"]["dependencies"])
     lowest, library = _pinned("lowest"), _pinned("library")

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.external
 _PAGES = sorted(name for name in manual.pages() if name != "fw.1")  # it leads to another: `man` follows it below
 
 
-def test_the_pages_are_those_of_the_code(request: pytest.FixtureRequest) -> None:
+def test_man_pages_are_up_to_date(request: pytest.FixtureRequest) -> None:
     if request.config.getoption("--write-pages"):
         manual.write()
     there = {path.name: manual.undated(path.read_text()) for path in manual.DIRECTORY.iterdir()}
@@ -63,7 +63,7 @@ def _shown(name: str) -> str:
 
 
 @pytest.mark.parametrize("name", [name for name in VISIBLE if name not in GROUPS])
-def test_a_section_shows_what_the_help_shows(name: str) -> None:
+def test_man_section_lists_the_same_options_as_help(name: str) -> None:
     section = re.search(rf"^   fw {name}\n(.*?)^ {{0,3}}\S", _shown("factorywager.1"), re.M | re.S)
     assert section is not None
     page = " ".join(section[1].split())
@@ -91,7 +91,7 @@ def test_the_wheel_has_one_page_under_both_names(wheel: Path) -> None:
 
 
 @pytest.mark.long
-def test_man_finds_them_where_the_wheel_puts_them(installed: Path) -> None:
+def test_man_finds_the_pages_installed_by_the_wheel(installed: Path) -> None:
     """man(1) looks in ``share/man`` beside each ``bin`` of the path: manpath(5)."""
     (man,) = require("man")
     done = subprocess.run(

@@ -44,7 +44,7 @@ def test_the_wheel_holds_the_package_and_nothing_else(wheel: Path) -> None:
 
 
 @pytest.mark.long
-def test_the_metadata_say_where_to_read_more(wheel: Path) -> None:
+def test_wheel_metadata_has_a_project_url(wheel: Path) -> None:
     (metadata,) = [name for name in zipfile.ZipFile(wheel).namelist() if name.endswith(".dist-info/METADATA")]
     assert "\nProject-URL: " in zipfile.ZipFile(wheel).read(metadata).decode()
 
@@ -79,7 +79,7 @@ def test_the_installed_programs_work(installed: Path, program: str) -> None:
 
 
 @pytest.mark.long
-def test_the_installed_program_knows_its_build(installed: Path, wheel: Path) -> None:
+def test_installed_fw_version_reports_the_wheels_build_record(installed: Path, wheel: Path) -> None:
     document = json.loads(_run(installed, "fw", "version", "--json"))
     assert read_record(wheel).items() <= document.items()
     assert document["native_client"] == (not wheel.name.endswith("-any.whl"))

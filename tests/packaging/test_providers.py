@@ -64,7 +64,7 @@ def _command(*argv: str, **env: str) -> str:
 
 
 @pytest.mark.long
-def test_the_library_and_the_command_line_use_it(env: dict[str, str]) -> None:
+def test_library_and_cli_can_use_an_installed_provider(env: dict[str, str]) -> None:
     _command("--store", "directory", "set", "token", **env)
     assert _command("get", "token", "--store", "directory", **env) == "made-up\n"
     assert _command("get", "token", **env, FACTORYWAGER_STORE="directory") == "made-up\n"
@@ -79,7 +79,7 @@ def test_the_library_and_the_command_line_use_it(env: dict[str, str]) -> None:
 
 
 @pytest.mark.long
-def test_doctor_and_completion_know_it(env: dict[str, str]) -> None:
+def test_doctor_and_the_registry_find_an_installed_provider(env: dict[str, str]) -> None:
     out = _command("doctor", "--store", "directory", "--json", **env)
     assert '"works": true' in out or '"works":true' in out
     code = "from factorywager.stores.registry import PROVIDERS; print(*PROVIDERS.names())"
@@ -88,7 +88,7 @@ def test_doctor_and_completion_know_it(env: dict[str, str]) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("store", ["memory", "vault"])
-def test_it_is_not_imported_for_another_store(env: dict[str, str], store: str) -> None:
+def test_provider_is_not_imported_when_another_store_is_used(env: dict[str, str], store: str) -> None:
     """Nor are the packages looked through, which would cost more than the command."""
     code = (
         "import sys\nfrom factorywager.blocking import Secrets\n"
@@ -100,7 +100,7 @@ def test_it_is_not_imported_for_another_store(env: dict[str, str], store: str) -
 
 
 @pytest.mark.long
-def test_listing_names_does_not_import_it(env: dict[str, str]) -> None:
+def test_listing_provider_names_does_not_import_the_provider(env: dict[str, str]) -> None:
     code = (
         "import sys\nfrom factorywager.stores.registry import PROVIDERS\n"
         "assert 'directory' in PROVIDERS.names()\n"
@@ -110,7 +110,7 @@ def test_listing_names_does_not_import_it(env: dict[str, str]) -> None:
 
 
 @pytest.mark.long
-def test_the_driver_serves_the_command_line_and_the_library(env: dict[str, str], tmp_path: Path) -> None:
+def test_installed_rotation_driver_works_in_the_cli_and_library(env: dict[str, str], tmp_path: Path) -> None:
     env |= {"FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": str(tmp_path / "vault")}
     codes = tmp_path / "codes"
     codes.write_text("made-up")
@@ -130,7 +130,7 @@ def test_the_driver_serves_the_command_line_and_the_library(env: dict[str, str],
 
 
 @pytest.mark.long
-def test_both_pass_the_public_suites(env: dict[str, str], tmp_path: Path) -> None:
+def test_example_provider_and_driver_pass_the_conformance_suites(env: dict[str, str], tmp_path: Path) -> None:
     for name in ("test_directory.py", "test_door.py"):
         (tmp_path / name).write_text(_block(name))
     # Without --basetemp, pytest ends by deleting the folders of earlier runs, which can be large.
