@@ -23,13 +23,13 @@ def check_format(form: str, raw: bytes) -> bool:
 
 
 @pytest.mark.parametrize("form", [tool.format for tool in TOOLS])
-def test_damaged_files(form: str) -> None:
+def test_fuzzed_files_are_parsed_or_rejected_cleanly(form: str) -> None:
     read_damaged(form, 100)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("form", [tool.format for tool in TOOLS])
-def test_damaged_files_often(form: str) -> None:
+def test_fuzzed_files_are_parsed_or_rejected_cleanly_long_run(form: str) -> None:
     read_damaged(form, often(50_000))
 
 
@@ -42,7 +42,7 @@ def read_damaged(form: str, times: int) -> None:
 
 @pytest.mark.parametrize("form", NAMES)
 @pytest.mark.parametrize("other", [tool.format for tool in TOOLS])
-def test_the_file_of_another_format(form: str, other: str) -> None:
+def test_file_of_another_format_is_parsed_or_rejected_cleanly(form: str, other: str) -> None:
     check_format(form, (SAMPLES / f"{other}-1").read_bytes())
 
 
@@ -73,7 +73,7 @@ BOMBS = {
 @pytest.mark.long
 @pytest.mark.parametrize("form", NAMES)
 @pytest.mark.parametrize("bomb", BOMBS)
-def test_what_could_take_for_ever(form: str, bomb: str) -> None:
+def test_pathological_input_does_not_hang_the_parser(form: str, bomb: str) -> None:
     """A reader that takes exponential time, or hangs, runs into pytest's timeout."""
     check_format(form, BOMBS[bomb])
 
@@ -97,7 +97,7 @@ print(Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0], f
 
 
 @pytest.mark.parametrize("form", _GROWING)
-def test_a_file_whose_values_grow_is_refused_before_they_do(form: str, tmp_path: Path) -> None:
+def test_expansion_bomb_is_rejected_before_it_uses_much_memory(form: str, tmp_path: Path) -> None:
     name, text = _GROWING[form]
     (tmp_path / name).write_bytes(text)
     done = subprocess.run(

@@ -1,4 +1,4 @@
-"""Where Node, Bun or docker compose read a .env file otherwise than python-dotenv, a remark says so: all are run."""
+"""A remark warns where Node, Bun or docker compose read a .env file unlike python-dotenv. All of them are run."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def found_in(text: str) -> FoundValue | None:
 @pytest.mark.long
 @settings(max_examples=300)
 @given(_LINES)
-def test_node_reads_the_same_line_or_a_remark_says_so(line: str) -> None:
+def test_dotenv_line_is_read_as_node_does_or_gets_a_warning(line: str) -> None:
     found = found_in(line)
     if found is not None and node().ask("dotenv", line).get("X", "") != found.value:
         assert any("Node" in remark for remark in found.remarks)
@@ -100,7 +100,9 @@ PARTED = {
 
 
 @pytest.mark.parametrize(("text", "tools"), PARTED.values(), ids=PARTED)
-def test_who_reads_it_differently_is_named(text: str, tools: tuple[str, ...], compose: Compose, tmp_path: Path) -> None:
+def test_warning_names_each_tool_that_reads_the_value_differently(
+    text: str, tools: tuple[str, ...], compose: Compose, tmp_path: Path
+) -> None:
     found = found_in(text)
     assert found is not None
     readings = {"Node": node().ask("dotenv", text), "Bun": bun(tmp_path, text), "docker compose": compose.read(text)}
@@ -130,7 +132,7 @@ def bun(directory: Path, text: str) -> dict[str, str]:
 @settings(max_examples=200)
 @given(_VALUES)
 @example("\r`=")  # two variables
-def test_node_reads_the_same_or_a_remark_says_so(written: str) -> None:
+def test_dotenv_value_is_read_as_node_does_or_gets_a_warning(written: str) -> None:
     found = found_in(f"X={written}\n")
     if found is not None and node().ask("dotenv", f"X={written}\n").get("X", "") != found.value:
         assert any("Node" in remark for remark in found.remarks)
@@ -153,11 +155,11 @@ def check_compose(compose: Compose, written: str) -> None:
 @pytest.mark.long
 @settings(max_examples=max(60, often(400)))
 @given(_VALUES)
-def test_docker_compose_reads_the_same_or_a_remark_says_so(compose: Compose, written: str) -> None:
+def test_dotenv_value_is_read_as_docker_compose_does_or_gets_a_warning(compose: Compose, written: str) -> None:
     check_compose(compose, written)
 
 
-def test_docker_compose_reads_what_needs_no_remark(compose: Compose) -> None:
+def test_values_that_docker_compose_reads_identically_get_no_warning(compose: Compose) -> None:
     lines = {**SAME, "REPLACED": "${SINGLE}b", "DEFAULT": "${NOBODY:-x}", "KEPT": "'$HOME'", "LONG": '"one\ntwo"'}
     text = "".join(f"{name}={written}\n" for name, written in lines.items())
     found_values = by_name("dotenv").read(text.encode(), ".env", {})
@@ -175,7 +177,7 @@ DIFFERENT = {
 SAME = {"PLAIN": "a", "SPACED": "a b", "COMMENT": "a # b", "SINGLE": "'a # b'", "DOUBLE": '"a\\nb"', "NONE": ""}
 
 
-def test_bun_reads_the_same_or_a_remark_says_so(tmp_path: Path) -> None:
+def test_dotenv_value_is_read_as_bun_does_or_gets_a_warning(tmp_path: Path) -> None:
     (bun,) = require("bun")
     lines = {**SAME, **{name: written for name, (written, _) in DIFFERENT.items()}}
     file = tmp_path / "values"
@@ -209,7 +211,7 @@ def test_bun_reads_the_same_or_a_remark_says_so(tmp_path: Path) -> None:
         ("B=1\nA=x${B}\n", "changes with it"),
     ],
 )
-def test_remarks(text: str, remark: str) -> None:
+def test_duplicate_and_interpolated_variables_get_a_warning(text: str, remark: str) -> None:
     (found,) = [found for found in by_name("dotenv").read(text.encode(), ".env", {}) if found.key == "A"]
     assert any(remark in one for one in found.remarks)
 
@@ -217,7 +219,7 @@ def test_remarks(text: str, remark: str) -> None:
 @pytest.mark.long
 @settings(max_examples=150)
 @given(st.text("ab \t=:'\"#;\\n[]\xa0", max_size=8), st.sampled_from(["", "\n\t\ty = c", "\n\t\t[z]", "\n\n\t\td"]))
-def test_git_reads_the_same_option_or_a_remark_says_so(value: str, rest: str) -> None:
+def test_ini_value_is_read_as_git_does_or_gets_a_warning(value: str, rest: str) -> None:
     (git,) = require("git")
     text = f"[s]\n\tx = {value}{rest}\n"
     try:

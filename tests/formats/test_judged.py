@@ -45,7 +45,7 @@ def _read(form: str, text: str, **environment: str) -> dict[str, FoundValue]:
         ),
     ],
 )
-def test_what_the_tool_keeps_as_a_secret_is_one_whatever_it_is(form: str, text: str, secrets: list[str]) -> None:
+def test_credential_file_passwords_are_secrets_whatever_their_value(form: str, text: str, secrets: list[str]) -> None:
     judgements = [found.key for found in _read(form, text).values() if judge_found_value(found).suspicion]
     assert judgements == secrets
 
@@ -57,7 +57,7 @@ def test_what_the_tool_keeps_as_a_secret_is_one_whatever_it_is(form: str, text: 
         ("S3_KEY: Kq9vT2xLw8ZrHn7wQz4L\nKEY_1: arrow-left\n", ["Kq9vT2xLw8ZrHn7wQz4L"]),
     ],
 )
-def test_the_name_shows_a_secret(text: str, secrets: list[str]) -> None:
+def test_secret_is_detected_from_its_key_or_option_name(text: str, secrets: list[str]) -> None:
     assert [found.value for found in _read("yaml", text).values() if judge_found_value(found).suspicion] == secrets
 
 
@@ -73,7 +73,7 @@ services:
 """
 
 
-def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
+def test_yaml_name_equals_value_item_is_detected_and_keeps_its_name() -> None:
     found_values = _read("yaml", COMPOSE)
     assert {found.value for found in found_values.values() if judge_found_value(found).suspicion} == {"made-up", "a=b"}
     changed = rewrite_values(
@@ -85,7 +85,7 @@ def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
     }
 
 
-def test_the_same_in_json_and_toml() -> None:
+def test_json_and_toml_name_equals_value_items_keep_their_names() -> None:
     text = json.dumps({"Env": ["DB_PASSWORD=made-up", "LOG=debug", "bWFkZS11cA=="]})
     found_values = _read("json", text)
     changed = rewrite_values(
@@ -112,7 +112,7 @@ def test_the_same_in_json_and_toml() -> None:
         ("toml", 'command = ["serve", "-token", "made-up"]\n'),
     ],
 )
-def test_a_name_in_the_next_member_is_read(form: str, text: str) -> None:
+def test_secret_is_detected_from_a_sibling_name_field(form: str, text: str) -> None:
     assert [found.value for found in _read(form, text).values() if judge_found_value(found).suspicion] == ["made-up"]
 
 
@@ -126,7 +126,7 @@ def test_a_name_in_the_next_member_is_read(form: str, text: str) -> None:
         "password: !ENV DB_PASSWORD\n",
     ],
 )
-def test_a_tag_of_yaml_is_an_instruction(text: str) -> None:
+def test_tagged_yaml_values_are_not_secrets_and_stay_in_the_file(text: str) -> None:
     found_values = _read("yaml", text).values()
     assert found_values
     for found in found_values:
@@ -134,7 +134,7 @@ def test_a_tag_of_yaml_is_an_instruction(text: str) -> None:
         assert judge_found_value(found).suspicion is None
 
 
-def test_a_value_that_comes_from_the_environment_stays() -> None:
+def test_value_interpolated_from_the_environment_stays_in_the_file() -> None:
     found_values = _read(
         "dotenv", "A_TOKEN=${OUTER}\nB_TOKEN=x${A_TOKEN}\nC_TOKEN=${OUTER:-d}\nD_TOKEN=${D_TOKEN}\n", OUTER="o"
     )
@@ -150,7 +150,7 @@ def test_a_value_that_comes_from_the_environment_stays() -> None:
     assert found_values['"//s/:_authToken"'].origin is None
 
 
-def test_a_secret_that_stands_in_a_default_is_one_and_stays() -> None:
+def test_secret_in_an_interpolation_default_is_flagged_but_not_moved() -> None:
     (found,) = _read("dotenv", "DB_PASSWORD=${OTHER:-made-up}\n").values()
     assert judge_found_value(found).must_stay
     assert judge_found_value(found).suspicion is not None
@@ -178,7 +178,7 @@ spec: {data: [{secretKey: password, remoteRef: {key: prod/db}}]}
 """
 
 
-def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
+def test_kubernetes_secret_data_is_migratable_unless_binary_or_sealed() -> None:
     found_values = {found.key: found for found in by_name("yaml").read(MANIFESTS.encode(), "all.yaml", {})}
     taken = {
         key: found.value

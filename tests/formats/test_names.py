@@ -65,7 +65,7 @@ def test_a_secret_is_no_part_of_a_key(form: str, text: str) -> None:
 
 
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
-def test_keys_stay_when_the_values_go(form: str, text: str) -> None:
+def test_keys_are_unchanged_after_values_are_replaced(form: str, text: str) -> None:
     found_values = [found for found in read(form, text) if found.slots]
     after = rewrite_values(text.encode(), [(found, REFERENCE) for found in found_values])
     values = by_name(form).read_values(after, "the file", {})
@@ -88,7 +88,7 @@ NAMELESS = {
 
 
 @pytest.mark.parametrize(("form", "text"), NAMELESS.values(), ids=NAMELESS)
-def test_what_has_no_name_is_refused_without_being_shown(form: str, text: str) -> None:
+def test_value_without_a_name_is_rejected_without_being_shown(form: str, text: str) -> None:
     with pytest.raises(CorruptError) as caught:
         read(form, text)
     message = f"{caught.value.message} {caught.value.hint}"
@@ -109,7 +109,7 @@ def test_a_remark_shows_no_part_of_a_value(form: str, text: str) -> None:
         assert not [remark for remark in found.remarks if "hunter2" in remark or PAT in remark]
 
 
-def test_one_remark_for_all_variables() -> None:
+def test_undefined_variables_are_listed_in_one_warning() -> None:
     (found,) = read("dotenv", "A=${B}${C}${D}\n")
     assert [remark for remark in found.remarks if "no value for" in remark] == [
         "no value for ${B}, ${C}, ${D}, so an empty string is used"
@@ -133,11 +133,11 @@ def test_one_remark_for_all_variables() -> None:
         "NEXT_PUBLIC_FIREBASE_MESSAGING_SENDER_ID_V2",
     ],
 )
-def test_names_are_shown(key: str) -> None:
+def test_ordinary_keys_are_not_mistaken_for_secrets(key: str) -> None:
     assert not may_be_secret(key)
 
 
-def test_the_number_depends_on_the_names_only() -> None:
+def test_hidden_key_numbering_does_not_depend_on_order() -> None:
     keys = [f"a.{HEX}.b", f"{PAT}", "hidden-1"]
     assert make_display_keys(keys) == dict(zip(keys, ["a.hidden-2.b", "hidden-3", "hidden-1"], strict=True))
     assert make_display_keys(reversed(keys)) == make_display_keys(keys)
@@ -161,7 +161,7 @@ def test_a_repeated_name_is_reported_with_its_lines() -> None:
         ("npmrc", "a=x\na=y\n"),
     ],
 )
-def test_a_value_that_stays_beside_the_stored_one_is_told(form: str, text: str) -> None:
+def test_duplicate_key_gets_a_warning_only_if_its_values_differ(form: str, text: str) -> None:
     (found,) = read(form, text)
     assert DUPLICATES_STAY_REMARK in found.remarks
     (found,) = read(form, text.replace("2", "1").replace("y", "x").replace("password b", "password a"))
@@ -169,7 +169,7 @@ def test_a_value_that_stays_beside_the_stored_one_is_told(form: str, text: str) 
 
 
 @pytest.mark.external
-def test_git_reads_the_token_that_is_the_user(tmp_path: Path) -> None:
+def test_token_used_as_a_git_username_is_read_and_replaceable(tmp_path: Path) -> None:
     """As a value it can go; git then reads the reference as the user, and the other lines as before."""
     (git,) = require("git")
     text = f"https://{PAT}:x-oauth-basic@github.com\nhttps://a:b@git.example.com\n"

@@ -31,7 +31,7 @@ SAMPLES = [
 
 
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
-def test_values_are_what_the_tool_sees(tool: Tool, sample: bytes) -> None:
+def test_parsed_values_match_the_formats_own_tool(tool: Tool, sample: bytes) -> None:
     found_values = by_name(tool.format).read(sample, "any", {})
     assert {found.key: found.value for found in found_values} == tool.read(sample)
     assert len({found.key for found in found_values}) == len(found_values)
@@ -42,7 +42,7 @@ def test_values_are_what_the_tool_sees(tool: Tool, sample: bytes) -> None:
 
 
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
-def test_the_line_is_where_the_value_stands(tool: Tool, sample: bytes) -> None:
+def test_reported_line_number_matches_the_values_position(tool: Tool, sample: bytes) -> None:
     for found in by_name(tool.format).read(sample, "any", {}):
         if found.line is not None and found.slots:
             assert found.line in [sample.count(b"\n", 0, place.begin) + 1 for place in found.slots]
@@ -51,7 +51,7 @@ def test_the_line_is_where_the_value_stands(tool: Tool, sample: bytes) -> None:
 @pytest.mark.parametrize("tool", TOOLS, ids=lambda tool: tool.format)
 @settings(max_examples=15)
 @given(data=st.data())
-def test_what_is_written_is_what_the_tool_reads(tool: Tool, data: st.DataObject) -> None:
+def test_rewritten_value_is_read_back_by_the_formats_own_tool(tool: Tool, data: st.DataObject) -> None:
     check_rewriting(tool, data)
 
 
@@ -59,7 +59,7 @@ def test_what_is_written_is_what_the_tool_reads(tool: Tool, data: st.DataObject)
 @pytest.mark.parametrize("tool", TOOLS, ids=lambda tool: tool.format)
 @settings(max_examples=often(800))
 @given(data=st.data())
-def test_what_is_written_is_what_the_tool_reads_often(tool: Tool, data: st.DataObject) -> None:
+def test_rewritten_value_is_read_back_by_the_formats_own_tool_long_run(tool: Tool, data: st.DataObject) -> None:
     check_rewriting(tool, data)
 
 
@@ -95,7 +95,7 @@ def _between(sample: bytes, found: FoundValue) -> list[tuple[int, int]]:
 
 
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
-def test_all_values_at_once(tool: Tool, sample: bytes) -> None:
+def test_all_values_of_a_file_can_be_replaced_at_once(tool: Tool, sample: bytes) -> None:
     """What a migration does: references for all, then nothing for all; and the same text again restores the file."""
     found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.slots]
     for text in (REFERENCE, ""):

@@ -54,24 +54,24 @@ from .tools import TOOLS
         ("credentials", None),
     ],
 )
-def test_a_path_tells_the_format(path: str, name: str | None) -> None:
+def test_format_is_recognized_from_the_path(path: str, name: str | None) -> None:
     form = recognize(path)
     assert (None if form is None else form.name) == name
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_every_format_has_its_name(name: str) -> None:
+def test_by_name_returns_the_format_with_that_name(name: str) -> None:
     assert by_name(name).name == name
 
 
-def test_an_unknown_name_is_told_the_known_ones() -> None:
+def test_unknown_format_error_lists_the_known_formats() -> None:
     with pytest.raises(ArgumentValueError) as caught:
         by_name("dotnev")
     assert all(name in (caught.value.hint or "") for name in NAMES)
     assert (caught.value.hint or "").startswith("did you mean dotenv?")
 
 
-def test_every_format_with_places_is_held_against_its_tool() -> None:
+def test_every_rewritable_format_is_compared_with_its_own_tool() -> None:
     without = {"ini", "1password", "keepass", "authenticator"}  # aws, pypirc, pip are INI
     assert {tool.format for tool in TOOLS} == set(NAMES) - without
 

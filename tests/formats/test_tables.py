@@ -116,7 +116,7 @@ TABLES = {
 
 
 @pytest.mark.parametrize("empty", ["   \n", ",,\n"])
-def test_a_row_that_is_empty_is_none(empty: str) -> None:
+def test_blank_rows_are_skipped(empty: str) -> None:
     text = f"name,password,note\nGitHub,hunter-21,\n{empty},hunter-22,\n{empty}"
     values = registry.by_name("csv").read_values(text.encode(), "a.csv", {})
     assert {key: value for key, value in values.items() if not key.endswith("note")} == {
@@ -151,7 +151,7 @@ def test_a_column_with_passwords_is_enough(text: str, expected: Mapping[str, str
         (["4"], '"x","y","zoe","pw","https://a.example/","",""\n', {'"a.example".password': "pw"}),  # Keeper's
     ],
 )
-def test_a_column_that_the_user_names(columns: list[str], text: str, expected: Mapping[str, str]) -> None:
+def test_user_specified_column_is_read_as_secrets(columns: list[str], text: str, expected: Mapping[str, str]) -> None:
     form = registry.with_secret_fields(registry.by_name("csv"), columns)
     assert secrets(form.read(text.encode(), "a.csv", {})) == expected
     assert registry.by_name(form.name).read_values(text.encode(), "a.csv", {}).items() >= expected.items()
@@ -165,13 +165,13 @@ def test_a_column_that_the_user_names(columns: list[str], text: str, expected: M
         ('name,password\na,"b\n', "invalid CSV"),
     ],
 )
-def test_a_refusal_names_the_cause_and_what_helps(text: str, what: str) -> None:
+def test_invalid_csv_error_states_the_cause_and_has_a_hint(text: str, what: str) -> None:
     with pytest.raises(CorruptError, match=what) as caught:
         registry.by_name("csv").read(text.encode(), "a.csv", {})
     assert caught.value.hint
 
 
-def test_the_option(command: CommandLine) -> None:
+def test_migrate_column_option_selects_the_password_column(command: CommandLine) -> None:
     file = command.directory / "list.csv"
     file.write_text("Sitio,Llave\nGitHub,hunter-21\n")
     refused = command("migrate", "--secrets", "list.csv")

@@ -136,13 +136,13 @@ def test_a_quick_test_cannot_reach_credential_manager(wine: Wine, keyring_tests:
 
 
 @pytest.mark.smoke
-def test_they_can_be_collected_on_a_mac(darwin_like: DarwinLike) -> None:
+def test_quick_tests_can_be_collected_on_macos(darwin_like: DarwinLike) -> None:
     environment = {**os.environ, **WITHOUT_TRIO, "PYTHONPATH": str(TESTS)}
     done = darwin_like.run(["python", "-c", IMPORT_ALL], environment, ROOT, "\n".join(_list_modules(TESTS, "darwin")))
     assert done.returncode == 0, done.stderr
 
 
-def test_they_can_be_collected_on_windows(wine: Wine) -> None:
+def test_quick_tests_can_be_collected_on_windows(wine: Wine) -> None:
     environment = {"PYTHONPATH": ";".join(map(wine.path, (TESTS, ROOT, ROOT / "src")))}
     modules = "\n".join(_list_modules(TESTS, "win32"))
     done = wine.python("-c", IMPORT_ALL, env=environment, stdin=modules.encode(), within=280)
@@ -151,7 +151,7 @@ def test_they_can_be_collected_on_windows(wine: Wine) -> None:
 
 @pytest.mark.release
 @pytest.mark.timeout(2 * PATIENCE)
-def test_they_pass_on_a_mac(darwin_like: DarwinLike, tmp_path: Path) -> None:
+def test_quick_tests_pass_on_macos(darwin_like: DarwinLike, tmp_path: Path) -> None:
     """Without the installation: a new virtual environment would not be Darwin-like."""
     developer = MacDeveloper(darwin_like, tmp_path)
     developer.type(".venv/bin/fw team key")
@@ -165,7 +165,7 @@ def test_they_pass_on_a_mac(darwin_like: DarwinLike, tmp_path: Path) -> None:
 @pytest.mark.release
 @pytest.mark.timeout(2 * PATIENCE)
 @pytest.mark.xdist_group("own prefix")  # so that the other Wine tests do not wait for it
-def test_they_pass_on_windows(wine: Wine) -> None:
+def test_quick_tests_pass_on_windows(wine: Wine) -> None:
     developer = WindowsDeveloper(wine)
     *installation, run_tests = _read_readme_command("powershell").splitlines()
     for line in installation:

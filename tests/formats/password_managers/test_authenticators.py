@@ -103,7 +103,7 @@ def test_migrate_names_accounts_and_reports_those_without_codes(command: Command
     assert [len(command("otp", name).out.strip()) for name in ("shop.otp", "game.me.otp")] == [8, 5]
 
 
-def test_a_list_in_utf_16_with_a_trashed_account() -> None:
+def test_utf_16_url_list_is_read_and_trashed_accounts_are_excluded() -> None:
     text = f"{URL}&codeDisplay={quote(json.dumps({'trashed': True}))}\n{URL}\n"
     stays = {
         found.key: judge_found_value(found).exclusion_reason for found in _read(text.encode("utf-16"), "codes.txt")
@@ -137,14 +137,14 @@ def test_an_unreadable_export_is_rejected(file: str, export: object, said: str) 
 
 
 @pytest.mark.long
-def test_damaged_exports() -> None:
+def test_damaged_exports_are_parsed_or_rejected_cleanly() -> None:
     chance, form = random.Random("authenticator"), by_name("authenticator")
     exports = [_encode(export) for export in EXPORTS.values()] * 200
     whole = sum(check(lambda raw, file: form.read(raw, file, {}), mutated(raw, chance)) for raw in exports)
     assert 0 < whole < len(exports)
 
 
-def test_a_stored_export_is_still_searched_for_as_it_is_written() -> None:
+def test_parse_members_finds_the_seed_in_a_stored_export() -> None:
     whole = parse_members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
     assert whole is not None
     assert SEED in [found.value for found in whole.values if found.slots]

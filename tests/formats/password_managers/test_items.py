@@ -27,7 +27,7 @@ def _sort_values(raw: bytes, file: str) -> tuple[dict[str, str], dict[str, str]]
     }
 
 
-def test_bitwarden() -> None:
+def test_bitwarden_export_yields_notes_and_seeds_and_skips_trash_and_attachments() -> None:
     items = [
         {"name": "Old", "deletedDate": "2024-01-01T00:00:00.000Z", "login": {"password": "thrown away"}},
         {"name": "Codes", "deletedDate": None, "notes": "1111 2222", "attachments": [{"fileName": "id_rsa"}]},
@@ -40,7 +40,7 @@ def test_bitwarden() -> None:
         assert "attachment" in skipped["Codes.attachments[0].fileName"]
 
 
-def test_1password() -> None:
+def test_1password_export_yields_notes_seeds_and_small_text_attachments() -> None:
     def attach(name: str) -> dict[str, object]:
         return {"title": name, "value": {"file": {"fileName": name, "documentId": name}}}
 
@@ -62,6 +62,6 @@ def test_1password() -> None:
         assert why in skipped[f"Shop.attachments.{name}"]
 
 
-def test_a_password_manager_s_csv() -> None:
+def test_csv_export_yields_notes_and_totp_seeds() -> None:
     text = f"type,name,notes,login_password,login_totp\nnote,Codes,1111 2222,,\nlogin,Game,,,steam://{SEED}\n"
     assert _sort_values(text.encode(), "a.csv")[0] == {"Codes.notes": "1111 2222", "Game.login_totp": f"steam://{SEED}"}

@@ -1,4 +1,4 @@
-"""`migrate` opens a KeePass database, and no database makes it work, or take memory, without end."""
+"""`migrate` opens a KeePass database, and no database makes it use unbounded time or memory."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def database(command: CommandLine) -> Path:
 
 
 @pytest.mark.long
-def test_its_values_go_to_the_store(command: CommandLine, database: Path) -> None:
+def test_migrate_stores_the_values_of_a_keepass_database(command: CommandLine, database: Path) -> None:
     done = command(
         "migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n".encode()
     )
@@ -55,14 +55,14 @@ def test_its_values_go_to_the_store(command: CommandLine, database: Path) -> Non
         (kdbx.PASSWORD.encode(), ("--timeout", "0.01"), DeadlineError),
     ],
 )
-def test_what_cannot_be_opened(
+def test_migrate_fails_on_a_wrong_or_missing_password_or_a_timeout(
     given: bytes, more: tuple[str, ...], error: type[AuthenticationError], command: CommandLine, database: Path
 ) -> None:
     assert command("migrate", database.name, "--all", *more, stdin=given).status == error.exit_status
 
 
 @pytest.mark.long
-def test_what_unpacks_to_gigabytes_is_refused() -> None:
+def test_decompression_bomb_is_rejected() -> None:
     raw = kdbx.Seal(kdbx.database()).of_packed(_bomb())
     assert len(raw) < 4 << 20
     with pytest.raises(TooLongError, match=r"bomb\.kdbx: .* too much memory"):

@@ -125,7 +125,7 @@ def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, found_values: di
 
 
 @pytest.mark.long
-def test_migrate_stores_or_names_everything(command: CommandLine, database: Path) -> None:
+def test_migrate_stores_supported_items_and_reports_the_rest(command: CommandLine, database: Path) -> None:
     done = command("migrate", "--secrets", str(database), "--json", stdin=b"pw\n")
     assert done.status == 20
     assert "HOTP" in done.err

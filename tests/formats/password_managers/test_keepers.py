@@ -38,7 +38,7 @@ def database() -> bytes:
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_keepass_database(database: bytes) -> None:
+def test_keepass_entries_are_read_and_recycle_bin_and_history_are_excluded(database: bytes) -> None:
     found_values = unlock(database, "any.kdbx")
     stay = {
         found.key: judge_found_value(found).exclusion_reason
@@ -71,7 +71,7 @@ def test_a_wrong_password_is_its_own_error(database: bytes, password: str | None
 
 
 @pytest.mark.long
-def test_without_a_password_it_is_asked_for(database: bytes) -> None:
+def test_keepass_read_requires_a_password_and_a_valid_database(database: bytes) -> None:
     with pytest.raises(AuthenticationError, match="a password is required"):
         keepass.read(database, "any.kdbx", {})
     with pytest.raises(CorruptError):
@@ -101,7 +101,7 @@ def damaged_inside(database: bytes, times: int) -> None:
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("disabled", [False, True])
-def test_a_value_that_cannot_be_decrypted_is_no_value(
+def test_undecryptable_protected_value_raises_corrupt_error(
     database: bytes, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, disabled: bool
 ) -> None:
     """Also where the program's own configuration of `logging` has disabled the loggers that there were."""
@@ -124,7 +124,7 @@ def work(database: bytes, field: bytes, value: int) -> bytes:
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize(("field", "value"), [(b"I", 1 << 60), (b"M", 1 << 60), (b"I", 5 << 20)])
-def test_work_without_end_is_refused_before_it_is_begun(database: bytes, field: bytes, value: int) -> None:
+def test_excessive_key_derivation_cost_is_rejected_up_front(database: bytes, field: bytes, value: int) -> None:
     def reserve_memory(size: int) -> None:
         pytest.fail("the key derivation was about to begin")
 
@@ -133,12 +133,12 @@ def test_work_without_end_is_refused_before_it_is_begun(database: bytes, field: 
 
 
 @pytest.mark.long
-def test_damaged_databases_often(database: bytes) -> None:
+def test_fuzzed_keepass_files_are_rejected_cleanly(database: bytes) -> None:
     damaged_databases(database, often(50_000))
 
 
 @pytest.mark.long
-def test_databases_damaged_inside_often(database: bytes) -> None:
+def test_fuzzed_keepass_xml_is_parsed_or_rejected_cleanly(database: bytes) -> None:
     damaged_inside(database, often(50_000))
 
 
@@ -193,7 +193,7 @@ def archive(export: bytes, name: str = "export.data") -> bytes:
     return stream.getvalue()
 
 
-def test_an_export_of_1password() -> None:
+def test_1password_items_are_read_and_deleted_or_old_passwords_are_excluded() -> None:
     found_values = onepassword.read(archive(json.dumps(EXPORT).encode()), "any.1pux", {})
     assert {found.key: found.value for found in found_values} == {
         "GitHub.username": "somebody",
@@ -220,7 +220,7 @@ def test_an_export_of_1password() -> None:
 
 
 @pytest.mark.parametrize("export", [b"[]", b"null", b'{"accounts": {}}', b'{"accounts": [1, {"vaults": [[]]}]}'])
-def test_an_export_of_another_shape_is_empty(export: bytes) -> None:
+def test_1password_export_with_an_unexpected_shape_yields_no_values(export: bytes) -> None:
     assert onepassword.read(archive(export), "any.1pux", {}) == []
 
 
@@ -229,12 +229,12 @@ def test_an_export_of_another_shape_is_empty(export: bytes) -> None:
     [b"", b"PK\3\4", archive(b"no JSON"), archive(b"{}", "other"), archive(b"[" * 100_000), archive(b"\xff")],
     ids=["empty", "cut off", "no JSON", "no export.data", "nested", "no text"],
 )
-def test_what_is_no_export(raw: bytes) -> None:
+def test_invalid_1password_archive_is_rejected(raw: bytes) -> None:
     with pytest.raises(CorruptError, match=r"any\.1pux"):
         onepassword.read(raw, "any.1pux", {})
 
 
-def test_an_export_at_a_place_that_no_file_has_is_no_export() -> None:
+def test_1password_archive_with_an_impossible_offset_is_rejected() -> None:
     stream = io.BytesIO()
     with zipfile.ZipFile(stream, "w") as file:
         file.writestr("export.data", "{}")
@@ -244,7 +244,7 @@ def test_an_export_at_a_place_that_no_file_has_is_no_export() -> None:
 
 
 @pytest.mark.long
-def test_an_archive_that_unpacks_without_end_is_refused() -> None:
+def test_1password_decompression_bomb_is_rejected() -> None:
     with pytest.raises(TooLongError):
         onepassword.read(archive(b" " * (65 << 20)), "any.1pux", {})
 
@@ -262,10 +262,10 @@ def damaged_archives(times: int) -> None:
     assert 0 < whole < times
 
 
-def test_damaged_archives() -> None:
+def test_fuzzed_1password_archives_are_parsed_or_rejected_cleanly() -> None:
     damaged_archives(1_000)
 
 
 @pytest.mark.long
-def test_damaged_archives_often() -> None:
+def test_fuzzed_1password_archives_are_parsed_or_rejected_cleanly_long_run() -> None:
     damaged_archives(often(50_000))

@@ -53,13 +53,13 @@ def test_keepass_escapes_are_read(password: str, encoding: str) -> None:
         ('Title,Password\n"Wiki","a\\\\b"\n', "a\\\\b", False),
     ],
 )
-def test_other_backslashes_stay(text: str, password: str, warns: bool) -> None:
+def test_backslashes_that_are_not_keepass_escapes_are_kept(text: str, password: str, warns: bool) -> None:
     found = _read_secrets(text)["Wiki.Password"]
     assert (found.value, bool(found.remarks)) == (password, warns)
 
 
 @pytest.mark.long
-def test_keepassxc_does_not_escape(tmp_path: Path) -> None:
+def test_keepassxc_csv_backslashes_are_read_literally(tmp_path: Path) -> None:
     (program,) = require("keepassxc-cli")
     password, database = 'a\\\\b\\"c\\', tmp_path / "a.kdbx"
 
@@ -101,7 +101,7 @@ def test_keepassxc_does_not_escape(tmp_path: Path) -> None:
     ],
     ids=["Zoho", "1Password 7, macOS", "1Password 7, Windows", "CurrentPassword", "Chrome", "NordPass", "no export"],
 )
-def test_tables(text: str, expected: dict[str, str]) -> None:
+def test_csv_exports_yield_the_expected_secrets(text: str, expected: dict[str, str]) -> None:
     assert _read_values(text) == expected
 
 
@@ -110,7 +110,7 @@ def test_a_password_is_not_taken_for_a_header() -> None:
         _read_values("github,bob,MyPassword\n")
 
 
-def test_proton_pass() -> None:
+def test_proton_pass_export_yields_logins_notes_and_cards() -> None:
     def item(name: str, note: str = "", extra: tuple[object, ...] = (), **content: object) -> object:
         return {"data": {"metadata": {"name": name, "note": note}, "extraFields": extra, "content": content}}
 
@@ -142,7 +142,7 @@ def _zip(name: str, content: object) -> bytes:
     return stream.getvalue()
 
 
-def test_accounts_in_bitwarden_and_1password() -> None:
+def test_items_with_the_same_title_are_distinguished_by_username() -> None:
     logins = {"Gmail": "alice", "gmail": "bob"}
     items: list[object] = [
         {"name": name, "login": {"username": user, "password": "pw"}} for name, user in logins.items()
@@ -161,12 +161,12 @@ def test_accounts_in_bitwarden_and_1password() -> None:
     assert list(found) == ["archived.Gmail.alice.password", "archived.gmail.bob.password"]
 
 
-def test_an_account_that_looks_like_a_secret_is_no_name() -> None:
+def test_username_that_looks_like_a_secret_is_not_used_in_the_name() -> None:
     text = BROWSER + "Api,,x7Kq2Lm9Rt4Zw8Bn3Hc5,pw-1,\nApi,,bob,pw-2,\n"
     assert not any("x7Kq" in name for name in _read_values(text))
 
 
-def test_a_zipped_export_names_the_way_out() -> None:
+def test_zipped_export_is_rejected_with_a_hint_to_unzip() -> None:
     with pytest.raises(CorruptError) as caught:
         _read_values(_zip("Proton Pass/data.json", {}), "export.zip")
     assert "unzip" in str(caught.value.hint)

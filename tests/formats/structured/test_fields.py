@@ -104,7 +104,9 @@ FIELDS = {
 
 
 @pytest.mark.parametrize(("form", "text", "expected"), FIELDS.values(), ids=FIELDS)
-def test_what_the_file_marks_as_a_password_is_one(form: str, text: str, expected: Mapping[str, str]) -> None:
+def test_fields_marked_as_passwords_are_classified_as_secrets(
+    form: str, text: str, expected: Mapping[str, str]
+) -> None:
     found_values = registry.by_name(form).read(text.encode(), "any", {})
     assert {found.key: found.value for found in found_values if judge_found_value(found).suspicion} == expected
 
@@ -117,7 +119,7 @@ def test_what_the_file_marks_as_a_password_is_one(form: str, text: str, expected
         '\ufeff{"a": "x//y",\r\n"b": ["/*", "*/"\r\n, // last\r\n]}',
     ],
 )
-def test_comments_and_last_commas_are_ordinary(text: str) -> None:
+def test_json_comments_and_trailing_commas_are_accepted(text: str) -> None:
     form, raw = registry.by_name("json"), text.encode()
     found_values = form.read(raw, "appsettings.json", {})
     assert {found.key: found.value for found in found_values} == {"a": "x//y", "b[0]": "/*", "b[1]": "*/"}
@@ -146,7 +148,7 @@ def test_comments_and_last_commas_are_ordinary(text: str) -> None:
         ("toml", 'made-up = "1"\nmade-up = "1"\n', "line 2: invalid TOML: "),
     ],
 )
-def test_a_refusal_names_its_cause(form: str, text: str, what: str) -> None:
+def test_parse_error_states_its_cause(form: str, text: str, what: str) -> None:
     with pytest.raises(CorruptError, match=what) as caught:
         registry.by_name(form).read(text.encode(), "any", {})
     assert caught.value.hint
@@ -166,13 +168,13 @@ def test_a_refusal_names_its_cause(form: str, text: str, what: str) -> None:
         (".env", "set -a\nA=1\n", "(format=shell)"),
     ],
 )
-def test_what_other_tools_and_web_pages_write_is_named(file: str, text: str, hint: str) -> None:
+def test_parse_error_hints_at_paste_artifacts_such_as_code_fences(file: str, text: str, hint: str) -> None:
     with pytest.raises(CorruptError) as caught:
         registry.recognize(file).read(text.encode(), file, {})  # type: ignore[union-attr]
     assert hint in (caught.value.hint or "")
 
 
-def test_a_login_in_a_list_is_called_by_its_title_or_its_site(command: CommandLine) -> None:
+def test_login_in_a_list_is_named_after_its_title_or_site(command: CommandLine) -> None:
     item = '{{"title": "{}", "fields": [{{"type": "CONCEALED", "label": "password", "value": "{}"}}]}}'
     items = [item.format("GitHub", "pw-1"), item.format("Git Lab", "pw-2"), item.format("GitHub", "pw-3")]
     site = '{"urls": ["https://shop.example/x"], "login": "zoe", "password": "pw-4"}'
@@ -192,7 +194,7 @@ def test_a_login_in_a_list_is_called_by_its_title_or_its_site(command: CommandLi
     assert outcomes["[3].password"] == "unchanged", "an entry of an earlier version stays the one of its value"
 
 
-def test_a_field_that_the_user_names() -> None:
+def test_user_specified_field_is_classified_as_a_secret() -> None:
     form = registry.with_secret_fields(registry.by_name("json"), ["Llave"])
     found_values = form.read(b'{"a": {"llave": "x"}, "b": "y"}', "any", {})
     assert [found.key for found in found_values if judge_found_value(found).suspicion] == ["a.llave"]

@@ -71,7 +71,7 @@ def _marked(raw: bytes) -> set[str]:
         ([_step("any of them"), _step("b")], {'"any of them".value.b'}),
     ],
 )
-def test_marks_are_paths(steps: list[Any], marked: set[str]) -> None:
+def test_sensitive_attribute_paths_mark_the_matching_values(steps: list[Any], marked: set[str]) -> None:
     attributes = {
         "phrase": "a",
         "phrases": "a",
@@ -83,7 +83,7 @@ def test_marks_are_paths(steps: list[Any], marked: set[str]) -> None:
 
 
 @pytest.mark.parametrize("steps", [None, "phrase", [None], [[]], [{"value": None}], [_step(-1)], [_step(10**30)]])
-def test_a_mark_in_another_form_is_no_error(steps: Any) -> None:
+def test_malformed_sensitive_path_raises_no_error(steps: Any) -> None:
     _marked(_state({"phrase": "a"}, steps))
 
 

@@ -1,4 +1,4 @@
-"""Where curl reads a netrc file otherwise than Python, a remark says so: curl sends what it read to this machine."""
+"""A remark warns where curl reads a netrc file unlike Python. curl sends what it read to this machine."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def curl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Curl]:
 @pytest.mark.long
 @settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(_TEXTS)
-def test_curl_reads_the_same_or_a_remark_says_so(curl: Curl, text: str) -> None:
+def test_netrc_password_is_read_as_curl_does_or_gets_a_warning(curl: Curl, text: str) -> None:
     try:
         found = {one.key: one for one in by_name("netrc").read(text.encode(), ".netrc", {})}['"127.0.0.1".password']
     except CorruptError:
@@ -70,13 +70,13 @@ def test_curl_reads_the_same_or_a_remark_says_so(curl: Curl, text: str) -> None:
 
 
 @pytest.mark.parametrize("text", PARTED.values(), ids=PARTED)
-def test_what_parts_has_a_remark(curl: Curl, text: str) -> None:
+def test_password_that_curl_reads_differently_gets_a_warning(curl: Curl, text: str) -> None:
     found = {one.key: one for one in by_name("netrc").read(text.encode(), ".netrc", {})}['"127.0.0.1".password']
     assert curl(text) != found.value
     assert any("curl" in remark for remark in found.remarks)
 
 
-def test_what_does_not_part_has_none(curl: Curl, tmp_path: Path) -> None:
+def test_password_that_curl_reads_identically_gets_no_warning(curl: Curl, tmp_path: Path) -> None:
     text = 'machine 127.0.0.1 login u account x password "a b\'c"\n'
     found = {one.key: one for one in by_name("netrc").read(text.encode(), ".netrc", {})}['"127.0.0.1".password']
     assert (curl(text), found.remarks) == (found.value, ())

@@ -81,7 +81,7 @@ def test_services_are_read_as_psql_does(place: Place, written: str) -> None:
         ("mysql", f"[client]\npassword={'p' * 5000}\n", 2),
     ],
 )
-def test_what_a_client_ignores_or_misreads_is_refused(name: str, text: str, line: int) -> None:
+def test_lines_that_the_client_would_ignore_or_misread_are_rejected(name: str, text: str, line: int) -> None:
     with pytest.raises(CorruptError, match=f"line {line}"):
         by_name(name).read(text.encode(), "file", {})
 

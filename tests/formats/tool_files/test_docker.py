@@ -118,21 +118,21 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("auth", REFUSED.values(), ids=REFUSED)
-def test_what_docker_refuses_stays_as_it_is(docker: Docker, auth: str) -> None:
+def test_auth_that_docker_rejects_is_not_decoded_or_replaceable(docker: Docker, auth: str) -> None:
     raw, key = configuration(docker, auth)
     assert "pars" in docker.account(raw)[1]
     (found,) = [found for found in by_name("docker").read(raw, "config.json", {}) if found.key == key]
     assert (found.value, found.slots) == (auth, ())
 
 
-def test_bytes_stay_where_docker_would_refuse_a_reference(docker: Docker) -> None:
+def test_auth_with_a_non_utf8_password_is_not_replaceable(docker: Docker) -> None:
     raw, key = configuration(docker, coded(b"bob:\xff"))
     assert not docker.account(raw)[1]
     (found,) = [found for found in by_name("docker").read(raw, "config.json", {}) if found.key == key]
     assert not found.slots
 
 
-def test_the_old_file_is_the_accounts_alone() -> None:
+def test_legacy_dockercfg_is_read_without_an_auths_key() -> None:
     raw = json.dumps({"ghcr.io": {"auth": coded(b"bob:hunter2"), "email": "a@example.com"}}).encode()
     values = by_name("docker").read_values(raw, "/home/x/.dockercfg", {})
     assert values['"ghcr.io".auth'] == "hunter2"

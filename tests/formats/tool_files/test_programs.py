@@ -28,7 +28,7 @@ def place(tmp_path: Path, registry: RegistryDouble) -> Place:
 
 @pytest.mark.external
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
-def test_the_program_reads_what_is_read_here(program: Program, place: Place) -> None:
+def test_parsed_values_match_what_the_real_program_reads(program: Program, place: Place) -> None:
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()
     told = program.read(place, raw)
     assert all(told.values())
@@ -38,7 +38,7 @@ def test_the_program_reads_what_is_read_here(program: Program, place: Place) -> 
 
 @pytest.mark.long
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
-def test_the_program_reads_what_is_written_here(program: Program, place: Place) -> None:
+def test_real_program_reads_the_rewritten_values(program: Program, place: Place) -> None:
     """Text by text for all of its secrets at once: what a migration does, and what an undone one would."""
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()
     secrets = program.read(place, raw)

@@ -21,7 +21,7 @@ def test_a_password_is_what_rclone_sends(written: str) -> None:
     }
 
 
-def test_what_is_not_obscured_stays_as_it_is() -> None:
+def test_password_that_is_not_obscured_is_read_literally() -> None:
     raw = "[a]\npass = größer\n[b]\npass = short\n".encode()
     assert detect_format(raw, "rclone.conf").read_values(raw, "rclone.conf", {}) == {
         "a.pass": "größer",
@@ -29,7 +29,7 @@ def test_what_is_not_obscured_stays_as_it_is() -> None:
     }
 
 
-def test_the_store_gets_the_password_and_the_file_comes_back(command: CommandLine) -> None:
+def test_migrate_stores_the_revealed_password_and_undo_restores_the_file(command: CommandLine) -> None:
     file = command.directory / "rclone.conf"
     text = "[dav]\ntype = webdav\npass = YWFhYWFhYWFhYWFhYWFhYXMaGgIlEQ\n"
     file.write_text(text)

@@ -31,7 +31,7 @@ def test_the_lines_for_completion_work_in_a_new_zsh(mac: Mac) -> None:
     assert (done.stdout, done.stderr) == ("1\n", "")
 
 
-def test_finder_s_files_are_no_damage(command: CommandLine) -> None:
+def test_ds_store_files_are_not_reported_as_damage(command: CommandLine) -> None:
     (command.directory / ".env").write_text(DOTENV)
     assert command("import", "--yes").status == command("allow").status == 0
     folders = [path for path in Path(command.env["HOME"]).rglob("*") if path.is_dir()]

@@ -81,7 +81,7 @@ def test_a_denied_folder_says_how_to_allow_it(mac: Mac, tmp_path: Path) -> None:
     assert "TOUCHED" not in _check(mac, ["Documents"], ".").stderr
 
 
-def test_placeholders_are_reported_and_not_downloaded(mac: Mac, tmp_path: Path) -> None:
+def test_icloud_placeholders_are_reported_and_not_downloaded(mac: Mac, tmp_path: Path) -> None:
     _write_files(tmp_path, "Desktop/evicted/.env", "Desktop/icloud/.env")
     done = _check(mac, [])
     gaps = {gap["where"]: gap["why"] for gap in json.loads(done.stdout)["unchecked"]}

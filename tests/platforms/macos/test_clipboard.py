@@ -43,7 +43,7 @@ def test_a_copy_is_concealed_and_cleared_later(mac: Mac, tmp_path: Path) -> None
     eventually(lambda: not pasteboard.list_types(), "the clipboard is empty")
 
 
-def test_it_holds_the_value_until_other_text_is_copied(pasteboard: Pasteboard) -> None:
+def test_clipboard_holds_the_value_until_other_text_is_copied(pasteboard: Pasteboard) -> None:
     clipboard, mark = macos.MacClipboard(), ValueFingerprint(Secret(VALUE))
     clipboard.put(Secret(VALUE))
     assert clipboard.holds(mark)
@@ -56,7 +56,9 @@ def test_it_holds_the_value_until_other_text_is_copied(pasteboard: Pasteboard) -
 
 
 @pytest.mark.parametrize(("failure", "message"), [(".absent", "not available"), (".rejects", "rejected")])
-def test_a_failure_is_reported(failure: str, message: str, pasteboard: Pasteboard) -> None:
+def test_put_fails_if_the_pasteboard_is_missing_or_rejects_the_value(
+    failure: str, message: str, pasteboard: Pasteboard
+) -> None:
     (pasteboard.folder / failure).touch()
     with pytest.raises(PlatformError, match=message):
         macos.MacClipboard().put(Secret(VALUE))

@@ -42,7 +42,9 @@ def test_a_file_and_its_folder_are_fully_flushed(tmp_path: Path, monkeypatch: py
 
 
 @pytest.mark.parametrize("code", [errno.ENOTSUP, errno.EINVAL, errno.ENOTTY])
-def test_a_file_system_without_it_gets_fsync(code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_falls_back_to_fsync_without_f_fullfsync(
+    code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     calls = _record_flushes(monkeypatch, code)
     write_atomically(str(tmp_path / "file"), b"new", 0o600)
     assert calls == ["full", "fsync"] * 2
@@ -64,7 +66,7 @@ def test_only_one_module_calls_fsync() -> None:
 
 
 @pytest.mark.parametrize("pragma", ["fullfsync", "checkpoint_fullfsync"])
-def test_the_vault_asks_sqlite_for_it(pragma: str, tmp_path: Path) -> None:
+def test_vault_enables_sqlites_fullfsync_pragmas(pragma: str, tmp_path: Path) -> None:
     engine = VaultEngine.create(str(tmp_path / "vault.db"), LockedBuffer(32), "made-up", Deadline(30))
     try:
         assert engine._connection.execute(f"pragma {pragma}").fetchall() == [(1,)]

@@ -53,7 +53,7 @@ def test_copies_in_the_folders_of_macos_are_found(mac: Mac, tmp_path: Path) -> N
     assert (done.returncode, found) == (20, copies)
 
 
-def test_a_report_is_complete_and_claims_no_processes(mac: Mac, tmp_path: Path) -> None:
+def test_prove_report_is_complete_without_searching_processes(mac: Mac, tmp_path: Path) -> None:
     done = mac("fw", "prove", "--json")
     report = json.loads(done.stdout)
     assert (done.returncode, report["complete"], report["scan"]["passed_over"]) == (0, True, [])
@@ -63,13 +63,13 @@ def test_a_report_is_complete_and_claims_no_processes(mac: Mac, tmp_path: Path) 
 
 
 @pytest.mark.parametrize("place", ["process", "journal"])
-def test_asking_for_a_place_of_linux_fails(place: str, mac: Mac) -> None:
+def test_scan_fails_for_an_explicit_linux_only_place(place: str, mac: Mac) -> None:
     done = mac("fw", "scan", "--places", place, ".")
     assert done.returncode == 21
     assert f"cannot search {place}: not available on this system" in done.stderr
 
 
-def test_the_list_of_all_places_of_earlier_releases_demands_none(mac: Mac) -> None:
+def test_scan_accepts_the_full_places_list_of_earlier_releases(mac: Mac) -> None:
     assert mac("fw", "scan", "--places", "git,archive,history,editor,log,process,journal", ".").returncode == 0
 
 

@@ -60,7 +60,7 @@ def test_the_bundle_of_the_system_is_found(connect: Connect) -> None:
     assert _list_trusted(connect(None)) == ["system"]
 
 
-def test_a_ca_option_is_not_widened(connect: Connect, tmp_path: Path) -> None:
+def test_explicit_ca_option_excludes_the_system_bundle(connect: Connect, tmp_path: Path) -> None:
     assert _list_trusted(connect(str(Authority(tmp_path, "company").file))) == ["company"]
 
 
@@ -68,7 +68,7 @@ def test_a_ca_option_is_not_widened(connect: Connect, tmp_path: Path) -> None:
     ("variable", "name", "trusted"),
     [("SSL_CERT_FILE", "company.pem", ["company"]), ("SSL_CERT_FILE", "missing", []), ("SSL_CERT_DIR", "missing", [])],
 )
-def test_a_variable_is_not_widened(
+def test_ssl_cert_variables_exclude_the_system_bundle(
     variable: str, name: str, trusted: list[str], connect: Connect, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     Authority(tmp_path, "company")
@@ -76,12 +76,12 @@ def test_a_variable_is_not_widened(
     assert _list_trusted(connect(None)) == trusted
 
 
-def test_a_python_with_its_own_file_gets_no_more(connect: Connect, tmp_path: Path) -> None:
+def test_system_bundle_is_not_added_if_python_has_a_ca_file(connect: Connect, tmp_path: Path) -> None:
     Authority(tmp_path, "cert")
     assert _list_trusted(connect(None)) == ["cert"]
 
 
-def test_a_python_with_its_own_directory_gets_no_more(connect: Connect, tmp_path: Path) -> None:
+def test_system_bundle_is_not_added_if_python_has_a_ca_directory(connect: Connect, tmp_path: Path) -> None:
     (tmp_path / "certs").mkdir()
     (tmp_path / "certs" / "0a1b2c3d.0").touch()
     assert _list_trusted(connect(None)) == []

@@ -119,7 +119,7 @@ def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: 
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
-def test_a_mounted_project_is_told_of_a_profiles_settings(shop):
+def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
     shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING, ".env.test": "MAIL=memory\n"}))
     import_files(shop, {".env.staging": f"API_TOKEN={OTHER}\nMAIL=relay\n"}, ".env.staging")
     start = "fw run --profile staging --"
@@ -143,7 +143,7 @@ def test_a_build_in_stages_keeps_its_values(shop: Shop, engine: Engine) -> None:
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
-def test_forgetting_run_leaves_the_database_its_password(shop: Shop) -> None:
+def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: Shop) -> None:
     compose = SERVICE + '    env_file: .env\n    command: [redis-server, --requirepass, "${DB_PASSWORD}"]\n'
     import_files(shop, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", "compose.yaml": compose})
     [line] = re.findall(r"top-level line `(.*)`", import_files(shop, {}, "--dry-run"))
@@ -179,7 +179,7 @@ def test_env_file_added_after_the_import_keeps_working(shop: Shop, engine: Engin
 
 
 @pytest.mark.long
-def test_a_compose_file_in_another_folder(shop: Shop) -> None:
+def test_secrets_reach_a_service_whose_compose_file_is_in_another_folder(shop: Shop) -> None:
     shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
     shop.check("mkdir docker; sed 's|.:/app|..:/app|' compose.yaml >docker/dev.yaml; rm compose.yaml")
     assert SECRET in shop.check("fw run -- docker compose -f docker/dev.yaml run --rm -T app python app.py")

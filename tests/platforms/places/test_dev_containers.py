@@ -101,7 +101,7 @@ def _allow_slow_builds(own_environment, monkeypatch):
 
 
 @pytest.mark.parametrize(("config", "files"), SETUPS.values(), ids=SETUPS)
-def test_everyone_keeps_their_values(engine, tmp_path, config, files):
+def test_dev_container_gets_the_same_values_after_import_and_undo(engine, tmp_path, config, files):
     files = {**files, ".env": DOTENV, ".env.test": "DATABASE_URL=postgres://db/test\n"}
     user = Workspace(engine, config, tmp_path)
     write(user, files)

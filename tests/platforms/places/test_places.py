@@ -1,4 +1,4 @@
-"""In places like containers every command succeeds or ends in an error that says what to do: really made, not told."""
+"""In real, not mocked, container-like sandboxes, every command succeeds or fails with an error that says what to do."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def box(tmp_path: Path) -> Path:
 
 @pytest.mark.long
 @pytest.mark.parametrize("place", _PLACES)
-def test_every_command_ends_well_or_says_what_to_do(place: str, box: Path, env_file: Path) -> None:
+def test_every_command_succeeds_or_gives_a_hint_in_a_restricted_sandbox(place: str, box: Path, env_file: Path) -> None:
     prepare, env, status = _PLACES[place]
     sandbox = Sandbox(box, prepare, {name: _fill(value, box) for name, value in env.items()})
     lines = [[word.format(env=env_file) for word in line] for line in (*_WRITE, *_READ)]
@@ -97,7 +97,7 @@ def test_every_command_ends_well_or_says_what_to_do(place: str, box: Path, env_f
     ],
     ids=["read-only", "full"],
 )
-def test_a_vault_that_is_there_can_still_be_read(
+def test_existing_vault_is_readable_on_a_read_only_or_full_disk(
     restrict: str, status: int, said: str, box: Path, env_file: Path
 ) -> None:
     # the vault is made by the same uid that reads it
@@ -116,7 +116,7 @@ def test_a_vault_that_is_there_can_still_be_read(
 
 
 @pytest.mark.long
-def test_without_proc(box: Path, env_file: Path) -> None:
+def test_commands_work_without_proc(box: Path, env_file: Path) -> None:
     sandbox = Sandbox(box, f"{_TMPFS.format('size=4m')}\nmount -t tmpfs tmpfs /proc", {"HOME": str(box)}, named=True)
     lines = [[word.format(env=env_file) for word in line] for line in (*_WRITE, *_READ)]
     for line, done in zip(lines, sandbox.run(*lines), strict=True):
@@ -135,7 +135,7 @@ def test_a_requested_secret_service_is_not_replaced_by_the_vault(box: Path) -> N
 
 
 @pytest.mark.long
-def test_doctor_and_auto_know_a_container_and_say_what_to_do(box: Path) -> None:
+def test_container_gets_the_vault_fallback_and_doctor_suggests_a_volume(box: Path) -> None:
     sandbox = Sandbox(box, _TMPFS.format("size=4m"), {"HOME": str(box), "container": "podman"})
     stored, doctor = sandbox.run(["set", "x"], ["doctor"])
     assert (

@@ -50,7 +50,7 @@ def _said(shop: WindowsShop, code: str, *options: str, **env: str) -> list:
     return json.loads(done.out)
 
 
-def test_clients_use_a_token_that_they_do_not_have(shop: WindowsShop) -> None:
+def test_broker_injects_the_token_while_clients_see_only_a_placeholder(shop: WindowsShop) -> None:
     assert shop.fw("audit", "on").status == 0
     code = (
         "import httpx\n"
@@ -80,7 +80,7 @@ def test_clients_use_a_token_that_they_do_not_have(shop: WindowsShop) -> None:
     assert [path for path in shop.local.rglob("*") if path.is_file() and TOKEN.encode() in path.read_bytes()] == []
 
 
-def test_a_value_that_is_stored_meanwhile_is_used_and_get_is_rejected(shop: WindowsShop) -> None:
+def test_broker_uses_a_value_stored_during_the_run_and_blocks_get(shop: WindowsShop) -> None:
     code = (
         "before = get(f'{API}/charges', 'STRIPE_KEY')\n"
         "subprocess.run([*FW, 'set', 'stripe-key'], input=os.environ['LATER'].encode(), check=True)\n"
@@ -148,7 +148,7 @@ def test_variables_are_replaced_whatever_their_case(shop: WindowsShop) -> None:
     assert _said(shop, code, "--env-file", "other.env") == [ADA, ["HTTPS_PROXY", "NODE_USE_ENV_PROXY", "NO_PROXY"]]
 
 
-def test_it_works_with_mask_and_watch(shop: WindowsShop) -> None:
+def test_broker_works_with_mask_and_watch(shop: WindowsShop) -> None:
     code = "say(get(f'{API}/user'), os.environ['DATABASE_URL'])"
     assert _said(shop, code, "--mask", "--watch", "--give", "database_url") == [ADA, "[masked:DATABASE_URL]"]
 

@@ -31,7 +31,7 @@ user.CloseClipboard()
 """
 
 
-def test_copied_and_emptied(wine: Wine, tmp_path: Path) -> None:
+def test_value_is_copied_and_cleared_after_the_timeout(wine: Wine, tmp_path: Path) -> None:
     def clipboard() -> Any:
         assert wine.python("-c", _READ, wine.path(tmp_path / "read"), heard=False).status == 0
         return json.loads((tmp_path / "read").read_text())
@@ -43,7 +43,7 @@ def test_copied_and_emptied(wine: Wine, tmp_path: Path) -> None:
     eventually(lambda: clipboard() == [None, False], "the clipboard is empty")
 
 
-def test_there_is_nowhere_to_edit(wine: Wine) -> None:
+def test_edit_refuses_to_write_the_value_to_disk_by_default(wine: Wine) -> None:
     done = wine.factorywager("edit", "token", env=STORE)
     assert done.status == 17
     assert "must not be written to disk" in done.err

@@ -15,7 +15,7 @@ SERVICE = "com.example.commands"
 STORE = {"FACTORYWAGER_STORE": "credential-manager", "FACTORYWAGER_SERVICE": SERVICE}
 
 
-def test_set_get_list_delete(wine: Wine) -> None:
+def test_set_get_list_and_delete_work_with_credential_manager(wine: Wine) -> None:
     service = f"{SERVICE}.listed"  # where no other test leaves an entry
     env = {**STORE, "FACTORYWAGER_SERVICE": service}
     done = wine.factorywager("set", "token", stdin=b"made up\r\n", env=env)
@@ -34,13 +34,13 @@ def test_set_get_list_delete(wine: Wine) -> None:
 @pytest.mark.parametrize(
     ("value", "status", "said"), [(b"x" * 2561, 15, "2,560"), (b"\xff\xfe", 2, "UTF-8"), (b"", 2, "empty")]
 )
-def test_what_cannot_be_stored(wine: Wine, value: bytes, status: int, said: str) -> None:
+def test_set_rejects_oversized_non_utf8_and_empty_values(wine: Wine, value: bytes, status: int, said: str) -> None:
     done = wine.factorywager("set", "token", stdin=value, env=STORE)
     assert done.status == status
     assert said in done.err
 
 
-def test_migrate_reads_a_file_of_windows_lines(wine: Wine, tmp_path: Path) -> None:
+def test_migrate_reads_a_file_with_crlf_newlines(wine: Wine, tmp_path: Path) -> None:
     (tmp_path / ".env").write_bytes(b"API_TOKEN=abc\r\nOTHER='x y'\r\n")
     done = wine.factorywager("migrate", wine.path(tmp_path / ".env"), "--all", env=STORE)
     assert done.status == 0, done
@@ -48,7 +48,7 @@ def test_migrate_reads_a_file_of_windows_lines(wine: Wine, tmp_path: Path) -> No
     assert wine.factorywager("migrate", wine.path(tmp_path / "none"), env=STORE).status == 3
 
 
-def test_doctor_says_that_it_works(wine: Wine) -> None:
+def test_doctor_reports_that_credential_manager_works(wine: Wine) -> None:
     done = wine.factorywager("doctor", "--json")
     report = json.loads(done.out)
     assert (done.status, report["store"], report["works"]) == (0, "credential-manager", True)
@@ -57,13 +57,13 @@ def test_doctor_says_that_it_works(wine: Wine) -> None:
     assert states == {"logon session": "ok", "contents": "ok", "limits": "ok", "Wine": "note"}
 
 
-def test_demo(wine: Wine) -> None:
+def test_demo_runs_successfully(wine: Wine) -> None:
     done = wine.factorywager("demo")
     assert done.status == 0, done
     assert "API_TOKEN = made-up-to…" in done.out.decode()
 
 
-def test_a_vault_sealed_by_credential_manager_takes_what_is_too_long(wine: Wine) -> None:
+def test_sealed_vault_stores_a_value_too_long_for_credential_manager(wine: Wine) -> None:
     done = wine.factorywager("vault", "init", "--mode", "sealed")
     assert done.status == 0, done
     assert "AppData\\Local\\factorywager" in done.err
@@ -86,13 +86,13 @@ def test_a_home_with_a_tilde_is_the_user_s(wine: Wine) -> None:
     assert done.out.strip() == b"True", done
 
 
-def test_the_secret_service_is_named_as_missing(wine: Wine) -> None:
+def test_secret_service_store_fails_as_unavailable(wine: Wine) -> None:
     done = wine.factorywager("--store", "secret-service", "get", "token")
     assert done.status == 10
     assert "hint:" in done.err
 
 
-def test_without_a_console_nobody_is_asked(wine: Wine) -> None:
+def test_secret_prompt_fails_without_a_console(wine: Wine) -> None:
     done = wine.python(
         "-c",
         "from factorywager.system.terminal.prompts import Prompts\n"
@@ -113,7 +113,7 @@ def test_a_value_is_typed_at_a_console_unseen(wine: Wine, tmp_path: Path) -> Non
     assert wine.factorywager("get", "-n", "typed", env=STORE).out == b"made up"
 
 
-def test_nothing_typed_is_a_cancellation(wine: Wine, tmp_path: Path) -> None:
+def test_empty_input_cancels_the_prompt(wine: Wine, tmp_path: Path) -> None:
     console = wine.console(wine.launcher, "set", "typed not", env=STORE, directory=tmp_path)
     console.expect(":")
     console.type("\r")

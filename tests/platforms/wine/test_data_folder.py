@@ -95,7 +95,7 @@ def test_two_vaults_are_reported_and_neither_is_replaced(project: WindowsProject
     assert project.fw("get", "-n", "token", MOCK_STORE="1") == (0, b"made-up-private", "")
 
 
-def test_a_copy_that_the_home_setting_names_stays(project: WindowsProject) -> None:
+def test_vault_copy_selected_by_factorywager_home_is_not_moved(project: WindowsProject) -> None:
     copy = _store(project, "made-up-old", "3.13")
     code = "from factorywager.model.home import state_directory; state_directory(); start().wait()"
     assert project.drive(code, "get", "-n", "token", FACTORYWAGER_HOME=project.wine.path(copy)) == "made-up-old"
@@ -111,13 +111,13 @@ def test_the_vault_opens_without_localappdata(project: WindowsProject, folder: s
     assert project.fw("get", "-n", "token") == (0, b"made-up-old", "")
 
 
-def test_what_an_administrators_terminal_stored_stays_readable(project: WindowsProject) -> None:
+def test_secret_stored_from_an_elevated_terminal_stays_readable(project: WindowsProject) -> None:
     real = _store(project, "made-up-elevated", MOCK_ELEVATED="1")
     assert project.fw("get", "-n", "token") == (0, b"made-up-elevated", "")
     assert real.stat().st_mode & 0o007 == 0  # Wine keeps the access list as a mode
 
 
-def test_a_user_who_is_locked_out_is_told_how_to_get_in(project: WindowsProject) -> None:
+def test_access_denied_error_suggests_an_icacls_command(project: WindowsProject) -> None:
     real = project.wine.path(_store(project, "made-up-elevated"))
     (project.local / "locked").write_text(real)
     done = project.fw("get", "token")

@@ -109,7 +109,7 @@ def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> No
 
 
 @pytest.mark.parametrize("typed", [r"c:\code\{}", r"d:\code\{}"], ids=["link", "case"])
-def test_a_trusted_key_that_1_5_recorded_as_typed_is_found(computer: Computer, typed: str) -> None:
+def test_trusted_key_recorded_by_1_5_under_another_path_spelling_is_found(computer: Computer, typed: str) -> None:
     name = f"Shop{typed[0].upper()}"
     real = rf"D:\Code\{name}"
     shop = computer.create_project(name)
@@ -127,7 +127,7 @@ def test_a_trusted_key_that_1_5_recorded_as_typed_is_found(computer: Computer, t
     computer.run_steps((real, "--store team set token made-up --yes"))
 
 
-def test_files_on_another_drive_can_be_named(computer: Computer) -> None:
+def test_commands_accept_files_on_another_drive(computer: Computer) -> None:
     computer.create_project("Store")
     (computer.code / "Store" / "app.py").write_text("import os\nprint(os.environ['PORT'])\n")
     (computer.root / ".env").write_text(DOTENV)

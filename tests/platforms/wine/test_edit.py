@@ -38,7 +38,7 @@ def _name_editor(project: WindowsProject, codec: str, added: str) -> dict[str, s
 
 
 @pytest.mark.parametrize("codec", ["utf-8-sig", "utf-16"])
-def test_the_editors_encoding_and_newlines_are_no_change(project: WindowsProject, codec: str) -> None:
+def test_edit_ignores_the_editors_encoding_and_newline_changes(project: WindowsProject, codec: str) -> None:
     done = project.fw("edit", "AUX", "--allow-disk", "--json", **_name_editor(project, codec, "-"))
     assert json.loads(done.out)["outcome"] == "unchanged", done
     done = project.fw("edit", "AUX", "--allow-disk", **_name_editor(project, codec, "third"))
@@ -46,7 +46,7 @@ def test_the_editors_encoding_and_newlines_are_no_change(project: WindowsProject
     assert project.list_temporary_files() == []
 
 
-def test_nothing_is_written_without_consent(project: WindowsProject) -> None:
+def test_edit_writes_no_temporary_file_without_consent(project: WindowsProject) -> None:
     editor = _name_editor(project, "utf-8", "third")
     done = project.fw("edit", "AUX", "--yes", **editor)
     assert (done.status, "--allow-disk" in done.err) == (17, True), done

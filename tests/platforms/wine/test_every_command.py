@@ -44,7 +44,7 @@ def _in_one_process(wine: Wine, *lines: list[str], env: Mapping[str, str] | None
     return statuses
 
 
-def test_every_command_explains_itself(wine: Wine) -> None:
+def test_help_works_for_every_command(wine: Wine) -> None:
     listed = wine.factorywager("help", "--all")
     assert listed.status == 0, listed
     first = [name for names in SECTIONS.values() for name in names]
@@ -52,7 +52,7 @@ def test_every_command_explains_itself(wine: Wine) -> None:
     assert set(_in_one_process(wine, *[[*name.split(), "--help"] for name in NAMES])) == {0}
 
 
-def test_the_guide_s_credentials(wine: Wine) -> None:
+def test_token_jwt_and_db_commands_exit_with_the_expected_status(wine: Wine) -> None:
     env = _env("guide")
     assert _in_one_process(
         wine,
@@ -83,7 +83,7 @@ def _corpus(directory: Path) -> None:
     (directory / "large.bin").write_bytes(b"\0" * (9 << 20) + LEAKED.encode())  # longer than the buffer
 
 
-def test_scan_and_prove_find_what_is_left(wine: Wine, tmp_path: Path) -> None:
+def test_scan_and_prove_find_leaked_values_in_files_and_archives(wine: Wine, tmp_path: Path) -> None:
     env = _env("scan")
     corpus = tmp_path / "corpus"
     _corpus(corpus)
@@ -158,7 +158,7 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
     assert not {"process", "journal"} & set(report["plan"]["places"])
 
 
-def test_scan_names_what_windows_has_not(wine: Wine, tmp_path: Path) -> None:
+def test_scan_reports_that_the_journal_and_git_are_unavailable(wine: Wine, tmp_path: Path) -> None:
     done = wine.factorywager("scan", "--json", "--places", "journal", wine.path(tmp_path), env=_env("none"))
     assert done.status == 21, done  # a place that was named could not be searched
     (unsearched,) = json.loads(done.out)["unsearched"]
@@ -169,7 +169,7 @@ def test_scan_names_what_windows_has_not(wine: Wine, tmp_path: Path) -> None:
     assert (done.status, "hint: install git" in done.err) == (17, True), done
 
 
-def test_a_pipe_is_read_to_its_end_and_not_waited_for_without_end(wine: Wine) -> None:
+def test_read_into_reads_a_whole_pipe_and_honours_its_deadline(wine: Wine) -> None:
     """Pipes, by which `scan` reads git, and `bench` its workers: Windows' select knows none."""
     code = (
         "import subprocess, sys\n"
@@ -188,7 +188,7 @@ def test_a_pipe_is_read_to_its_end_and_not_waited_for_without_end(wine: Wine) ->
     assert done.out.strip() == b"whole", done
 
 
-def test_bench_measures_and_leaves_nothing(wine: Wine) -> None:
+def test_bench_reports_timings_and_removes_its_entries(wine: Wine) -> None:
     done = wine.factorywager("bench", "--json", "--rounds", "1", env=_env("bench"))
     assert done.status == 0, done
     medians = {result["key"]: result["median"] for result in json.loads(done.out)["results"]}
@@ -197,7 +197,7 @@ def test_bench_measures_and_leaves_nothing(wine: Wine) -> None:
     assert b"com.factorywager.bench" not in wine.factorywager("list", "--all", env=STORE).out
 
 
-def test_adopt_takes_over_what_python_keyring_wrote(wine: Wine) -> None:
+def test_adopt_imports_python_keyring_entries(wine: Wine) -> None:
     env = _env("adopt")
     code = (
         "from keyring.backends.Windows import WinVaultKeyring\n"
@@ -238,7 +238,7 @@ def test_migrate_and_undo_keep_the_access_list_and_attributes(wine: Wine, tmp_pa
     assert [path.name for path in file.parent.iterdir()] == [".env"]  # no draft is left
 
 
-def test_a_vault_from_its_making_to_an_earlier_version(wine: Wine, tmp_path: Path) -> None:
+def test_vault_init_history_restore_and_rekey_work(wine: Wine, tmp_path: Path) -> None:
     home = {"FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": wine.path(tmp_path / "home")}
     assert wine.factorywager("vault", "init", env=home).status == 0
     for value in (b"first", b"second"):

@@ -73,7 +73,7 @@ def test_a_scan_finds_a_value_in_the_console_s_code_page(project: WindowsProject
     assert project.fw("scan", "app.log").status == 20
 
 
-def test_the_tables_advise_the_name_that_powershell_knows(project: WindowsProject) -> None:
+def test_status_and_doctor_suggest_factorywager_instead_of_fw(project: WindowsProject) -> None:
     project.declare("[secrets.API_TOKEN]\n", API_TOKEN=SECRET)
     for line in ("team init ada", "allow", "team push --yes"):
         assert project.fw(*line.split()).status == 0

@@ -115,7 +115,7 @@ def test_npm_gets_its_token_through_run(user: User) -> None:
     assert file.read_bytes() == text.encode()
 
 
-def test_cmd_runs_the_line_for_ssh(user: User) -> None:
+def test_ssh_match_exec_line_works_under_cmd(user: User) -> None:
     user.install("ssh-add", _SSH_ADD)
     key = user.write(".ssh/id_ed25519", "private")
     user.write(".ssh/id_ed25519.pub", "public")
@@ -148,7 +148,7 @@ def test_pip_and_uv_share_a_copy_of_keyring(user: User) -> None:
     assert not (user.bin / "keyring.exe").exists()
 
 
-def test_the_other_tools_get_their_logins(user: User) -> None:
+def test_integrate_moves_git_docker_aws_cargo_kubectl_and_pnpm_credentials(user: User) -> None:
     user.write(".git-credentials", "https://bob:made-up@a.example\n")
     user.write(".docker/config.json", '{"auths": {"a.example": {"auth": "Ym9iOm1hZGUtdXA="}}}')
     user.write(".aws/credentials", "[default]\r\naws_access_key_id = AKIAMADEUP\r\naws_secret_access_key = made-up\r\n")

@@ -96,7 +96,7 @@ def _script(wine: Wine, line: str) -> None:
     assert done.status == 0, done
 
 
-def test_entries_outlive_every_program(wine: Wine, cred: Callable[..., list[str]]) -> None:
+def test_entries_persist_across_a_wine_server_restart(wine: Wine, cred: Callable[..., list[str]]) -> None:
     """Wine's server writes its registry when the last program has ended; the next one reads it from there."""
     _set(wine, "kept", VALUE)
     wine.stop()

@@ -49,7 +49,7 @@ def project(wine: Wine, tmp_path: Path, key: str) -> Project:
 
 
 @pytest.mark.parametrize("command", ["import", "import --dry-run", "migrate --replace", "migrate --dry-run"])
-def test_nothing_is_started(project: Project, command: str) -> None:
+def test_import_and_migrate_change_nothing_if_a_value_is_too_long(project: Project, command: str) -> None:
     before, entries = project.file.read_bytes(), project.run("list", "--all", "--json").out
     done = project.run(*command.split())
     assert done.status == 15, done
@@ -63,14 +63,14 @@ def test_nothing_is_started(project: Project, command: str) -> None:
     assert "interrupted" not in project.run("migrate", "--list").out.decode()
 
 
-def test_excluding_the_value_works(project: Project, key: str) -> None:
+def test_import_succeeds_if_the_oversized_value_is_excluded(project: Project, key: str) -> None:
     done = project.run("import", "--except", "JWT_PRIVATE_KEY")
     assert done.status == 0, done
     assert key in project.file.read_text()
     assert project.run("get", "-n", "API_TOKEN").out == b"made-up-token-1234"
 
 
-def test_the_sealed_vault_works(project: Project, key: str) -> None:
+def test_import_into_a_sealed_vault_accepts_the_oversized_value(project: Project, key: str) -> None:
     assert project.run("vault", "init", "--mode", "sealed").status == 0
     done = project.run("import", "--store", "vault")
     assert done.status == 0, done
@@ -78,7 +78,7 @@ def test_the_sealed_vault_works(project: Project, key: str) -> None:
     assert project.run("get", "-n", "JWT_PRIVATE_KEY", "--store", "vault").out == key.encode()
 
 
-def test_the_advice_lifts_the_limit(project: Project, key: str) -> None:
+def test_import_succeeds_after_the_suggested_move_to_the_vault(project: Project, key: str) -> None:
     assert f"`factorywager {MOVE}`" in project.run("import").err
     assert project.run(*MOVE.split(), "--yes").status == 0
     for words in (("import", "--dry-run"), ("import",)):
@@ -125,7 +125,7 @@ def test_a_long_name_is_rejected_before_anything_is_stored(project: Project) -> 
     assert json.loads(project.run("list", "--json", "--service", "com.example.long").out) == []
 
 
-def test_rename_keeps_the_original(project: Project, key: str) -> None:
+def test_rename_of_an_oversized_value_fails_and_keeps_the_original(project: Project, key: str) -> None:
     assert project.run("--store", "vault", "set", "key", stdin=key.encode() + b"\n").status == 0
     done = project.run("--store", "vault", "rename", "key", "--to-store", "credential-manager")
     assert done.status == 15, done

@@ -26,7 +26,7 @@ def place(wine: Wine, tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_an_argument_is_no_command(wine: Wine, place: Path) -> None:
+def test_batch_file_arguments_are_passed_literally(wine: Wine, place: Path) -> None:
     (place / "bw.py").write_text("import json, sys; print(json.dumps(sys.argv[1:]))")
     code = (
         "import os, sys\n"
@@ -40,7 +40,7 @@ def test_an_argument_is_no_command(wine: Wine, place: Path) -> None:
     assert json.loads(done.out) == WORDS, done
 
 
-def test_the_program_of_a_batch_file_ends_with_it(wine: Wine, place: Path) -> None:
+def test_closing_a_batch_file_process_ends_its_child(wine: Wine, place: Path) -> None:
     (place / "bw.py").write_text("import os, threading; print(os.getpid(), flush=True); threading.Event().wait(600)")
     code = (
         "import ctypes, os, sys\n"
@@ -60,7 +60,7 @@ def test_the_program_of_a_batch_file_ends_with_it(wine: Wine, place: Path) -> No
     assert done.out.split() == [b"0"], done
 
 
-def test_a_program_has_not_our_console(wine: Wine, place: Path) -> None:
+def test_child_process_cannot_write_to_the_parents_console(wine: Wine, place: Path) -> None:
     """A prompt there would reach a person who types for another program."""
     (place / "bw.py").write_text("open('CONOUT$', 'w').write('Master password?')")
     (place / "outer.py").write_text(

@@ -53,13 +53,13 @@ def test_standard_streams_and_all_32_bits_of_the_status_are_the_commands(token: 
 
 
 @pytest.mark.parametrize("words", [["no-such-command"], [r".\none.exe"]])
-def test_what_is_not_there(token: Wine, words: list[str]) -> None:
+def test_run_exits_127_for_a_missing_command(token: Wine, words: list[str]) -> None:
     done = _run(token, *words)
     assert done.status == 127
     assert "command not found" in done.err
 
 
-def test_a_variable_that_is_too_long_is_named(token: Wine, tmp_path: Path) -> None:
+def test_run_reports_a_variable_that_is_too_long(token: Wine, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text(f"LARGE={'x' * 32_767}\n")
     done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code="pass")
     assert done.status == 126
@@ -107,7 +107,9 @@ def test_ctrl_c_reaches_the_command_once_and_run_ends_as_it_does(token: Wine, tm
     assert console.screen.count("stopped") == 1
 
 
-def test_a_credential_for_one_run_ends_with_it(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leased_credential_is_revoked_when_run_exits(
+    wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     python = wine.path(wine.python_home / "python.exe")
     (tmp_path / "lend.py").write_text(
         "import json, sys\n"

@@ -82,7 +82,7 @@ def test_the_file_is_deleted_when_run_is_killed_but_not_by_another_run(project: 
     assert project.drive(driver, "run", "--allow-disk", "--", *project.script(WAIT)) == "True True"
 
 
-def test_what_a_power_failure_left_is_deleted_by_the_next_run(project: WindowsProject) -> None:
+def test_run_deletes_secret_files_left_by_a_power_failure(project: WindowsProject) -> None:
     folder = project.local / "factorywager" / "temp" / f"run-{'0' * 24}"
     folder.mkdir(parents=True)
     (folder / "key.pem").write_text(VALUE)

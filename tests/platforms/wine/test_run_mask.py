@@ -59,7 +59,7 @@ def test_merged_streams_keep_their_order(project: WindowsProject) -> None:
     assert shown == f"{MASK.decode()}0123456789"
 
 
-def test_a_closed_reader_reaches_the_command(project: WindowsProject) -> None:
+def test_command_gets_a_write_error_when_the_reader_closes_the_pipe(project: WindowsProject) -> None:
     code = "try:\n    while True: os.write(1, b'y' * 999)\nexcept OSError: os._exit(9)"
     driver = (
         "run = start(stdout=PIPE, stderr=PIPE); run.stdout.read(1); run.stdout.close()\n"
@@ -69,7 +69,7 @@ def test_a_closed_reader_reaches_the_command(project: WindowsProject) -> None:
 
 
 @pytest.mark.parametrize("left", ["sys.stdin.read()", "while True: print(os.environ['API_TOKEN'], flush=True)"])
-def test_a_process_that_keeps_the_pipe_does_not_keep_run(project: WindowsProject, left: str) -> None:
+def test_run_exits_even_if_a_background_process_holds_the_pipe(project: WindowsProject, left: str) -> None:
     code = f"print('mine', value, flush=True); subprocess.Popen([sys.executable, '-c', {PRELUDE + left!r}])"
     driver = (
         "run = start(stdin=PIPE, stdout=PIPE, stderr=STDOUT)\n"
@@ -104,7 +104,7 @@ def test_utf_16_is_masked_and_stays_readable(project: WindowsProject) -> None:
     assert done.out.decode("utf-16") == f"is {MASK.decode()}, twice {MASK.decode()}\r\n"
 
 
-def test_at_a_console_text_is_readable_and_ctrl_c_is_the_commands(project: WindowsProject) -> None:
+def test_console_output_is_masked_and_ctrl_c_reaches_the_command(project: WindowsProject) -> None:
     code = (
         "import ctypes\n"
         "os.write(1, f'Grüße:{value}:{sys.stdin.isatty()}:{sys.stdout.isatty()}\\n'.encode())\n"

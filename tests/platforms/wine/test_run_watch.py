@@ -43,7 +43,7 @@ def test_a_change_in_the_store_or_a_file_restarts_the_whole_tree(project: Window
     assert project.list_temporary_files() == []
 
 
-def test_what_windows_cannot_do_has_a_next_step(project: WindowsProject) -> None:
+def test_signal_watch_and_env_file_fail_with_a_hint(project: WindowsProject) -> None:
     project.declare("[commands.dev]\nrun = ['cmd']\nwatch = 'signal'\n")
     assert project.fw("allow").status == 0
     for words, hint in [

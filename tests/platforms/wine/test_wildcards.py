@@ -59,7 +59,7 @@ def test_wildcards_are_expanded_wherever_several_paths_are_allowed(wine: Wine, t
     check_arguments(wine, tmp_path, cases)
 
 
-def test_names_patterns_and_commands_are_left_alone(wine: Wine, tmp_path: Path) -> None:
+def test_names_patterns_and_commands_are_not_expanded(wine: Wine, tmp_path: Path) -> None:
     cases = [
         (["list", "*.log"], "pattern", "*.log"),
         (["get", "~"], "name", "~"),

@@ -92,7 +92,7 @@ def runner(job: str, tmp_path: Path, request: pytest.FixtureRequest) -> Runner:
 
 
 @pytest.mark.parametrize("job", JOBS)
-def test_each_step_runs_here_or_says_why_not(job: str) -> None:
+def test_every_workflow_step_is_tested_or_has_a_skip_reason(job: str) -> None:
     listed = [*EMULATED.get(job, ()), *ON_LINUX.get(job, ()), *NOT_RUN[job]]
     assert sorted(listed) == sorted(step.get("name", step["run"]) for step in JOBS[job]["steps"] if "run" in step)
     for name, reason in NOT_RUN[job].items():
@@ -131,14 +131,14 @@ def test_actionlint_accepts_the_workflows() -> None:
         if (job, step) not in {("macos", JOURNEY), ("macos", "Read with the second Python")}  # the next test runs both
     ],
 )
-def test_a_step_passes(runner: Runner, step: str) -> None:
+def test_workflow_step_passes_in_the_emulated_runner(runner: Runner, step: str) -> None:
     runner.run_step(step)
 
 
 @pytest.mark.long
 @pytest.mark.release
 @pytest.mark.parametrize("job", ["macos"])
-def test_the_second_python_is_not_disturbed_by_what_the_journey_leaves(runner: Runner) -> None:
+def test_second_python_step_passes_after_the_readme_journey(runner: Runner) -> None:
     runner.run_step(JOURNEY)
     runner.run_step("Read with the second Python")
 

@@ -23,13 +23,13 @@ def env(tmp_path: Path) -> dict[str, str]:
     return {"HOME": str(tmp_path), "PATH": f"{tmp_path}/bin:{_FW.parent}:{os.defpath}"}
 
 
-def test_it_passes_in_bash(env: dict[str, str]) -> None:
+def test_readme_journey_passes_in_bash(env: dict[str, str]) -> None:
     done = run_journey("bash", env)
     assert done.returncode == 0, done.stdout
 
 
 @pytest.mark.release
-def test_it_passes_in_powershell(env: dict[str, str], tmp_path: Path) -> None:
+def test_readme_journey_passes_in_powershell(env: dict[str, str], tmp_path: Path) -> None:
     (tmp_path / "bin/pwsh").symlink_to(install_powershell())
     done = run_journey("pwsh", env | {"POWERSHELL_TELEMETRY_OPTOUT": "1"})
     assert done.returncode == 0, done.stdout
@@ -45,7 +45,7 @@ def test_it_passes_in_powershell(env: dict[str, str], tmp_path: Path) -> None:
         ("import --undo", "fw import --undo"),
     ],
 )
-def test_it_stops_when_a_command_only_pretends_to_succeed(
+def test_readme_journey_fails_if_a_command_exits_0_without_effect(
     env: dict[str, str], tmp_path: Path, ignored: str, failed: str
 ) -> None:
     (tmp_path / "bin/fw").write_text(f'#!/bin/sh\ncase "$*" in "{ignored}"*) exit 0;; esac\nexec {_FW} "$@"\n')
