@@ -1,4 +1,4 @@
-"""A service that asks to be left alone for a while is left alone, by logins too."""
+"""Requests to a rate-limited service, including logins, wait as long as the service asks."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ def test_each_request_waits_as_long_as_the_service_asks(service: tuple[WebServer
     assert all(DELAY <= seconds < DELAY + 1 for seconds in waited)
 
 
-def test_a_longer_wait_than_there_is_time_for_is_an_error_at_once(service: tuple[WebServer, Store]) -> None:
+def test_rate_limit_longer_than_the_timeout_fails_without_more_requests(service: tuple[WebServer, Store]) -> None:
     server, store = service
     server.busy = 1
     with Secrets(store, interactive=False, timeout=DELAY - 1) as secrets:

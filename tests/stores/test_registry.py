@@ -116,7 +116,7 @@ def test_two_packages_with_one_name_are_refused(install: Install) -> None:
     assert "uninstall one" in (error.hint or "")
 
 
-def test_what_its_open_raises_is_named_unless_it_is_ours(install: Install) -> None:
+def test_unexpected_plugin_error_is_reported_by_type_without_its_message(install: Install) -> None:
     install("broken", "\n    def open(self, settings):\n        raise RuntimeError('hunter2')\n")
     install("locked", "\n    def open(self, settings):\n        raise LockedError('the token is locked')\n")
     error = _refused("broken")
@@ -126,7 +126,7 @@ def test_what_its_open_raises_is_named_unless_it_is_ours(install: Install) -> No
         Secrets("locked")
 
 
-def test_a_built_in_name_is_never_taken_and_doctor_says_so(install: Install) -> None:
+def test_plugin_cannot_override_a_built_in_store_and_doctor_reports_it(install: Install) -> None:
     for name in BUILT_IN_NAMES:
         install(name, "raise SystemExit\n")
     assert PROVIDERS.names() == BUILT_IN_NAMES
@@ -165,7 +165,7 @@ def test_an_unknown_name_lists_the_installed_ones_too(install: Install) -> None:
         assert (caught.value.hint or "").startswith(f"did you mean `{meant}`? Available stores: ")
 
 
-def test_another_way_to_open_a_built_in_store() -> None:
+def test_with_factory_overrides_how_a_built_in_store_is_opened() -> None:
     store = MemoryStore()
     registry = PROVIDERS.with_factory("vault", lambda settings: store)
     chosen = run(open_store(Settings.current(store="vault"), registry).choose(Operations(store).terms()))
@@ -174,7 +174,7 @@ def test_another_way_to_open_a_built_in_store() -> None:
 
 
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32", "freebsd14"])
-def test_which_built_in_stores_work_where(platform: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_platform_supports_the_expected_built_in_stores(platform: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", platform)
     here = [provider.name for provider in PROVIDERS.built_in() if is_supported(provider)]
     own = {"linux": ["secret-service"], "darwin": ["keychain"], "win32": ["credential-manager"]}.get(platform, [])

@@ -47,7 +47,7 @@ EXPECTED = {
 }
 
 
-def test_the_table_is_whole() -> None:
+def test_expected_errors_cover_every_known_code() -> None:
     assert set(EXPECTED) == CODES
 
 
@@ -68,10 +68,10 @@ def test_any_other_code_is_a_platform_error(code: int) -> None:
     assert str(code) in error.hint
 
 
-def test_a_network_logon_is_told_from_a_windows_without_credentials() -> None:
+def test_only_the_network_logon_error_mentions_ssh() -> None:
     assert "SSH" in translate(1312).message
     assert "SSH" not in translate(1062).message
 
 
-def test_what_is_too_long_is_sent_to_the_sealed_vault() -> None:
+def test_value_too_long_error_suggests_move_projects() -> None:
     assert "--move-projects" in translate(1783).hint

@@ -1,4 +1,4 @@
-"""AWS Secrets Manager, as moto doubles it, passes the suite that every store passes."""
+"""The AWS Secrets Manager store passes the conformance suite, against moto."""
 
 from __future__ import annotations
 

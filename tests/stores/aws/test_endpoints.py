@@ -64,7 +64,7 @@ def loader() -> Loader:
 
 
 @pytest.mark.parametrize("service", [SECRETS_MANAGER, PARAMETER_STORE, STS], ids=lambda each: each.section)
-def test_a_region_s_own_endpoints(service: AwsService, loader: Loader) -> None:
+def test_regional_endpoints_match_botocore(service: AwsService, loader: Loader) -> None:
     rules = loader.load_service_model(service.name, "endpoint-rule-set-1")
     provider = EndpointProvider(rules, loader.load_data("partitions"))
     for region in REGIONS:
@@ -74,7 +74,7 @@ def test_a_region_s_own_endpoints(service: AwsService, loader: Loader) -> None:
 
 
 @pytest.mark.parametrize("service", ["iam", "sts"])
-def test_the_endpoints_that_know_a_partition_s_users(service: str, loader: Loader) -> None:
+def test_global_iam_and_sts_endpoints_match_botocore(service: str, loader: Loader) -> None:
     rules = loader.load_service_model(service, "endpoint-rule-set-1")
     provider = EndpointProvider(rules, loader.load_data("partitions"))
     for region in REGIONS:
@@ -115,7 +115,7 @@ CASES = [
     ("profile", "environment"),
     [*((profile, each) for profile in ("", "all") for each in CASES), ("fips", {})],
 )
-def test_what_is_configured(
+def test_configured_endpoints_match_botocore(
     profile: str, environment: dict[str, str], monkeypatch: pytest.MonkeyPatch, loader: Loader
 ) -> None:
     for name, text in environment.items():

@@ -132,7 +132,7 @@ def lease(*, interactive: bool = True, **means: str) -> str:
         lender.close()
 
 
-def test_one_prompt_serves_later_commands(aws: MockAws, command: CommandLine) -> None:
+def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws, command: CommandLine) -> None:
     get = ("get", "--service", "shop", "token", "--store")
     for options in ((), ("--no-input",)):
         done = command(*get, "aws://work", *options)
@@ -175,7 +175,7 @@ def test_a_lease_prompts_in_fw_run(aws: MockAws, command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize(("code", "message"), [("654321", "rejected the MFA code"), ("12345", "invalid MFA code")])
-def test_a_wrong_code(code: str, message: str, aws: MockAws) -> None:
+def test_wrong_mfa_code_raises_authentication_error(code: str, message: str, aws: MockAws) -> None:
     aws.code = code
     for action in (read, lambda: lease(profile="user", role=f"{ROLE}deploy")):
         with pytest.raises(AuthenticationError, match=message) as caught:
@@ -184,7 +184,7 @@ def test_a_wrong_code(code: str, message: str, aws: MockAws) -> None:
     assert aws.asked == [SERIAL] * 2
 
 
-def test_a_rejected_role(aws: MockAws) -> None:
+def test_denied_assume_role_raises_authentication_error(aws: MockAws) -> None:
     with pytest.raises(AuthenticationError, match="denied permission to assume"):
         read("no-device")
 

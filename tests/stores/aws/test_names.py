@@ -18,19 +18,19 @@ ODD = st.text("ab/=+4F ü.", min_size=1, max_size=8)
 
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
-def test_every_entry_has_a_name_and_comes_back(service: str, name: str) -> None:
+def test_every_ref_encodes_to_a_valid_secret_name_and_round_trips(service: str, name: str) -> None:
     secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch(r"[A-Za-z0-9/_+=.@-]+", secret)  # API reference, CreateSecret, Name
     assert decode_ref(secret) in (Ref(service, name), None)
 
 
 @given(secret=st.text("ab/=+4F.@-", min_size=1, max_size=12))
-def test_no_two_secrets_are_one_entry(secret: str) -> None:
+def test_distinct_secret_names_decode_to_distinct_refs(secret: str) -> None:
     ref = decode_ref(secret)
     assert ref is None or encode_secret_name(ref) == secret
 
 
-def test_names_that_others_give() -> None:
+def test_typical_secret_names_map_to_service_and_name() -> None:
     assert decode_ref("prod/db/password") == Ref("prod/db", "password")
     assert decode_ref("token") == Ref(ROOT_SERVICE, "token")
     assert decode_ref("shop/a=b") == Ref("shop", "a=b")

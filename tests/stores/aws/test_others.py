@@ -29,7 +29,7 @@ def secrets(store: AwsStore) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_secrets_that_aws_manages(secrets: Secrets, store: AwsStore, server: Moto) -> None:
+def test_aws_managed_secrets_can_be_read_listed_and_written(secrets: Secrets, store: AwsStore, server: Moto) -> None:
     terms = Terms(Deadline(60), False)
     aws = server.client("secretsmanager")
     aws.create_secret(Name=MANAGED, SecretString="made-up")
@@ -44,8 +44,8 @@ def test_secrets_that_aws_manages(secrets: Secrets, store: AwsStore, server: Mot
     assert aws.get_secret_value(SecretId=MANAGED)["SecretString"] == "new"
 
 
-def test_an_entry_with_such_a_name_stays_where_it_was(secrets: Secrets, server: Moto) -> None:
-    """Its secret is the one that earlier versions have made."""
+def test_name_with_exclamation_mark_keeps_its_escaped_secret_name(secrets: Secrets, server: Moto) -> None:
+    """Earlier versions created the secret under that name."""
     aws = server.client("secretsmanager")
     own = encode_secret_name(Ref(SERVICE, "wow!"))
     assert own == f"{SERVICE}/wow=21"
@@ -63,7 +63,7 @@ def test_a_secret_without_a_value_is_no_entry(secrets: Secrets, server: Moto) ->
     assert "empty" not in {info.name for info in secrets.list()}
 
 
-def test_a_late_list_deletes_nothing(
+def test_sync_deletes_nothing_if_the_listing_is_stale(
     store: AwsStore, server: Moto, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "home"))

@@ -16,7 +16,7 @@ PAGE = Path(__file__).parents[3] / "docs/stores/aws.md"
 
 
 @pytest.mark.long
-def test_the_page_s_commands(store: AwsStore, command: CommandLine) -> None:
+def test_documented_commands_work(store: AwsStore, command: CommandLine) -> None:
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
     replay_guide("".join(blocks), command)

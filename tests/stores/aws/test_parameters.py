@@ -1,4 +1,4 @@
-"""Entries in the Parameter Store, as moto doubles it."""
+"""Entries in the Parameter Store, against moto."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class TestParameters(StoreConformance):
 
 @pytest.mark.long
 @given(st.text(min_size=1, max_size=20), st.text(min_size=1, max_size=20))
-def test_every_entry_has_a_name_of_its_own(service: str, name: str) -> None:
+def test_parameter_name_encoding_round_trips(service: str, name: str) -> None:
     if Ref.possible(service, name):
         assert parameters.decode_ref(parameters.encode_parameter_name(Ref(service, name))) == (service, name)
 
@@ -57,7 +57,7 @@ def test_names_stay_readable(ref: Ref, parameter: str) -> None:
 
 
 @pytest.mark.long
-def test_awss_own_client(store: ParameterStore, server: Moto) -> None:
+def test_parameters_interoperate_with_the_aws_sdk(store: ParameterStore, server: Moto) -> None:
     aws = server.client("ssm")
     with Secrets(store, interactive=False, timeout=60) as secrets:
         secrets.set(SERVICE, "token", "made-up ü")
@@ -73,7 +73,7 @@ def test_awss_own_client(store: ParameterStore, server: Moto) -> None:
         assert secrets.get_many("com.example/pages") == secrets.get_many("com.example/pages", [*many, "none"]) == many
 
 
-def test_what_aws_does_not_take_is_refused_before_it_is_sent() -> None:
+def test_set_rejects_values_and_names_that_aws_would_reject() -> None:
     with Secrets(ParameterStore(), interactive=False, timeout=60) as secrets:
         with pytest.raises(TooLongError, match="4,096"):
             secrets.set(SERVICE, "long", "ü" * 2049)
@@ -84,7 +84,7 @@ def test_what_aws_does_not_take_is_refused_before_it_is_sent() -> None:
         assert secrets.get("a/" * 15 + "b", "deep") is None
 
 
-def test_a_write_keeps_the_key_and_the_rest(store: ParameterStore, server: Moto) -> None:
+def test_write_keeps_kms_key_tier_description_and_pattern(store: ParameterStore, server: Moto) -> None:
     aws = server.client("ssm")
     kept = {"KeyId": "alias/team", "Tier": "Advanced", "Description": "of the team", "AllowedPattern": "made-.*"}
     aws.put_parameter(Name=f"/{SERVICE}/kept", Value="made-up", Type="SecureString", **kept)
@@ -97,7 +97,7 @@ def test_a_write_keeps_the_key_and_the_rest(store: ParameterStore, server: Moto)
     assert found["Version"] == 3
 
 
-def test_the_longest_name_has_room_for_the_arn() -> None:
+def test_parameter_name_limit_allows_for_the_arn_prefix() -> None:
     assert parameters.is_valid_name("/" + "x" * 966)
     assert not parameters.is_valid_name("/" + "x" * 967)
 

@@ -19,7 +19,9 @@ NOW = datetime(2026, 12, 20, 14, 5, 9, tzinfo=UTC)
 @pytest.mark.parametrize("token", [None, "made-up/session+token=="])
 @pytest.mark.parametrize("host", ["secretsmanager.eu-central-1.amazonaws.com", "127.0.0.1:5000"])
 @pytest.mark.parametrize("body", [b"{}", '{"SecretString": "ü\\n"}'.encode()])
-def test_as_botocore_signs(token: str | None, host: str, body: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sigv4_signature_matches_botocore(
+    token: str | None, host: str, body: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(botocore.auth, "get_current_datetime", lambda **_: NOW.replace(tzinfo=None))
     target = "secretsmanager.PutSecretValue"
     request = AWSRequest(

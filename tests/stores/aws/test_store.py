@@ -59,14 +59,14 @@ def test_awss_own_client_reads_what_is_written_here(secrets: Secrets, server: Mo
     assert {info.name for info in secrets.list("prod")} == {"db", "key"}
 
 
-def test_what_was_purged_cannot_be_restored(secrets: Secrets, server: Moto) -> None:
+def test_purged_secret_cannot_be_restored(secrets: Secrets, server: Moto) -> None:
     secrets.set("gone", "made-up value")
     run(purge(secrets.operations, Ref(SERVICE, "gone")))
     with pytest.raises(server.client("secretsmanager").exceptions.ResourceNotFoundException):
         server.client("secretsmanager").restore_secret(SecretId=f"{SERVICE}/gone")
 
 
-def test_what_was_deleted_can_be_restored_and_its_name_used_again(secrets: Secrets, server: Moto) -> None:
+def test_deleted_secret_can_be_restored_or_its_name_reused(secrets: Secrets, server: Moto) -> None:
     secrets.set("gone", "one")
     assert secrets.delete("gone") is True
     assert secrets.delete("gone") is False
@@ -79,7 +79,7 @@ def test_what_was_deleted_can_be_restored_and_its_name_used_again(secrets: Secre
 
 
 @pytest.mark.long
-def test_more_than_a_page_and_a_batch(secrets: Secrets) -> None:
+def test_list_and_get_many_return_all_pages_and_batches(secrets: Secrets) -> None:
     values = {f"name{number:03d}": str(number) for number in range(130)}
     secrets.set_many("com.example.pages", values)
     secrets.set("com.example.pages/below", "other", "x")
@@ -96,7 +96,9 @@ def test_a_value_that_aws_does_not_take_is_refused_before_it_is_sent(secrets: Se
 
 
 @pytest.mark.long
-def test_policies_and_unknown_keys(server: Moto, store: AwsStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_iam_denial_and_wrong_access_key_raise_distinct_errors(
+    server: Moto, store: AwsStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Moto checks both from here on, until it is told not to."""
     iam = server.client("iam")
     iam.create_user(UserName="reader")
@@ -132,7 +134,9 @@ def _check_logins(server: Moto, wanted: bool) -> None:
 
 
 @pytest.mark.long
-def test_a_profile_is_botocores_to_find(server: Moto, tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_profile_credentials_are_resolved_through_botocore(
+    server: Moto, tmp_path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION", "AWS_DEFAULT_REGION"):
         monkeypatch.delenv(name, raising=False)
     config = tmp_path / "config"
@@ -238,7 +242,7 @@ def answering(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., WebServ
 
 
 @pytest.mark.parametrize("what", READS)
-def test_a_read_is_answered_or_says_why_not(what: str, answering: Callable[..., WebServer]) -> None:
+def test_get_maps_each_response_to_a_value_or_an_error(what: str, answering: Callable[..., WebServer]) -> None:
     answers, expected = READS[what]
     answering(answers)
     with Secrets(AwsStore(), interactive=False, timeout=0.5 if expected is DeadlineError else 60) as secrets:
@@ -251,7 +255,7 @@ def test_a_read_is_answered_or_says_why_not(what: str, answering: Callable[..., 
 
 
 @pytest.mark.long
-def test_a_write_that_was_cut_off_is_sent_again_under_its_number(answering: Callable[..., WebServer]) -> None:
+def test_interrupted_write_is_retried_with_the_same_request_token(answering: Callable[..., WebServer]) -> None:
     server = answering([None, (200, b"{}")])
     with Secrets(AwsStore(), interactive=False, timeout=60) as secrets:
         secrets.set(SERVICE, "x", "made-up")
@@ -278,13 +282,15 @@ def test_a_deletion_that_was_cut_off_is_reported_as_done(answering: Callable[...
         ("You can't delete secret made-up that still has replica regions [us-east-1].", "replicated to other regions"),
     ],
 )
-def test_a_secret_of_several_regions(text: str, means: str, answering: Callable[..., WebServer]) -> None:
+def test_deleting_a_replicated_secret_raises_conflict_error(
+    text: str, means: str, answering: Callable[..., WebServer]
+) -> None:
     answering([(400, _error("InvalidParameterException", text))])
     with Secrets(AwsStore(), interactive=False, timeout=60) as secrets, pytest.raises(ConflictError, match=means):
         secrets.delete(SERVICE, "x")
 
 
-def test_nobody_there(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_fails_if_the_endpoint_is_unreachable_or_lacks_tls(monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in {"ACCESS_KEY_ID": "a", "SECRET_ACCESS_KEY": "b", "REGION": REGION}.items():
         monkeypatch.setenv(f"AWS_{name}", value)
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
@@ -306,7 +312,7 @@ def test_a_secret_that_aws_does_not_show_yet_is_waited_for(answering: Callable[.
         assert secrets.get(SERVICE, "x") == "made-up"
 
 
-def test_an_older_answer_of_aws_is_not_believed(answering: Callable[..., WebServer]) -> None:
+def test_stale_read_after_a_write_returns_the_written_value_until_replaced(answering: Callable[..., WebServer]) -> None:
     old = (200, b'{"SecretString": "old", "VersionId": "made-up", "VersionStages": ["AWSCURRENT"]}')
     new = (200, b'{"SecretString": "new", "VersionStages": ["AWSCURRENT"]}')
     replaced = (200, b'{"SecretString": "new", "VersionStages": ["AWSPREVIOUS"]}')

@@ -28,7 +28,7 @@ LINES = f"aws_access_key_id = {KEY}\naws_secret_access_key={SECRET}\n"
     ],
     ids=["export-credentials", "sts", "escaped", "profile", "shell"],
 )
-def test_a_key_is_found(text: str, token: str | None, region: str) -> None:
+def test_parse_stored_key_accepts_each_supported_format(text: str, token: str | None, region: str) -> None:
     assert parse_stored_key(Secret(text)) == StoredKey(KEY, SECRET, token, region)
 
 
@@ -41,13 +41,13 @@ def test_a_key_is_found(text: str, token: str | None, region: str) -> None:
         (LINES + LINES.replace(KEY, "AKIAOTHEROTHEROTHERO"), "more than one AWS access key"),
     ],
 )
-def test_what_is_no_key(text: str, said: str) -> None:
+def test_parse_stored_key_rejects_invalid_text_without_echoing_it(text: str, said: str) -> None:
     with pytest.raises(CorruptError, match=said) as caught:
         parse_stored_key(Secret(text))
     assert SECRET not in f"{caught.value!r} {caught.value.hint}"
 
 
-def test_an_end_is_read_in_both_spellings() -> None:
+def test_expiration_is_parsed_from_ini_and_json() -> None:
     assert parse_credential_fields("expiration = 2026-12-22 08:00:00+00:00\n") == {
         "Expiration": "2026-12-22 08:00:00+00:00"
     }

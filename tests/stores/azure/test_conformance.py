@@ -1,4 +1,4 @@
-"""Azure Key Vault, as it is doubled here, passes the suite that every store passes."""
+"""The Azure Key Vault store passes the conformance suite, against a mock server."""
 
 from __future__ import annotations
 

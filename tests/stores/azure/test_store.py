@@ -34,7 +34,7 @@ def secrets(store: AzureStore) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_names() -> None:
+def test_refs_map_to_distinct_key_vault_secret_names() -> None:
     assert encode_secret_name(Ref("/", "DbPassword")) == "DbPassword"
     assert encode_secret_name(Ref("shop", "DB_URL")).startswith("shop-db-url-")
     assert encode_secret_name(Ref("shop", "DB_URL")) != encode_secret_name(Ref("shop", "db_url"))
@@ -45,13 +45,13 @@ def test_names() -> None:
     )
 
 
-def test_secrets_that_others_have_made(secrets: Secrets, server: KeyVault) -> None:
+def test_externally_created_secrets_can_be_read_and_listed(secrets: Secrets, server: KeyVault) -> None:
     server.live["prod-db"] = {"id": f"{server.url}/secrets/prod-db/1", "value": "made-up"}
     assert secrets.get("/", "prod-db") == "made-up"
     assert "prod-db" in {info.name for info in secrets.list("/")}
 
 
-def test_a_deleted_secret_gives_its_name_back(secrets: Secrets, server: KeyVault) -> None:
+def test_name_of_a_soft_deleted_secret_can_be_reused(secrets: Secrets, server: KeyVault) -> None:
     secrets.set("gone", "one")
     assert secrets.delete("gone") is True
     assert server.deleted
@@ -66,7 +66,7 @@ def test_a_purged_secret_cannot_be_recovered(secrets: Secrets, server: KeyVault)
     assert encode_secret_name(Ref(SERVICE, "gone")) not in server.versions
 
 
-def test_lists_come_in_pages(secrets: Secrets) -> None:
+def test_get_many_follows_pagination(secrets: Secrets) -> None:
     values = {f"name{number}": str(number) for number in range(60)}
     secrets.set_many("com.example.pages", values)
     assert secrets.get_many("com.example.pages") == values
@@ -81,7 +81,7 @@ def test_lists_come_in_pages(secrets: Secrets) -> None:
         ((200, {}), StoreError),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_that_omit_the_response_text(
     secrets: Secrets, server: KeyVault, answer: tuple[int, dict[str, object]], expected: type[StoreError] | None
 ) -> None:
     server.faults.append(answer)
@@ -93,7 +93,7 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: KeyVault) -> None:
+def test_set_retries_after_throttling_and_a_lost_response(secrets: Secrets, server: KeyVault) -> None:
     server.faults += [refusal(429, "Throttled"), None]  # the write is done, and its answer is lost
     secrets.set("token", "one")
     assert secrets.get("token") == "one"
@@ -104,7 +104,7 @@ def test_a_value_that_azure_does_not_take_is_refused_before_it_is_sent(secrets: 
         secrets.set("long", "x" * 25_601)
 
 
-def test_a_login_that_is_refused(store: AzureStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wrong_client_secret_raises_authentication_error(store: AzureStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AZURE_CLIENT_SECRET", "made-up-and-wrong")
     with (
         Secrets(store, interactive=False, timeout=60) as secrets,
@@ -114,8 +114,10 @@ def test_a_login_that_is_refused(store: AzureStore, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.external
-def test_whoever_has_logged_in_with_az(store: AzureStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Azure's own command is doubled by a script that prints what it prints."""
+def test_az_cli_login_is_used_without_a_client_secret(
+    store: AzureStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    """The Azure CLI is mocked by a script with the same output."""
     monkeypatch.delenv("AZURE_CLIENT_SECRET")
     monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     az = tmp_path / "az"
@@ -151,7 +153,7 @@ def test_a_disabled_secret_is_absent_everywhere(secrets: Secrets, server: KeyVau
 
 
 @pytest.mark.parametrize("cloud", ["vault.azure.cn", "vault.usgovcloudapi.net"])
-def test_vaults_of_other_clouds_name_what_the_token_is_for(
+def test_sovereign_cloud_vault_gets_a_token_for_its_own_resource(
     store: AzureStore, server: KeyVault, monkeypatch: pytest.MonkeyPatch, cloud: str
 ) -> None:
     monkeypatch.setattr(server, "resource", f"https://{cloud}")
@@ -167,7 +169,9 @@ def test_vaults_of_other_clouds_name_what_the_token_is_for(
         ("https://shop.example", "https://management.azure.com", "https://vault.azure.net"),
     ],
 )
-def test_no_vault_gets_a_token_for_anything_else(vault: str, resource: str, wanted: str | None) -> None:
+def test_token_resource_from_the_challenge_must_match_the_vault_domain(
+    vault: str, resource: str, wanted: str | None
+) -> None:
     challenge = f'Bearer authorization="https://login.example/t", resource="{resource}"'
     assert parse_resource(challenge, vault) == (wanted or resource)
 

@@ -65,7 +65,7 @@ def folder(tmp_path: Path) -> Path:
     return folder
 
 
-def test_entries_of_another_program(folder: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_command_store_supports_set_get_list_and_delete(folder: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with Secrets("mates", timeout=60, interactive=False) as secrets:
         assert secrets.get(SERVICE, "token") is None
         for value in ("one", "two lines\n", " ", "öne\r\n\n", "a\r", "\ufeffb"):
@@ -89,7 +89,7 @@ def _write_recipes() -> None:
     _write("".join(re.findall(r"^```toml\n(.*?)^```", PAGE.read_text(), re.M | re.S)))
 
 
-def test_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pass_recipe_supports_set_get_list_and_delete(monkeypatch: pytest.MonkeyPatch) -> None:
     """The page's example, with a key that needs no passphrase."""
     gpg, program = require("gpg", "pass")
     with tempfile.TemporaryDirectory(prefix="fw-") as keys:  # a short path: the agent has its socket there
@@ -120,7 +120,7 @@ def test_pass(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.long
-def test_a_keepass_file() -> None:
+def test_keepass_recipe_reads_a_kdbx_file() -> None:
     program = require("keepassxc-cli")[0]
     home = Path.home()
     (home / "FILE.key").write_bytes(os.urandom(64))
@@ -169,7 +169,7 @@ def test_the_pass_recipe_lists_without_gnu_find(tmp_path: Path, monkeypatch: pyt
         assert [info.name for info in secrets.list(SERVICE)] == ["token"]
 
 
-def test_a_sops_file(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sops_recipe_reads_an_encrypted_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
     monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
     file = Path.home() / "secrets.yaml"
@@ -181,7 +181,7 @@ def test_a_sops_file(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("name", ["../identity", "..", "-o", "a/b", "a\nb"])
-def test_a_name_never_leads_elsewhere(folder: Path, name: str) -> None:
+def test_names_that_could_act_as_paths_or_options_are_rejected(folder: Path, name: str) -> None:
     with Secrets("mates", timeout=60, interactive=False) as secrets:
         with pytest.raises(PlatformError, match="another secret"):
             secrets.set(SERVICE, name, "x")
@@ -190,7 +190,7 @@ def test_a_name_never_leads_elsewhere(folder: Path, name: str) -> None:
     assert [*folder.rglob("*.age")] == []
 
 
-def test_a_program_that_knows_no_services_and_cannot_write() -> None:
+def test_read_only_store_without_services_can_be_read_but_not_written() -> None:
     _write('[flat]\nget = ["printf", "of %s", "{name}"]\nlist = ["printf", "b\\na\\n"]\nentry = "{name}"\n')
     with Secrets("flat", timeout=60, interactive=False) as secrets:
         assert secrets.get_many(SERVICE) == {"a": "of a", "b": "of b"}
@@ -199,7 +199,7 @@ def test_a_program_that_knows_no_services_and_cannot_write() -> None:
                 write()
 
 
-def test_what_a_program_complains_of_is_not_shown() -> None:
+def test_error_omits_the_output_of_a_failed_command() -> None:
     _write('[loud]\nget = ["sh", "-c", "echo hunter2; echo hunter2 >&2; exit 3"]\nmissing = "nothing"\n')
     with Secrets("loud", timeout=60, interactive=False) as secrets:
         with pytest.raises(PlatformError, match="sh exited with status 3") as caught:
@@ -209,14 +209,14 @@ def test_what_a_program_complains_of_is_not_shown() -> None:
             secrets.list(SERVICE)
 
 
-def test_a_complaint_that_begins_with_an_empty_line() -> None:
-    """A complaint in the form of AWS's command."""
+def test_missing_pattern_matches_stderr_after_an_empty_line() -> None:
+    """The AWS CLI prints its errors in this form."""
     _write('[amazon]\nget = ["sh", "-c", "printf \'\\\\n(NotThere) no\\\\n\' >&2; exit 254"]\nmissing = "(NotThere)"\n')
     with Secrets("amazon", timeout=60, interactive=False) as secrets:
         assert secrets.get(SERVICE, "token") is None
 
 
-def test_a_complaint_below_warnings() -> None:
+def test_missing_pattern_matches_stderr_after_warnings() -> None:
     """As Bitwarden's command prints it with a newer Node."""
     said = ["(node:1) [DEP0040] DeprecationWarning: made up", "(it shows where the warning was created)", "Not found."]
     command = ["sh", "-c", 'for line; do echo "$line" >&2; done; exit 1', "-", *said]
@@ -225,20 +225,20 @@ def test_a_complaint_below_warnings() -> None:
         assert secrets.get(SERVICE, "token") is None
 
 
-def test_a_file_that_notepad_has_saved() -> None:
+def test_stores_toml_may_have_a_bom_and_crlf() -> None:
     _write('\ufeff[mine]\r\nget = ["printf", "x"]\r\n')
     with Secrets("mine", timeout=60, interactive=False) as secrets:
         assert secrets.get(SERVICE, "token") == "x"
 
 
 @pytest.mark.parametrize(("printed", "value"), [(r"x\r\n", "x"), (r"\357\273\277x\r\n", "x"), (r"x\r\r\n", "x\r")])
-def test_a_line_end_of_windows_is_no_part_of_a_value(printed: str, value: str) -> None:
+def test_trailing_crlf_and_bom_are_stripped_from_command_output(printed: str, value: str) -> None:
     _write(f"[mine]\nget = ['printf', '{printed}']\n")
     with Secrets("mine", timeout=60, interactive=False) as secrets:
         assert secrets.get(SERVICE, "token") == value
 
 
-def test_a_program_that_does_not_end() -> None:
+def test_hanging_command_raises_deadline_error() -> None:
     _write('[slow]\nget = ["sleep", "600"]\n')
     with Secrets("slow", timeout=0.3, interactive=False) as secrets:
         with pytest.raises(DeadlineError), under(0.3 + 10 * GRACE):
@@ -257,7 +257,7 @@ def test_a_program_that_does_not_end() -> None:
         ('[aws]\nget = ["y"]', "defines a store with a built-in name: aws"),
     ],
 )
-def test_a_file_that_is_wrong_is_named(text: str, says: str) -> None:
+def test_invalid_stores_toml_raises_an_error_with_its_path(text: str, says: str) -> None:
     file = _write(text)
     with pytest.raises(ArgumentValueError, match=says) as caught:
         Secrets("x")
@@ -265,7 +265,7 @@ def test_a_file_that_is_wrong_is_named(text: str, says: str) -> None:
     assert caught.value.hint
 
 
-def test_the_page_s_tables_are_right() -> None:
+def test_documented_recipes_are_valid_store_definitions() -> None:
     _write_recipes()
     for name in ("pass", "op", "bitwarden", "gopass", "keepass", "sops"):
         assert Secrets(name).operations.name == name
@@ -282,7 +282,7 @@ def test_a_file_that_others_may_write_runs_nothing() -> None:
 
 
 @pytest.mark.parametrize("lines", [r"a/b/\n└── password", r"\033[01;34mb\033[0m\n|-- one\n`-- two"])
-def test_a_folder_of_a_program_that_lists_nothing(lines: str) -> None:
+def test_tree_listing_of_a_folder_is_not_returned_as_a_value(lines: str) -> None:
     _write(f"[tree]\nget = ['printf', '{lines}']\n")
     with Secrets("tree", timeout=60, interactive=False) as secrets:
         assert secrets.get("a", "b") is None

@@ -108,7 +108,7 @@ def _read_in_process(home: str | None, service: str, environment: dict[str, str]
 
 
 @lasting
-def test_parent_and_child_both_go_on(store: Store, service: str) -> None:
+def test_parent_and_child_can_both_use_the_store_after_a_fork(store: Store, service: str) -> None:
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
 
@@ -129,8 +129,8 @@ def test_a_child_opens_a_store_of_its_own(store: Store, service: str) -> None:
 
 @pytest.mark.long
 @lasting
-def test_children_of_a_parent_whose_threads_are_at_work(store: Store, service: str) -> None:
-    """Reading, writing, connecting and watching: whatever a thread is in the middle of, the child is whole."""
+def test_child_can_use_the_store_if_forked_while_threads_are_using_it(store: Store, service: str) -> None:
+    """The threads are reading, writing, connecting and watching at the time of the fork."""
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
 
@@ -157,7 +157,7 @@ def test_children_of_a_parent_whose_threads_are_at_work(store: Store, service: s
 
 @pytest.mark.long
 @lasting
-def test_a_child_of_a_child(store: Store, service: str) -> None:
+def test_grandchild_process_can_read_the_store(store: Store, service: str) -> None:
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
 
@@ -173,7 +173,7 @@ def test_a_child_of_a_child(store: Store, service: str) -> None:
 
 @pytest.mark.long
 @lasting
-def test_a_child_that_ends_as_python_ends_takes_nothing_away(store: Store, service: str) -> None:
+def test_closing_the_store_in_a_child_does_not_affect_the_parent(store: Store, service: str) -> None:
     """Objects that the child inherited are collected and closed there, while the parent writes."""
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
@@ -191,7 +191,7 @@ def test_a_child_that_ends_as_python_ends_takes_nothing_away(store: Store, servi
 @pytest.mark.long
 @lasting
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
-def test_process_pools(store: Store, service: str, method: str) -> None:
+def test_process_pool_workers_can_read_the_store(store: Store, service: str, method: str) -> None:
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
     home = getattr(store, "home", None)
@@ -201,7 +201,7 @@ def test_process_pools(store: Store, service: str, method: str) -> None:
             assert [job.result(60) for job in jobs] == ["one"] * 4
 
 
-def test_a_child_has_no_part_in_a_dialog_of_its_parent() -> None:
+def test_child_does_not_inherit_the_parents_open_prompt() -> None:
     prompts = DaemonPrompts()
     prompts._transition("shown")
     assert status_of(fork(lambda: prompts._transition("shown"))) == 0  # its own
@@ -212,7 +212,7 @@ def test_a_child_has_no_part_in_a_dialog_of_its_parent() -> None:
 
 
 @pytest.mark.long
-def test_memory_in_a_child_reports_what_stayed_behind(service: str) -> None:
+def test_memory_store_in_a_child_raises_for_values_set_before_the_fork(service: str) -> None:
     secrets = Secrets(MemoryStore(), timeout=60)
     secrets.set(service, "token", "one")
 
@@ -232,7 +232,7 @@ def test_memory_in_a_child_reports_what_stayed_behind(service: str) -> None:
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot fork")
 @pytest.mark.parametrize("cache", [None, 60])
-def test_a_fork_of_which_python_is_not_told(tmp_path: Path, cache: int | None) -> None:
+def test_vault_works_after_a_fork_that_bypasses_pythons_fork_hooks(tmp_path: Path, cache: int | None) -> None:
     """uWSGI forks its workers so, after the program has been loaded."""
     program = f"""
 import ctypes, os

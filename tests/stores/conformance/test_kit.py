@@ -139,7 +139,7 @@ def test_it():
 
 @pytest.mark.long
 @pytest.mark.parametrize("code", [PLUGGED, UNUSED], ids=["used", "unused"])
-def test_the_plug_in(code: str, tmp_path: Path) -> None:
-    """Found by its entry point; its fixture serves, and without a request for it, nothing but itself is imported."""
+def test_pytest_plugin_provides_its_fixture_and_imports_lazily(code: str, tmp_path: Path) -> None:
+    """pytest finds the plugin by its entry point. Unless a test uses the fixture, only the plugin is imported."""
     status, said = _pytest(tmp_path, code)
     assert status == 0, said

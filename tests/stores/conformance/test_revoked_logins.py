@@ -104,7 +104,7 @@ _STORES = {each.__name__[1:]: each for each in (_conjur, _infisical, _azure, _on
 
 @pytest.mark.parametrize("revokes", [False, True], ids=["outage", "revoked"])
 @pytest.mark.parametrize("store", _STORES)
-def test_the_copy_ends_with_the_login(
+def test_offline_copy_survives_an_outage_but_not_revoked_credentials(
     command: CommandLine, servers: list[WebServer], store: str, revokes: bool
 ) -> None:
     revoke = _STORES[store](command, servers)
@@ -125,7 +125,7 @@ def test_the_copy_ends_with_the_login(
     assert command("get", *entry).out == (b"" if revokes else b"made-up\n")
 
 
-def test_a_relative_path_in_a_variable_of_a_store_command(command: CommandLine) -> None:
+def test_relative_path_in_a_store_commands_environment_resolves_from_the_cwd(command: CommandLine) -> None:
     """The command runs in the home directory, where that path is another password store."""
     home = Path(command.env["HOME"])
     for folder, value in ((home, "personal"), (command.directory, "project")):

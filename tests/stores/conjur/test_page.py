@@ -18,7 +18,7 @@ pytestmark = pytest.mark.external
 PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
-def test_the_page_s_commands(store: ConjurStore, server: Conjur, command: CommandLine) -> None:
+def test_documented_commands_work(store: ConjurStore, server: Conjur, command: CommandLine) -> None:
     page = parts(PAGE)["CyberArk Conjur"]
     server.variables |= {f"shop/{name}": [] for name in re.findall(r"!variable (\S+)\n", page)}
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("CONJUR_")}

@@ -38,7 +38,7 @@ def secrets(store: ConjurStore, server: Conjur) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_a_variable_that_is_declared(secrets: Secrets) -> None:
+def test_declared_variable_can_be_written_and_read(secrets: Secrets) -> None:
     assert secrets.get("token") is None
     assert secrets.delete("token") is False
     secrets.set("token", "one")
@@ -49,7 +49,7 @@ def test_a_variable_that_is_declared(secrets: Secrets) -> None:
 
 
 @pytest.mark.parametrize("name", ["hidden", "undeclared"])
-def test_what_cannot_be_seen_is_not_said_to_be_absent(secrets: Secrets, name: str) -> None:
+def test_hidden_or_undeclared_variable_raises_access_denied(secrets: Secrets, name: str) -> None:
     for verb in (secrets.get, secrets.exists, secrets.delete, secrets.versions, lambda name: secrets.set(name, "new")):
         with pytest.raises(
             AccessDeniedError, match="not declared in any policy, or you do not have permission"
@@ -58,7 +58,7 @@ def test_what_cannot_be_seen_is_not_said_to_be_absent(secrets: Secrets, name: st
         assert "!variable" in caught.value.hint
 
 
-def test_only_a_policy_deletes(secrets: Secrets) -> None:
+def test_delete_fails_because_only_a_policy_can_delete_a_variable(secrets: Secrets) -> None:
     secrets.set("token", "one")
     for delete in (lambda: secrets.delete("token"), lambda: secrets.set("token", "")):
         with pytest.raises(ArgumentValueError, match="only be deleted by a policy"):
@@ -89,7 +89,7 @@ def test_the_last_twenty_values_are_versions(secrets: Secrets) -> None:
         secrets.restore("token", number=99)
 
 
-def test_names_come_back(secrets: Secrets, server: Conjur) -> None:
+def test_unusual_names_round_trip(secrets: Secrets, server: Conjur) -> None:
     names = sorted(text for text in ODD_TEXTS if "/" not in text)
     for name in names:
         server.variables[f"{SERVICE}:odd/{name}"] = []
@@ -97,7 +97,7 @@ def test_names_come_back(secrets: Secrets, server: Conjur) -> None:
     assert secrets.get_many(f"{SERVICE}:odd") == {name: f"value of {name!r}" for name in names}
 
 
-def test_a_name_with_a_slash(secrets: Secrets) -> None:
+def test_set_rejects_a_name_with_a_slash(secrets: Secrets) -> None:
     assert secrets.get("com.example.conjur", "prod/token") is None
     with pytest.raises(ArgumentValueError, match="cannot contain a slash"):
         secrets.set("com.example.conjur", "prod/token", "new")
@@ -111,7 +111,7 @@ def test_a_name_with_a_slash(secrets: Secrets) -> None:
         (refusal(400, "bad_request"), PlatformError),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_with_a_hint(
     secrets: Secrets, server: Conjur, answer: tuple[int, bytes], error: type[StoreError]
 ) -> None:
     server.faults.append(answer)
@@ -121,7 +121,7 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: Conjur) -> None:
+def test_get_retries_after_transient_errors_and_an_expired_token(secrets: Secrets, server: Conjur) -> None:
     secrets.set("token", "one")
     server.faults += [(429, b""), (503, b"<html>"), None]
     assert secrets.get("token") == "one"
@@ -129,7 +129,7 @@ def test_what_passes_is_waited_for(secrets: Secrets, server: Conjur) -> None:
     assert secrets.get("token") == "one"
 
 
-def test_a_server_with_an_authority_of_its_own(
+def test_private_ca_is_trusted_only_with_conjur_cert_file(
     secrets: Secrets, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     authority = Authority(tmp_path)
@@ -154,7 +154,7 @@ def test_a_server_with_an_authority_of_its_own(
         ("CONJUR_APPLIANCE_URL", "http://conjur.example", ArgumentValueError),
     ],
 )
-def test_an_environment_that_does_not_suffice(
+def test_get_fails_if_an_environment_setting_is_missing_or_wrong(
     secrets: Secrets, monkeypatch: pytest.MonkeyPatch, variable: str, text: str, error: type[Exception]
 ) -> None:
     monkeypatch.setenv(variable, text)
@@ -163,7 +163,7 @@ def test_an_environment_that_does_not_suffice(
     assert "made-up" not in str(caught.value)
 
 
-def test_an_administrator_may_allow_few_variables_at_a_time(
+def test_list_is_complete_if_the_server_limits_the_page_size(
     secrets: Secrets, server: Conjur, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     names = {f"few{number}" for number in range(8)}

@@ -60,7 +60,7 @@ def _fail(code: int) -> Callable[..., int]:
 
 
 @pytest.mark.parametrize("code", sorted(CODES - {NOT_FOUND}))
-def test_every_verb_raises_what_the_code_means(
+def test_every_operation_raises_store_error_with_the_windows_code(
     secrets: Secrets, service: str, replace: Callable[..., Any], code: int
 ) -> None:
     signed = ctypes.c_int32(code).value
@@ -80,7 +80,7 @@ def test_every_verb_raises_what_the_code_means(
         assert (caught.value.store, caught.value.service) == ("credential-manager", service)
 
 
-def test_no_more_types_are_asked_for_than_windows_has(replace: Callable[..., Any]) -> None:
+def test_get_max_persistence_stays_within_cred_type_maximum(replace: Callable[..., Any]) -> None:
     def types(count: int, longest: Any) -> int:
         return real.CredGetSessionTypes(count, longest) if count <= 7 else _fail(87)()  # CRED_TYPE_MAXIMUM
 
@@ -88,13 +88,13 @@ def test_no_more_types_are_asked_for_than_windows_has(replace: Callable[..., Any
     assert advapi.get_max_persistence() == advapi.ENTERPRISE
 
 
-def test_a_write_that_finds_no_place_is_no_success(secrets: Secrets, service: str, replace: Callable[..., Any]) -> None:
+def test_set_fails_if_cred_write_returns_not_found(secrets: Secrets, service: str, replace: Callable[..., Any]) -> None:
     replace(CredWriteW=_fail(NOT_FOUND))
     with pytest.raises(PlatformError):
         secrets.set(service, "token", "value")
 
 
-def test_nothing_is_asked_of_windows_for_what_it_cannot_hold(
+def test_oversized_name_or_value_is_rejected_without_calling_windows(
     secrets: Secrets, service: str, replace: Callable[..., Any]
 ) -> None:
     def never(*arguments: object) -> int:
@@ -106,7 +106,9 @@ def test_nothing_is_asked_of_windows_for_what_it_cannot_hold(
             secrets.set(service, name, value)
 
 
-def test_a_network_logon_is_its_own_error_and_auto_takes_the_vault(service: str, replace: Callable[..., Any]) -> None:
+def test_network_logon_raises_unavailable_and_auto_falls_back_to_the_vault(
+    service: str, replace: Callable[..., Any]
+) -> None:
     replace(CredGetSessionTypes=_fail(1312), CredReadW=_fail(1312))
     with pytest.raises(UnavailableError, match="over the network") as caught:
         Secrets("credential-manager", interactive=False).get(service, "token")
@@ -123,7 +125,7 @@ def test_auto_takes_credential_manager(service: str) -> None:
     assert [info.store for info in secrets.list(service)] == ["credential-manager"]
 
 
-def test_a_session_that_keeps_nothing_is_unavailable(service: str, replace: Callable[..., Any]) -> None:
+def test_auto_falls_back_if_the_session_cannot_persist_credentials(service: str, replace: Callable[..., Any]) -> None:
     def nothing(size: int, longest: Any) -> int:
         return 1  # every type stays at CRED_PERSIST_NONE
 
@@ -241,7 +243,7 @@ def test_an_entry_that_is_in_use_is_waited_for_until_the_deadline(service: str, 
     assert Secrets("credential-manager", interactive=False).get(service, "a") == "1"
 
 
-def test_asyncio_goes_on_while_windows_is_asked(service: str, replace: Callable[..., Any]) -> None:
+def test_blocked_windows_call_does_not_block_the_event_loop(service: str, replace: Callable[..., Any]) -> None:
     leave = threading.Event()
     real = advapi._advapi()
 
@@ -265,7 +267,9 @@ def test_asyncio_goes_on_while_windows_is_asked(service: str, replace: Callable[
     asyncio.run(main())
 
 
-def test_doctor_tells_what_it_sees(store: CredentialManagerStore, replace: Callable[..., Any]) -> None:
+def test_doctor_reports_logon_session_contents_and_limits(
+    store: CredentialManagerStore, replace: Callable[..., Any]
+) -> None:
     from factorywager.flow import Deadline, blocking
     from factorywager.stores.store import Terms
 

@@ -33,7 +33,7 @@ def test_an_entry_is_as_bun_writes_it(secrets: Caller, service: str, raw: Creden
     assert raw.read(f"{service}/token") is None
 
 
-def test_what_bun_would_write_is_read(secrets: Caller, service: str, raw: Credentials) -> None:
+def test_credential_in_buns_format_can_be_read_and_deleted(secrets: Caller, service: str, raw: Credentials) -> None:
     raw.write(f"{service}/token", "token", "密码🔒".encode())
     assert secrets.get(service, "token") == "密码🔒"
     assert secrets.get_many(service) == {"token": "密码🔒"}
@@ -66,7 +66,7 @@ def test_a_service_with_an_asterisk_is_not_a_pattern(secrets: Caller, service: s
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.UnreadableWarning")
 @pytest.mark.parametrize("user", [None, "alice"])
-def test_a_place_that_another_program_has_is_refused(
+def test_target_name_used_by_another_program_raises_conflict_error(
     secrets: Caller, service: str, raw: Credentials, user: str | None
 ) -> None:
     raw.write(f"{service}/token", user, b"theirs")
@@ -109,9 +109,7 @@ def test_utf_16_without_a_mark_is_known_by_its_zeros(
         secrets.get(service, "token")
 
 
-def test_bytes_that_are_no_text_are_an_error_of_get_and_are_leased(
-    secrets: Caller, service: str, raw: Credentials
-) -> None:
+def test_non_utf8_value_fails_get_but_can_be_leased(secrets: Caller, service: str, raw: Credentials) -> None:
     raw.write(f"{service}/token", "token", b"\xc6\x5b\xff")
     with pytest.raises(CorruptError):
         secrets.get(service, "token")
@@ -158,7 +156,9 @@ def test_lengths_are_counted_as_windows_counts(secrets: Caller, service: str) ->
     assert secrets.get(service, "é" * 200) is None
 
 
-def test_an_entry_that_cannot_be_read_costs_only_itself(secrets: Caller, service: str, raw: Credentials) -> None:
+def test_get_many_skips_unreadable_entries_and_returns_the_rest(
+    secrets: Caller, service: str, raw: Credentials
+) -> None:
     """One of python-keyring's values failed the whole call, and so did a name that Windows cannot hold."""
     secrets.set_many(service, {"one": "1", "two": "2"})
     raw.write(f"{service}/utf-16", "utf-16", "value".encode("utf-16-le"))

@@ -38,7 +38,7 @@ def _adopt(operations: Operations, service: str, *, remove: bool = False) -> lis
     return steps
 
 
-def test_every_user_of_python_keyring_and_the_latest_value_of_each(service: str, operations: Operations) -> None:
+def test_adopt_imports_the_latest_value_of_each_python_keyring_user(service: str, operations: Operations) -> None:
     theirs = WinVaultKeyring()
     for user, value in (("one", "1"), ("two", "old"), ("two", VALUE)):
         theirs.set_password(service, user, value)
@@ -57,7 +57,7 @@ def test_every_user_of_python_keyring_and_the_latest_value_of_each(service: str,
     assert run(operations.require(found[1].ref)).reveal() == VALUE
 
 
-def test_go_keyring_s_form(service: str, operations: Operations) -> None:
+def test_adopt_imports_a_go_keyring_credential(service: str, operations: Operations) -> None:
     _written(f"{service}:name", "name", VALUE.encode())
     (step,) = _adopt(operations, service, remove=True)
     assert (step.entry.writer, step.entry.name, step.state) == ("go-keyring", "name", "new")
@@ -65,7 +65,7 @@ def test_go_keyring_s_form(service: str, operations: Operations) -> None:
     assert run(operations.list_foreign(service)) == []
 
 
-def test_our_own_and_strangers_are_nobody_else_s(service: str, operations: Operations) -> None:
+def test_list_foreign_excludes_own_and_unrecognized_credentials(service: str, operations: Operations) -> None:
     _written(f"{service}/name", "name", b"as Bun and keytar write it")
     _written(f"{service}", "name", b"nobody knows whose")
     assert run(operations.list_foreign(service)) == []
@@ -80,7 +80,7 @@ def test_a_blob_that_is_no_utf_16_is_an_error(service: str, operations: Operatio
     assert caught.value.hint
 
 
-def test_odd_texts_of_python_keyring(service: str, operations: Operations) -> None:
+def test_unusual_python_keyring_names_and_values_are_read_exactly(service: str, operations: Operations) -> None:
     theirs = WinVaultKeyring()
     for text in ODD_TEXTS:
         theirs.set_password(f"{service}{text}", text, text)

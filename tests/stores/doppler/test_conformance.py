@@ -1,4 +1,4 @@
-"""Doppler, as it is doubled here, passes the suite that every store passes."""
+"""The Doppler store passes the conformance suite, against a mock server."""
 
 from __future__ import annotations
 

@@ -16,14 +16,14 @@ ODD = st.text("aAX4_/.", min_size=1, max_size=6)
 
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
-def test_every_entry_has_a_name_and_comes_back(service: str, name: str) -> None:
+def test_every_ref_encodes_to_a_valid_secret_name_and_round_trips(service: str, name: str) -> None:
     secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch("[A-Z_][A-Z0-9_]*", secret)
     assert decode_ref(secret) == Ref(service, name)
 
 
 @given(secret=st.text("AFX4_", min_size=1, max_size=12))
-def test_no_two_secrets_are_one_entry(secret: str) -> None:
+def test_distinct_secret_names_decode_to_distinct_refs(secret: str) -> None:
     ref = decode_ref(secret)
     assert ref is None or encode_secret_name(ref) == secret
 
@@ -37,7 +37,7 @@ def test_no_two_secrets_are_one_entry(secret: str) -> None:
         (Ref(ROOT_SERVICE, "DOPPLER_CONFIG"), "___DOPPLER_CONFIG"),
     ],
 )
-def test_names_that_people_read(ref: Ref, secret: str) -> None:
+def test_typical_refs_encode_to_readable_secret_names(ref: Ref, secret: str) -> None:
     assert encode_secret_name(ref) == secret
     assert decode_ref(secret) == ref
 

@@ -35,7 +35,7 @@ def secrets(store: DopplerStore, server: DopplerApi) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_odd_names_and_values(secrets: Secrets) -> None:
+def test_unusual_names_and_values_round_trip(secrets: Secrets) -> None:
     values = {text: text for text in ODD_TEXTS}
     secrets.set_many(values)
     assert secrets.get_many() == secrets.get_many(list(values)) == values
@@ -47,7 +47,7 @@ def test_odd_names_and_values(secrets: Secrets) -> None:
     assert secrets.list() == []
 
 
-def test_secrets_that_others_have_made(secrets: Secrets, server: DopplerApi) -> None:
+def test_externally_created_secrets_are_read_with_references_expanded(secrets: Secrets, server: DopplerApi) -> None:
     server.secrets |= {"HOST": "db.example.com", "DB_URL": "postgres://${HOST}/shop"}
     assert secrets.get("/", "DB_URL") == "postgres://db.example.com/shop"
     assert [info.name for info in secrets.list("/")] == ["DB_URL", "HOST"]
@@ -64,7 +64,7 @@ def test_a_value_that_doppler_would_change_is_not_sent(secrets: Secrets, server:
     assert server.secrets == {}
 
 
-def test_a_restricted_secret_is_not_absent_and_costs_only_itself(secrets: Secrets, server: DopplerApi) -> None:
+def test_restricted_secret_fails_get_and_is_skipped_by_get_many(secrets: Secrets, server: DopplerApi) -> None:
     secrets.set_many({"OPEN": "one", "CLOSED": "two"})
     server.restricted.add(encode_secret_name(Ref(SERVICE, "CLOSED")))
     try:
@@ -89,7 +89,9 @@ def test_several_entries_are_one_request(secrets: Secrets, server: DopplerApi) -
     ("status", "error"),
     [(401, AuthenticationError), (403, AccessDeniedError), (404, UnavailableError), (400, PlatformError)],
 )
-def test_a_refusal_says_what_to_do(secrets: Secrets, server: DopplerApi, status: int, error: type[StoreError]) -> None:
+def test_error_responses_map_to_errors_with_a_hint(
+    secrets: Secrets, server: DopplerApi, status: int, error: type[StoreError]
+) -> None:
     server.faults += [refusal(status)] * (2 if status == 401 else 1)
     with pytest.raises(error) as caught:
         secrets.get("token")
@@ -97,7 +99,7 @@ def test_a_refusal_says_what_to_do(secrets: Secrets, server: DopplerApi, status:
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: DopplerApi) -> None:
+def test_requests_are_retried_after_rate_limiting_or_a_lost_response(secrets: Secrets, server: DopplerApi) -> None:
     secrets.set("token", "one")
     server.faults.append(refusal(429))
     assert secrets.get("token") == "one"
@@ -106,7 +108,9 @@ def test_what_passes_is_waited_for(secrets: Secrets, server: DopplerApi) -> None
     assert secrets.get("token") == "two"
 
 
-def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_requires_a_token_and_an_existing_project_and_config(
+    server: DopplerApi, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.delenv("DOPPLER_TOKEN", raising=False)
     monkeypatch.setenv("DOPPLER_API_HOST", server.url)
     with Secrets("doppler", interactive=False, timeout=60) as secrets:
@@ -125,7 +129,7 @@ def test_who_asks_and_for_which_config(server: DopplerApi, monkeypatch: pytest.M
         assert secrets.get(SERVICE, "absent") is None
 
 
-def test_an_error_that_doppler_describes_is_final(secrets: Secrets, server: DopplerApi) -> None:
+def test_error_response_with_a_doppler_message_is_not_retried(secrets: Secrets, server: DopplerApi) -> None:
     server.requests.clear()
     server.faults.append(refusal(503))
     with pytest.raises(UnavailableError, match="temporarily unavailable"):

@@ -1,4 +1,4 @@
-"""The fake itself: other people's clients take it for a Secret Service, and its faults are there."""
+"""The fake Secret Service works with third-party clients, and its faults can be triggered."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
-def test_secret_tool_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
+def test_secret_tool_works_with_the_fake_daemon(fake: FakeSecretService) -> None:
     (program,) = require("secret-tool")
     environment = {"DBUS_SESSION_BUS_ADDRESS": fake.address}
     attributes = ["xdg:schema", "com.oven-sh.bun.Secret", "service", SERVICE, "account", "from outside"]
@@ -32,7 +32,7 @@ def test_secret_tool_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
 
 
 @pytest.mark.parametrize("daemon", ["gnome-keyring"], indirect=True)
-def test_bun_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
+def test_bun_works_with_the_fake_daemon(fake: FakeSecretService) -> None:
     entry = {"service": SERVICE, "name": NAME}
     bun = Bun({"DBUS_SESSION_BUS_ADDRESS": fake.address, "PATH": "/usr/bin:/bin", "HOME": "/nonexistent"})
     calls = [
@@ -47,8 +47,8 @@ def test_bun_takes_it_for_a_keyring(fake: FakeSecretService) -> None:
 
 
 @pytest.mark.parametrize("fault", Fault, ids=lambda fault: fault.name)
-def test_every_fault_is_looked_at_somewhere(fault: Fault) -> None:
-    """One that no line of the fake asks for could make no test fail."""
+def test_every_fault_is_implemented_by_the_fake_daemon(fault: Fault) -> None:
+    """A fault that the fake never checks for could not make any test fail."""
     from pathlib import Path
 
     import factorywager.testing.secret_service as kit

@@ -105,17 +105,17 @@ def no_advice() -> Iterator[None]:
         yield
 
 
-def test_callers_pass_anything() -> None:
+def test_fuzzed_arguments_raise_only_expected_errors() -> None:
     _pass_anything(Secrets(MemoryStore()), 300, 1)
 
 
-def test_callers_pass_anything_on_to_a_daemon(fake: FakeSecretService) -> None:
+def test_fuzzed_arguments_raise_only_expected_errors_with_a_daemon(fake: FakeSecretService) -> None:
     with Secrets("secret-service", interactive=True, timeout=10) as secrets:
         _pass_anything(secrets, 100, 2)
 
 
 @pytest.mark.long
-def test_callers_pass_anything_ninety_thousand_times() -> None:
+def test_fuzzed_arguments_raise_only_expected_errors_in_a_long_run() -> None:
     _pass_anything(Secrets(MemoryStore()), often(90_000), random.randrange(1 << 30))
 
 
@@ -281,18 +281,22 @@ def _answer_anything(inputs: int, seed: int, monkeypatch: pytest.MonkeyPatch) ->
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_daemons_answer_anything(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fuzzed_daemon_replies_raise_only_store_errors(monkeypatch: pytest.MonkeyPatch) -> None:
     _answer_anything(300, 1, monkeypatch)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("part", range(4))
-def test_daemons_answer_anything_often(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fuzzed_daemon_replies_raise_only_store_errors_in_a_long_run(
+    part: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     _answer_anything(often(3_000), random.randrange(1 << 30), monkeypatch)
 
 
 @pytest.mark.long
-def test_daemons_answer_anything_over_a_socket(fake: FakeSecretService, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fuzzed_daemon_replies_over_a_socket_raise_only_store_errors(
+    fake: FakeSecretService, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The same damage between the fake's socket and the real connection."""
     seed = random.randrange(1 << 30)
     chance = random.Random(seed)

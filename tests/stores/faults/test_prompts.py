@@ -64,7 +64,9 @@ def test_a_prompt_that_nobody_answers_ends_at_the_deadline(
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_without_leave_to_prompt_nothing_is_shown(fake: FakeSecretService, open_secrets: Open, operation: str) -> None:
+def test_non_interactive_client_shows_no_unlock_prompt(
+    fake: FakeSecretService, open_secrets: Open, operation: str
+) -> None:
     fake.lock()
     result = outcome(OPERATIONS[operation], open_secrets("secret-service", interactive=False, timeout=60))
     judge(OPERATIONS[operation], fake, result)
@@ -96,7 +98,9 @@ def test_an_entry_of_a_locked_store_is_searched_for_before_it_is_missing(
 
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("user", User, ids=lambda user: user.name)
-def test_a_prompt_for_everything(fake: FakeSecretService, open_secrets: Open, operation: str, user: User) -> None:
+def test_operations_succeed_if_a_prompt_for_each_change_is_accepted(
+    fake: FakeSecretService, open_secrets: Open, operation: str, user: User
+) -> None:
     """As KeePassXC: creating and deleting too go by a prompt."""
     fake.arm(Fault.PROMPTS)
     fake.user = user
@@ -109,7 +113,7 @@ def test_a_prompt_for_everything(fake: FakeSecretService, open_secrets: Open, op
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_a_daemon_that_says_it_unlocked_and_did_not(
+def test_operations_end_in_time_if_the_keyring_stays_locked_after_unlock(
     fake: FakeSecretService, open_secrets: Open, operation: str
 ) -> None:
     fake.lock()
@@ -128,7 +132,9 @@ def test_allow_once_permits_one_read_each_time(fake: FakeSecretService, open_sec
 
 
 @pytest.mark.parametrize("daemon", ["keepassxc"], indirect=True)
-def test_a_missing_default_alias_is_no_reason_to_make_a_database(fake: FakeSecretService, open_secrets: Open) -> None:
+def test_set_creates_no_keepassxc_database_if_the_default_alias_is_missing(
+    fake: FakeSecretService, open_secrets: Open
+) -> None:
     assert fake.personality is KEEPASSXC
     fake.arm(Fault.NO_DEFAULT_ALIAS)
     secrets = open_secrets("secret-service", interactive=True, timeout=60)

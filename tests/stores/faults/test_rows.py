@@ -36,7 +36,9 @@ def secrets(fake: FakeSecretService, open_secrets: Open) -> Caller:
 
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("fault", REMEDIED, ids=lambda fault: fault.name)
-def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault) -> None:
+def test_operation_succeeds_after_a_recoverable_fault_occurs_once(
+    fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault
+) -> None:
     fake.arm(fault, times=1)
     result = outcome(OPERATIONS[operation], secrets)
     judge(OPERATIONS[operation], fake, result)
@@ -49,14 +51,16 @@ def test_once_is_remedied(fake: FakeSecretService, secrets: Caller, operation: s
     [*REMEDIED, Fault.GET_SECRETS_FAILS, Fault.HASHED_ATTRIBUTES, Fault.NO_DEFAULT_ALIAS, Fault.LOCKED_IS_EMPTY],
     ids=lambda fault: fault.name,
 )
-def test_for_ever_it_ends_all_the_same(fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault) -> None:
+def test_operation_ends_with_a_valid_outcome_if_a_fault_persists(
+    fake: FakeSecretService, secrets: Caller, operation: str, fault: Fault
+) -> None:
     fake.arm(fault)
     judge(OPERATIONS[operation], fake, outcome(OPERATIONS[operation], secrets))
 
 
 @pytest.mark.parametrize("read", ["get", "get_many", "get_many of names"])
 @pytest.mark.parametrize("fault", [Fault.GET_SECRETS_FAILS, Fault.GET_SECRETS_OMITS], ids=lambda fault: fault.name)
-def test_when_many_secrets_cannot_be_had_each_is_asked_for(
+def test_read_falls_back_to_get_secret_if_the_bulk_call_fails(
     fake: FakeSecretService, secrets: Caller, read: str, fault: Fault
 ) -> None:
     fake.arm(fault)
@@ -64,7 +68,7 @@ def test_when_many_secrets_cannot_be_had_each_is_asked_for(
     assert "GetSecret" in fake.calls()
 
 
-def test_a_daemon_may_refuse_to_read_an_alias_that_there_is_not(
+def test_get_works_if_the_daemon_rejects_read_alias_for_an_unknown_alias(
     fake: FakeSecretService, secrets: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The first call to it only wants an answer.  Daemons over `pass` give this one."""
@@ -78,7 +82,7 @@ def test_a_daemon_may_refuse_to_read_an_alias_that_there_is_not(
     assert outcome(OPERATIONS["get"], secrets) == OLD
 
 
-def test_the_daemon_that_was_restarted_between_two_calls(fake: FakeSecretService, secrets: Caller) -> None:
+def test_client_reconnects_after_a_daemon_restart_between_calls(fake: FakeSecretService, secrets: Caller) -> None:
     for turn in range(3):
         assert secrets.get(SERVICE, NAME) == OLD
         secrets.set(SERVICE, "more", f"turn {turn}")
@@ -87,7 +91,7 @@ def test_the_daemon_that_was_restarted_between_two_calls(fake: FakeSecretService
         fake.restart()
 
 
-def test_the_daemon_that_is_gone_and_comes_back(fake: FakeSecretService, secrets: Caller) -> None:
+def test_get_fails_while_the_daemon_is_down_and_works_after_a_restart(fake: FakeSecretService, secrets: Caller) -> None:
     assert secrets.get(SERVICE, NAME) == OLD
     fake.kill()
     with pytest.raises(UnavailableError):
@@ -97,7 +101,9 @@ def test_the_daemon_that_is_gone_and_comes_back(fake: FakeSecretService, secrets
 
 
 @pytest.mark.parametrize("operation", ["list", "get_many"])
-def test_a_locked_item_never_tells_hashes(fake: FakeSecretService, open_secrets: Open, operation: str) -> None:
+def test_listing_a_locked_keyring_never_returns_hashed_attributes(
+    fake: FakeSecretService, open_secrets: Open, operation: str
+) -> None:
     fake.arm(Fault.HASHED_ATTRIBUTES)
     fake.lock()
     with pytest.raises(InteractionNotAllowedError):
@@ -120,7 +126,7 @@ def test_kwallets_leading_zero_never_garbles_a_value(fake: FakeSecretService, op
 
 
 @pytest.mark.parametrize("daemon", ["gnome-keyring", "kwallet"], indirect=True)  # "allow once" is not for fifty
-def test_fifty_readers_of_a_daemon_that_restarts(fake: FakeSecretService, secrets: Caller) -> None:
+def test_concurrent_reads_succeed_across_a_daemon_restart(fake: FakeSecretService, secrets: Caller) -> None:
     fill(fake)  # the same again: two items of one value, which agree
 
     def reader(facade: object) -> object:

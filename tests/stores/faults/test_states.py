@@ -165,8 +165,8 @@ THE_WAY_UP = [("absent", "connected"), ("connected", "greeted"), ("greeted", "se
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: route.__name__)
-def test_each_row_of_a_link(walk: Walk, route: Callable[[Walk], None]) -> None:
-    """The row is reached, and after it the store works again, over a new link."""
+def test_store_recovers_after_each_connection_transition(walk: Walk, route: Callable[[Walk], None]) -> None:
+    """The transition is reached, and afterwards the store works again over a new connection."""
     route(walk)
     assert ROUTES[route] in walk.rows
     walk.fake.disarm()
@@ -175,7 +175,7 @@ def test_each_row_of_a_link(walk: Walk, route: Callable[[Walk], None]) -> None:
     assert walk.link.lifecycle.state == "usable"
 
 
-def test_the_routes_are_the_whole_table(daemon: str) -> None:
+def test_routes_cover_every_connection_transition(daemon: str) -> None:
     rows = {(state, event) for state, row in CONNECTION_TRANSITIONS.items() for event in row}
     assert rows == {*ROUTES.values(), *THE_WAY_UP}
 
@@ -195,7 +195,7 @@ def test_no_session_is_opened_before_the_greeting_is_answered(walk: Walk) -> Non
     [("session lost", Fault.STALE_SESSION), ("connection ended", Fault.DISCONNECTS)],
     ids=str,
 )
-def test_a_verb_begins_anew_as_often_as_the_table_says(walk: Walk, failure: FailureKind, fault: Fault) -> None:
+def test_operation_is_retried_up_to_max_retries(walk: Walk, failure: FailureKind, fault: Fault) -> None:
     again = RETRIES[failure].max_retries
     assert again is not None
     walk.get()
@@ -236,7 +236,7 @@ def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeyp
 # --- prompts ------------------------------------------------------------------------------------------
 
 
-def test_each_row_of_a_prompt(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_prompt_transitions_follow_the_transition_table(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> None:
     rows: list[tuple[PromptState, PromptEvent]] = []
     on = DaemonPrompts._transition
 

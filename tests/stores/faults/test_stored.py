@@ -38,10 +38,10 @@ def _fail_writing(fake: FakeSecretService, secrets: Caller, fault: Fault, skip: 
     [Fault.DISCONNECTS, Fault.TRUNCATED_AND_CLOSED, Fault.DIES_BEFORE_ACTING, Fault.NEVER_ANSWERS, Fault.GARBAGE],
     ids=lambda fault: fault.name,
 )
-def test_what_was_acknowledged_is_named(
+def test_set_many_error_lists_the_acknowledged_writes(
     fake: FakeSecretService, open_secrets: Callable[..., Caller], fault: Fault, skip: int
 ) -> None:
-    """It was empty where the connection ended, whatever had been stored."""
+    """Regression test: `stored` was empty after a lost connection, whatever had been stored."""
     secrets = open_secrets("secret-service", interactive=True, timeout=AMPLE)
     if fault is Fault.NEVER_ANSWERS:
         error = _fail_writing(fake, secrets, fault, skip, SHORT)

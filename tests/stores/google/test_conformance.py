@@ -1,4 +1,4 @@
-"""Google's Secret Manager, as it is doubled here, passes the suite that every store passes."""
+"""The Google Secret Manager store passes the conformance suite, against a mock server."""
 
 from __future__ import annotations
 

@@ -27,7 +27,7 @@ def late(server: SecretManager, store: GoogleStore) -> Iterator[SecretManager]:
     server.seen = None
 
 
-def test_what_was_written_is_read(store: GoogleStore, late: SecretManager) -> None:
+def test_own_writes_are_read_back_despite_stale_listings(store: GoogleStore, late: SecretManager) -> None:
     with Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets:
         secrets.set("old", "two")
         assert secrets.get_or_create("new", lambda: "three") == "three"
@@ -38,7 +38,7 @@ def test_what_was_written_is_read(store: GoogleStore, late: SecretManager) -> No
         assert secrets.get("new") is None
 
 
-def test_what_another_process_has_created_stays(store: GoogleStore, late: SecretManager) -> None:
+def test_get_or_create_keeps_a_secret_just_created_by_another_process(store: GoogleStore, late: SecretManager) -> None:
     with (
         Secrets(store, service=SERVICE, interactive=False, timeout=60) as secrets,
         Secrets(GoogleStore(), service=SERVICE, interactive=False, timeout=60) as others,
@@ -50,7 +50,7 @@ def test_what_another_process_has_created_stays(store: GoogleStore, late: Secret
         assert secrets.get_or_create("created", lambda: "two") == "one"
 
 
-def test_sync_neither_deletes_nor_brings_back_what_is_old(
+def test_sync_neither_deletes_nor_reverts_secrets_if_listings_are_stale(
     store: GoogleStore, late: SecretManager, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "home"))

@@ -15,18 +15,18 @@ ODD = st.text("aA4-_/.", min_size=1, max_size=6)
 
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
-def test_every_entry_has_an_identifier_and_comes_back(service: str, name: str) -> None:
+def test_every_ref_encodes_to_a_valid_secret_id_and_round_trips(service: str, name: str) -> None:
     secret = encode_secret_name(Ref(service, name))
     assert re.fullmatch("[A-Za-z0-9_-]+", secret)
     assert decode_ref(secret) == Ref(service, name)
 
 
 @given(secret=st.text("aA4-_", min_size=1, max_size=12))
-def test_no_two_secrets_are_one_entry(secret: str) -> None:
+def test_distinct_secret_ids_decode_to_distinct_refs(secret: str) -> None:
     ref = decode_ref(secret)
     assert ref is None or encode_secret_name(ref) == secret
 
 
-def test_names_that_others_give() -> None:
+def test_typical_secret_ids_map_to_service_and_name() -> None:
     assert decode_ref("prod-db_password") == Ref(ROOT_SERVICE, "prod-db_password")
     assert encode_secret_name(Ref("shop", "DB_URL")) == "shop--DB_URL"

@@ -36,7 +36,7 @@ def secrets(store: GoogleStore) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_secrets_that_others_have_made(secrets: Secrets, server: SecretManager) -> None:
+def test_externally_created_secrets_can_be_read_and_written(secrets: Secrets, server: SecretManager) -> None:
     server.versions[f"{PARENT}/prod-db"] = [b"old", b"made-up"]
     server.versions[f"{PARENT}/disabled"] = [b"old", None]
     server.versions[f"{PARENT}/empty"] = []
@@ -47,7 +47,7 @@ def test_secrets_that_others_have_made(secrets: Secrets, server: SecretManager) 
     assert server.versions[f"{PARENT}/disabled"] == [b"old", None, b"new"]
 
 
-def test_versions_that_can_be_read_and_a_deletion_that_reads_none(
+def test_versions_omits_disabled_versions_and_delete_reads_no_value(
     secrets: Secrets, server: SecretManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("factorywager.stores.google.store._PAGE", 2)
@@ -60,7 +60,7 @@ def test_versions_that_can_be_read_and_a_deletion_that_reads_none(
     assert not [request for request in server.requests if b":access" in request]
 
 
-def test_lists_come_in_pages(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_many_follows_pagination(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.stores.google.store._PAGE", 3)
     values = {f"name{number}": str(number) for number in range(8)}
     secrets.set_many("pages", values)
@@ -76,7 +76,7 @@ def test_lists_come_in_pages(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) 
         ((200, {"payload": {}}), StoreError),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_that_omit_the_response_text(
     secrets: Secrets, server: SecretManager, answer: tuple[int, dict[str, object]], error: type[StoreError]
 ) -> None:
     server.faults.append(answer)
@@ -85,7 +85,7 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_a_policy_that_restricts_locations(secrets: Secrets, server: SecretManager) -> None:
+def test_location_policy_error_explains_how_to_create_the_secret(secrets: Secrets, server: SecretManager) -> None:
     """`constraints/gcp.resourceLocations` refuses automatic replication with 400; a secret that is there is written."""
     for write in (secrets.set, lambda name, value: secrets.get_or_create(name, lambda: value)):
         server.denies_automatic = True
@@ -99,7 +99,9 @@ def test_a_policy_that_restricts_locations(secrets: Secrets, server: SecretManag
         secrets.delete("placed")
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: SecretManager) -> None:
+def test_requests_are_retried_after_transient_errors_or_a_lost_response(
+    secrets: Secrets, server: SecretManager
+) -> None:
     secrets.set("token", "one")
     server.faults += [refusal(429, "RESOURCE_EXHAUSTED"), refusal(503, "UNAVAILABLE")]
     assert secrets.get("token") == "one"
@@ -113,7 +115,7 @@ def test_a_value_that_google_does_not_take_is_refused_before_it_is_sent(secrets:
         secrets.set("long", "x" * 65_537)
 
 
-def test_a_token_that_is_not_known(store: GoogleStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invalid_access_token_raises_authentication_error(store: GoogleStore, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CLOUDSDK_AUTH_ACCESS_TOKEN", "made-up-and-wrong")
     with (
         Secrets(store, interactive=False, timeout=60) as secrets,
@@ -122,7 +124,7 @@ def test_a_token_that_is_not_known(store: GoogleStore, monkeypatch: pytest.Monke
         secrets.get(SERVICE, "token")
 
 
-def test_without_credentials(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
+def test_missing_credentials_error_suggests_gcloud_auth(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     monkeypatch.delenv("CLOUDSDK_AUTH_ACCESS_TOKEN", raising=False)
     monkeypatch.setenv("GOOGLE_APPLICATION_CREDENTIALS", str(tmp_path / "none.json"))
     with (
@@ -133,7 +135,9 @@ def test_without_credentials(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     assert "gcloud auth" in caught.value.hint
 
 
-def test_what_one_may_not_do_is_known(secrets: Secrets, store: GoogleStore, server: SecretManager) -> None:
+def test_permission_check_reports_the_secrets_that_cannot_be_written(
+    secrets: Secrets, store: GoogleStore, server: SecretManager
+) -> None:
     secrets.set("there", "made-up")
     server.withheld.add("secretmanager.versions.add")
     terms = Terms(Deadline(60), False)
@@ -144,7 +148,7 @@ def test_what_one_may_not_do_is_known(secrets: Secrets, store: GoogleStore, serv
         server.withheld.clear()
 
 
-def test_a_service_account_and_who_pays(
+def test_service_account_login_works_and_sends_the_quota_project(
     server: SecretManager, store: GoogleStore, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     """Logs in with nothing but google-auth itself, and names the project that pays, as Google's clients do."""

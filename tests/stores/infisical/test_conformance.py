@@ -1,4 +1,4 @@
-"""Infisical, as it is doubled here, passes the suite that every store passes, but for values that it would change."""
+"""The Infisical store passes the conformance suite against a mock, except for values that Infisical would change."""
 
 from __future__ import annotations
 

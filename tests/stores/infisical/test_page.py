@@ -17,7 +17,7 @@ pytestmark = pytest.mark.external
 PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
-def test_the_page_s_commands(store: InfisicalStore, command: CommandLine) -> None:
+def test_documented_commands_work(store: InfisicalStore, command: CommandLine) -> None:
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("INFISICAL_")}
     blocks = re.findall(r"^```console\n(.*?)^```", parts(PAGE)["Infisical"], re.M | re.S)
     assert blocks

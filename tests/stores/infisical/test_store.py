@@ -31,7 +31,7 @@ def secrets(store: InfisicalStore, server: InfisicalApi) -> Iterator[Secrets]:
         yield secrets
 
 
-def test_odd_names(secrets: Secrets) -> None:
+def test_unusual_names_round_trip(secrets: Secrets) -> None:
     values = dict.fromkeys(ODD_TEXTS, "made-up")
     secrets.set_many(values)
     assert secrets.get_many() == secrets.get_many(list(values)) == values
@@ -54,7 +54,7 @@ def test_a_value_comes_back_as_it_is_or_is_not_sent(secrets: Secrets, server: In
         assert server.secrets == {}
 
 
-def test_values_that_refer_to_others(secrets: Secrets, server: InfisicalApi) -> None:
+def test_references_are_expanded_on_read_and_rejected_on_write(secrets: Secrets, server: InfisicalApi) -> None:
     server.secrets |= {"HOST": "db.example.com", "DB_URL": "postgres://${HOST}/shop"}
     assert secrets.get("/", "DB_URL") == "postgres://db.example.com/shop"
     assert secrets.get_many("/") == {"HOST": "db.example.com", "DB_URL": "postgres://db.example.com/shop"}
@@ -62,7 +62,7 @@ def test_values_that_refer_to_others(secrets: Secrets, server: InfisicalApi) -> 
         secrets.set("token", "${HOST}")
 
 
-def test_a_hidden_value_is_not_absent_and_costs_only_itself(secrets: Secrets, server: InfisicalApi) -> None:
+def test_hidden_value_fails_get_and_is_skipped_by_get_many(secrets: Secrets, server: InfisicalApi) -> None:
     server.secrets |= {"OPEN": "one", "CLOSED": "two"}
     server.hidden.add("CLOSED")
     try:
@@ -88,7 +88,7 @@ def test_a_change_that_waits_for_approval_is_not_done(secrets: Secrets, server: 
 
 
 @pytest.mark.parametrize(("status", "error"), [(403, AccessDeniedError), (400, PlatformError)])
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_with_a_hint(
     secrets: Secrets, server: InfisicalApi, status: int, error: type[StoreError]
 ) -> None:
     server.faults.append(refusal(status))
@@ -98,7 +98,7 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: InfisicalApi) -> None:
+def test_requests_are_retried_after_transient_errors_or_a_lost_response(secrets: Secrets, server: InfisicalApi) -> None:
     secrets.set("token", "one")
     server.faults += [refusal(429), refusal(503), refusal(401)]  # the last one: a token that has ended
     assert secrets.get("token") == "one"
@@ -109,7 +109,9 @@ def test_what_passes_is_waited_for(secrets: Secrets, server: InfisicalApi) -> No
     assert secrets.delete("token")
 
 
-def test_who_asks_and_for_which_folder(store: InfisicalStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_requires_valid_credentials_and_an_existing_project(
+    store: InfisicalStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with (
         Secrets(f"infisical://{PROJECT}/prod", interactive=False, timeout=60) as secrets,
         pytest.raises(UnavailableError, match="project, environment or folder not found"),
@@ -127,7 +129,7 @@ def test_who_asks_and_for_which_folder(store: InfisicalStore, monkeypatch: pytes
             secrets.get(SERVICE, "token")
 
 
-def test_references_of_every_form(secrets: Secrets, server: InfisicalApi) -> None:
+def test_every_reference_syntax_is_detected_and_similar_text_is_stored(secrets: Secrets, server: InfisicalApi) -> None:
     server.secrets |= {
         "db_host": "db.example.com",
         "my key": "made-up",

@@ -50,7 +50,7 @@ def test_we_write_and_bun_reads_and_deletes(bun: Bun, secrets: Caller) -> None:
     assert secrets.delete(SERVICE, "token") is False
 
 
-def test_either_replaces_the_others_and_there_is_one_item(bun: Bun, secrets: Caller, raw: RawService) -> None:
+def test_bun_and_the_library_overwrite_the_same_keyring_item(bun: Bun, secrets: Caller, raw: RawService) -> None:
     bun.set(SERVICE, "token", "1")
     secrets.set(SERVICE, "token", "2")
     assert bun.get(SERVICE, "token") == "2"
@@ -69,7 +69,7 @@ def test_an_empty_value_deletes_on_both_sides(bun: Bun, secrets: Caller) -> None
 
 
 @pytest.mark.long
-def test_odd_values_names_and_services_pass_both_ways(bun: Bun, secrets: Caller) -> None:
+def test_unusual_values_names_and_services_round_trip_with_bun(bun: Bun, secrets: Caller) -> None:
     """Each text as value, name and service: once written by Bun, once here."""
     entries = [{"service": SERVICE + text, "name": text, "value": text} for text in ODD_TEXTS]
     keys = [{"service": entry["service"], "name": entry["name"]} for entry in entries]
@@ -109,7 +109,7 @@ def test_many_of_buns_entries_are_read_at_once(bun: Bun, secrets: Caller) -> Non
     assert len(secrets.list(SERVICE)) == 100
 
 
-def test_bun_sees_what_a_watch_tells(bun: Bun, daemon: GnomeKeyring) -> None:
+def test_watch_reports_changes_made_by_bun(bun: Bun, daemon: GnomeKeyring) -> None:
     """A change that Bun makes reaches a watch here."""
     import threading
 

@@ -75,7 +75,7 @@ def _everything(bun: Bun) -> dict[str, str | None]:
 
 
 @pytest.mark.long
-def test_store_token_and_get_token(bun: Bun, factorywager) -> None:
+def test_store_token_writes_a_token_that_bun_and_get_token_read(bun: Bun, factorywager) -> None:
     factorywager("store-token", "made-up-token")
     assert bun.get(SERVICE, "tier-api-token") == "made-up-token"
     assert factorywager("get-token").removesuffix("\n") == "made-up-token"
@@ -89,7 +89,7 @@ def test_get_token_shows_what_bun_stored(bun: Bun, factorywager) -> None:
 
 
 @pytest.mark.long
-def test_store_db_and_get_db(bun: Bun, factorywager) -> None:
+def test_store_db_writes_fields_that_bun_and_get_db_read(bun: Bun, factorywager) -> None:
     factorywager("store-db", "localhost", "5432", "factorywager", "pass word", "mydb")
     stored = _everything(bun)
     assert [stored[f"db-{field}"] for field in ("host", "port", "user", "password", "database")] == [
@@ -104,13 +104,15 @@ def test_store_db_and_get_db(bun: Bun, factorywager) -> None:
     assert factorywager("get-db", "--url").strip() == "postgresql://factorywager:pass%20word@localhost:5432/mydb"
 
 
-def test_generate_jwt(bun: Bun, factorywager) -> None:
+def test_generate_jwt_stores_a_hex_key_that_bun_reads(bun: Bun, factorywager) -> None:
     factorywager("generate-jwt")
     assert re.fullmatch(r"[0-9a-f]{64}", bun.get(SERVICE, "jwt-signing-key"))
 
 
 @pytest.mark.long
-def test_the_quick_start_in_a_clone(bun: Bun, daemon: GnomeKeyring, factorywager, tmp_path: Path) -> None:
+def test_bun_reads_the_secrets_migrated_by_the_quick_start(
+    bun: Bun, daemon: GnomeKeyring, factorywager, tmp_path: Path
+) -> None:
     """Clone, change into a subfolder, migrate without options, and read the values with Bun."""
     (git,) = require("git")
     clone, folder = tmp_path / "clone", tmp_path / "clone/.factory-wager"
@@ -167,7 +169,7 @@ def test_bun_reads_what_the_examples_of_its_page_store(bun: Bun, daemon: GnomeKe
 
 
 @pytest.mark.long
-def test_list_and_delete_of_buns_entries(bun: Bun, factorywager) -> None:
+def test_list_and_delete_work_on_entries_written_by_bun(bun: Bun, factorywager) -> None:
     bun.set(SERVICE, "tier-api-token", "never-shown")
     listed = factorywager("list")
     assert "tier-api-token" in listed

@@ -1,4 +1,4 @@
-"""Who reads what whom wrote, on each store: measured, and held against README.md beside this file.
+"""Which library reads the entries of which other, on each store: measured, and compared with README.md here.
 
 `pytest -m "long or not long" tests/stores/interop/test_matrix.py --write-pages` writes what was seen into that page.
 """
@@ -129,14 +129,14 @@ def test_the_manual_summarizes_the_measured_table(store: str, system: str) -> No
 
 
 @pytest.mark.long
-def test_gnome_keyring(keyring: GnomeKeyring, agrees: Callable[[str, str], None]) -> None:
+def test_interop_table_matches_gnome_keyring(keyring: GnomeKeyring, agrees: Callable[[str, str], None]) -> None:
     keyring.start()
     agrees("GNOME Keyring", measured(on_bus(keyring.bus)))
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(("store", "start"), [("KWallet", KWallet), ("KeePassXC", KeePassXC)])
-def test_the_other_daemons(
+def test_interop_table_matches_kwallet_and_keepassxc(
     store: str, start: Callable[[Bus], Daemon], bus: Bus, agrees: Callable[[str, str], None]
 ) -> None:
     daemon = start(bus).start()
@@ -156,5 +156,5 @@ def wine(tmp_path: Path) -> Iterator[Wine]:
 
 @pytest.mark.long
 @pytest.mark.timeout(1800)  # hundreds of programs start in Wine, each takes a second
-def test_credential_manager_under_wine(wine: Wine, agrees: Callable[[str, str], None]) -> None:
+def test_interop_table_matches_credential_manager_under_wine(wine: Wine, agrees: Callable[[str, str], None]) -> None:
     agrees("Credential Manager", measured(on_windows(wine)))

@@ -30,7 +30,7 @@ def tool(keyring: GnomeKeyring):
     return run
 
 
-def test_it_finds_our_entry(tool) -> None:
+def test_secret_tool_finds_an_entry_written_by_the_library(tool) -> None:
     Secrets("secret-service").set(SERVICE, "token", "one")
     assert tool("lookup", "service", SERVICE, "account", "token") == ("one", 0)
     shown, _ = tool("search", "--all", "xdg:schema", BUN_SCHEMA, "service", SERVICE, "account", "token")
@@ -41,7 +41,7 @@ def test_it_finds_our_entry(tool) -> None:
     assert "attribute.account = token\n" in shown
 
 
-def test_we_find_what_it_stores_as_bun_would(tool) -> None:
+def test_library_reads_an_entry_that_secret_tool_stored_in_buns_schema(tool) -> None:
     secrets = Secrets("secret-service")
     attributes = ("xdg:schema", BUN_SCHEMA, "service", SERVICE, "account", "token")
     assert tool("store", "--label", f"{SERVICE}/token", *attributes, stdin="two") == ("", 0)
@@ -51,7 +51,7 @@ def test_we_find_what_it_stores_as_bun_would(tool) -> None:
     assert secrets.get(SERVICE, "token") is None
 
 
-def test_it_does_not_find_what_we_deleted(tool) -> None:
+def test_secret_tool_does_not_find_a_deleted_entry(tool) -> None:
     secrets = Secrets("secret-service")
     secrets.set(SERVICE, "token", "one")
     secrets.delete(SERVICE, "token")

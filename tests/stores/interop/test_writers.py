@@ -52,7 +52,7 @@ def _values(command: CommandLine) -> dict[str, str]:
 
 
 @pytest.mark.long
-def test_the_list_says_whose_is_whose(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_list_all_writers_shows_which_library_wrote_each_entry(daemon: GnomeKeyring, command: CommandLine) -> None:
     for name in WRITERS:
         _writer(name, daemon).set(SERVICE, f"of-{name}", f"value of {name}")
     command("set", "of-bun", stdin=b"value of bun")
@@ -73,7 +73,7 @@ def test_the_list_says_whose_is_whose(daemon: GnomeKeyring, command: CommandLine
 
 
 @pytest.mark.long
-def test_an_entry_that_only_another_program_has_is_named(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_list_mentions_that_other_applications_have_entries(daemon: GnomeKeyring, command: CommandLine) -> None:
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
     assert "Other applications have entries" in command("list").err
     assert "Other applications" not in command("list", "--service", "com.example.none").err
@@ -81,7 +81,7 @@ def test_an_entry_that_only_another_program_has_is_named(daemon: GnomeKeyring, c
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", WRITERS)
-def test_what_is_adopted_can_be_read_here_and_still_there(
+def test_adopt_copies_an_entry_and_keeps_the_original_until_remove(
     name: str, daemon: GnomeKeyring, command: CommandLine
 ) -> None:
     writer = _writer(name, daemon)
@@ -122,7 +122,7 @@ def test_a_dry_run_refuses_what_the_real_run_refuses(daemon: GnomeKeyring, comma
 
 
 @pytest.mark.long
-def test_only_those_that_were_named_are_taken(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_takes_only_the_selected_entries(daemon: GnomeKeyring, command: CommandLine) -> None:
     theirs = Peer("python-keyring", daemon.bus.env)
     theirs.set(SERVICE, "one", "1")
     theirs.set(SERVICE, "two", "2")
@@ -141,7 +141,9 @@ def test_only_those_that_were_named_are_taken(daemon: GnomeKeyring, command: Com
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_another_value_of_ours_is_a_conflict_and_nothing_is_written(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_writes_nothing_if_an_entry_conflicts_with_an_existing_value(
+    daemon: GnomeKeyring, command: CommandLine
+) -> None:
     theirs = Peer("python-keyring", daemon.bus.env)
     theirs.set(SERVICE, "token", "theirs")
     theirs.set(SERVICE, "other", "made up")
@@ -196,7 +198,7 @@ def test_an_empty_value_is_skipped(daemon: GnomeKeyring, command: CommandLine) -
 
 @pytest.mark.long
 @pytest.mark.parametrize("writer", ["python-keyring", "go-keyring"])
-def test_a_password_without_a_user_name_stays_and_is_named(
+def test_adopt_skips_and_reports_a_password_without_a_user_name(
     writer: str, daemon: GnomeKeyring, command: CommandLine
 ) -> None:
     """gh stores its active token like this; here an entry needs a name."""
@@ -213,7 +215,7 @@ def test_a_password_without_a_user_name_stays_and_is_named(
 
 
 @pytest.mark.long
-def test_odd_services_names_and_values(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_preserves_unusual_services_names_and_values(daemon: GnomeKeyring, command: CommandLine) -> None:
     theirs = Peer("python-keyring", daemon.bus.env)
     calls = [{"verb": "set", "service": f"{SERVICE}{text}", "name": text, "value": text} for text in ODD_TEXTS]
     assert theirs.run(calls) == [{"value": None}] * len(calls)
@@ -226,7 +228,7 @@ def test_odd_services_names_and_values(daemon: GnomeKeyring, command: CommandLin
 
 
 @pytest.mark.long
-def test_python_keyring_s_scheme_for_keepassxc(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_supports_python_keyrings_keepassxc_scheme(daemon: GnomeKeyring, command: CommandLine) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "made-up", scheme="KeePassXC")
     assert _adopted(command("adopt", "--json")) == {("python-keyring", "token"): "adopted"}
     assert _values(command) == {"token": "made-up"}
@@ -244,7 +246,7 @@ def test_a_locked_keyring_is_not_an_empty_one(daemon: GnomeKeyring, command: Com
     assert command("adopt").status == 0
 
 
-def test_a_store_without_other_writers(command: CommandLine) -> None:
+def test_adopt_finds_no_entries_in_the_vault(command: CommandLine) -> None:
     done = command("adopt", "--store", "vault")
     assert done.status == 3
     assert "no entries from other programs found" in done.err
@@ -286,7 +288,7 @@ def test_a_value_that_changed_after_the_plan_is_not_removed(daemon: GnomeKeyring
     assert theirs.get(SERVICE, "token") == "new"
 
 
-def test_in_asyncio(daemon: GnomeKeyring) -> None:
+def test_adoption_works_in_asyncio(daemon: GnomeKeyring) -> None:
     import asyncio
 
     GoKeyring(daemon.bus).set(SERVICE, "token", "made-up")
@@ -323,7 +325,9 @@ def test_in_asyncio(daemon: GnomeKeyring) -> None:
         ({}, "Password for '' on ''", None),
     ],
 )
-def test_what_is_recognised(attributes: dict[str, str], label: str, whose: str | None) -> None:
+def test_recognize_entry_identifies_the_writer_by_attributes_and_label(
+    attributes: dict[str, str], label: str, whose: str | None
+) -> None:
     assert recognize_entry(attributes, label) == (None if whose is None else (whose, "s", "n"))
 
 

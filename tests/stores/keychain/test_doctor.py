@@ -1,4 +1,4 @@
-"""The Keychain in `doctor` and in ``auto``, and its absence on other systems; over the double."""
+"""The Keychain in `doctor` and in ``auto``, and its absence on other systems. The Keychain is a mock."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ def _findings(store: KeychainStore) -> dict[str, Diagnosis]:
     return {finding.what: finding for finding in run(store.examine(Terms(Deadline(20), False)))}
 
 
-def test_a_healthy_keychain(keychain: KeychainDouble) -> None:
+def test_doctor_reports_an_unlocked_keychain_as_ok(keychain: KeychainDouble) -> None:
     found = _findings(keychain.open())
     assert [finding.state for finding in found.values()] == ["ok", "ok"]
     assert "login.keychain-db is unlocked" in found["default keychain"].detail
     assert found["signature"].detail == "org.python.python, signed by team BMM5U3QVKW"
 
 
-def test_a_locked_one(keychain: KeychainDouble) -> None:
+def test_doctor_reports_a_locked_keychain_without_a_dialog(keychain: KeychainDouble) -> None:
     keychain.set(locked=1)
     found = _findings(keychain.open())["default keychain"]
     assert (found.state, found.detail.split()[-1]) == ("note", "locked")
@@ -45,14 +45,14 @@ def test_a_locked_one(keychain: KeychainDouble) -> None:
     assert keychain.dialogs == 0
 
 
-def test_a_default_keychain_that_others_do_not_search(keychain: KeychainDouble) -> None:
+def test_doctor_notes_a_default_keychain_outside_the_search_list(keychain: KeychainDouble) -> None:
     keychain.set(default="build")
     found = _findings(keychain.open())["default keychain"]
     assert (found.state, found.detail.split("/")[-1]) == ("note", "build.keychain-db is not in the search list")
 
 
 @pytest.mark.parametrize(("signature", "words"), [("adhoc", "an ad hoc signature"), ("none", "not signed")])
-def test_a_python_that_will_be_asked_for_every_entry(keychain: KeychainDouble, signature: str, words: str) -> None:
+def test_doctor_notes_an_unsigned_or_ad_hoc_signed_python(keychain: KeychainDouble, signature: str, words: str) -> None:
     keychain.set(signature=signature)
     found = _findings(keychain.open())["signature"]
     assert found.state == "note"
@@ -68,7 +68,7 @@ def test_doctor_never_raises_for_what_it_finds(keychain: KeychainDouble) -> None
 
 
 @pytest.mark.skipif(sys.platform == "darwin", reason="there it is")
-def test_on_another_system_it_is_not_there() -> None:
+def test_keychain_store_is_unavailable_on_other_systems() -> None:
     store = KeychainStore()
     secrets = Secrets(store, interactive=False)
     for call in (lambda: secrets.get(SERVICE, "token"), lambda: secrets.set(SERVICE, "token", "one")):
@@ -78,7 +78,7 @@ def test_on_another_system_it_is_not_there() -> None:
     assert {finding.state for finding in _findings(store).values()} == {"problem"}
 
 
-def test_a_library_that_lacks_a_function_is_no_keychain(keychain: KeychainDouble) -> None:
+def test_keychain_is_unavailable_if_the_framework_lacks_a_function(keychain: KeychainDouble) -> None:
     store = KeychainStore(keychain.paths[0], keychain.paths[0])
     with pytest.raises(UnavailableError):
         Secrets(store, interactive=False).get(SERVICE, "token")

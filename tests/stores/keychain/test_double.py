@@ -1,4 +1,4 @@
-"""The double is severe: each of these mistakes, which Apple's libraries might forgive, ends the process."""
+"""The mock is strict: each of these mistakes, which Apple's libraries might tolerate, aborts the process."""
 
 from __future__ import annotations
 
@@ -75,14 +75,14 @@ def _run(keychain: KeychainDouble, code: str) -> subprocess.CompletedProcess[str
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)
-def test_a_mistake_ends_the_process(keychain: KeychainDouble, mistake: str) -> None:
+def test_mock_aborts_the_process_on_api_misuse(keychain: KeychainDouble, mistake: str) -> None:
     code, words = MISTAKES[mistake]
     done = _run(keychain, code)
     assert done.returncode == -signal.SIGABRT, done.stderr
     assert f"keychain double: {words}" in done.stderr or words in done.stderr
 
 
-def test_all_data_at_once_is_refused_as_by_apple_s(keychain: KeychainDouble) -> None:
+def test_mock_rejects_return_data_with_match_limit_all_like_macos(keychain: KeychainDouble) -> None:
     code = """
         query = {constant("kSecReturnData"): frameworks.true, constant("kSecMatchLimit"): constant("kSecMatchLimitAll")}
         print(sec.SecItemCopyMatching(pool.create_dictionary(entry | query), byref(c_void_p())))
@@ -90,7 +90,7 @@ def test_all_data_at_once_is_refused_as_by_apple_s(keychain: KeychainDouble) -> 
     assert _run(keychain, code).stdout == "-50\n"
 
 
-def test_a_pool_releases_once(keychain: KeychainDouble) -> None:
+def test_releasing_a_pool_twice_releases_its_objects_once(keychain: KeychainDouble) -> None:
     code = """
         with pool: pool.create_string("x")
         pool.release()

@@ -97,7 +97,7 @@ def test_one_failure_is_reported_once(mac):
     assert error.count("did not respond") == 1, error
 
 
-def test_the_advice_leaves_one_dialog_for_each_update(mac):
+def test_move_projects_reduces_dialogs_to_one_per_python_update(mac):
     mac.set(identity="updated", signature="adhoc")
     error = mac.run("fw run -- true", status=8, SSH_TTY="/dev/ttys001").stderr
     (advice,) = set(re.findall("`(fw store .*?)`", error + mac.run("fw doctor --all").stdout))
@@ -142,7 +142,7 @@ def test_undo_finishes_and_names_the_items_that_are_left(mac, undo):
     mac.check_run()
 
 
-def test_other_secrets_stay_where_bun_reads_them(mac):
+def test_move_projects_leaves_non_project_secrets_in_the_keychain(mac):
     mac.run("fw set before --service com.example.bun", "made-up-1")
     mac.run("fw set shared", "made-up-2", folder=".")
     mac.run(MOVE)

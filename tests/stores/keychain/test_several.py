@@ -27,7 +27,9 @@ def secrets(keychain: KeychainDouble) -> Secrets:
 
 
 @pytest.mark.parametrize(("search", "default"), LISTS)
-def test_what_is_set_is_read(secrets: Secrets, keychain: KeychainDouble, search: str, default: str) -> None:
+def test_set_values_are_read_back_with_any_search_list(
+    secrets: Secrets, keychain: KeychainDouble, search: str, default: str
+) -> None:
     keychain.set(search=search, default=default)
     for name in ("token", "fresh"):
         for value in ("one", "two"):
@@ -38,7 +40,7 @@ def test_what_is_set_is_read(secrets: Secrets, keychain: KeychainDouble, search:
 
 
 @pytest.mark.parametrize(("search", "default"), LISTS)
-def test_what_is_deleted_is_found_in_no_keychain(
+def test_delete_removes_the_entry_from_every_keychain(
     secrets: Secrets, keychain: KeychainDouble, search: str, default: str
 ) -> None:
     keychain.set(search="build", default="build")
@@ -62,7 +64,7 @@ def test_an_entry_of_another_keychain_is_not_created_again(
     assert secrets.get_or_create(SERVICE, "fresh", lambda: "made anew") == "made anew"
 
 
-def test_a_new_value_leaves_the_entry_that_is_hidden(secrets: Secrets, keychain: KeychainDouble) -> None:
+def test_set_does_not_change_a_shadowed_entry_in_a_later_keychain(secrets: Secrets, keychain: KeychainDouble) -> None:
     keychain.set(search="build", default="build")
     secrets.set(SERVICE, "token", "of build")
     keychain.set(search="build,login")

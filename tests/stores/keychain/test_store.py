@@ -1,4 +1,4 @@
-"""Traits of the Keychain: dialogs, permissions, statuses, and the remains of a call; over the double."""
+"""Keychain behavior: dialogs, permissions, status codes, and cleanup after a call. The Keychain is a mock."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ VERBS = {
 
 
 @pytest.mark.parametrize("verb", VERBS)
-def test_a_locked_keychain_is_an_error_where_nobody_is_there(
+def test_locked_keychain_fails_without_a_dialog_if_non_interactive(
     secrets: Caller, keychain: KeychainDouble, verb: str
 ) -> None:
     keychain.set(locked=1)
@@ -69,19 +69,21 @@ def test_a_locked_keychain_is_an_error_where_nobody_is_there(
     assert secrets.get_many(SERVICE) == {"token": "one"}
 
 
-def test_what_can_be_told_of_a_locked_keychain_is_told(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_exists_and_list_work_on_a_locked_keychain(secrets: Caller, keychain: KeychainDouble) -> None:
     keychain.set(locked=1)
     assert secrets.exists(SERVICE, "token") is True
     assert [info.name for info in secrets.list(SERVICE)] == ["token"]
 
 
-def test_a_person_unlocks_it(secrets: Caller, attended: Caller, keychain: KeychainDouble) -> None:
+def test_interactive_get_unlocks_the_keychain_with_one_dialog(
+    secrets: Caller, attended: Caller, keychain: KeychainDouble
+) -> None:
     keychain.set(locked=1)
     assert attended.get(SERVICE, "token") == "one"
     assert (keychain.dialogs, keychain.locked) == (1, False)
 
 
-def test_one_dialog_serves_all_who_wait(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_concurrent_reads_share_one_unlock_dialog(secrets: Caller, keychain: KeychainDouble) -> None:
     keychain.set(locked=1)
     facade = Secrets(keychain.open(), interactive=True)
     assert in_threads([lambda: facade.get(SERVICE, "token")] * 8) == ["one"] * 8
@@ -89,7 +91,7 @@ def test_one_dialog_serves_all_who_wait(secrets: Caller, keychain: KeychainDoubl
 
 
 @pytest.mark.parametrize(("answer", "kind"), [("cancel", CanceledError), ("refuse", AuthenticationError)])
-def test_a_dialog_that_is_not_agreed_to(
+def test_canceled_or_denied_dialog_raises_and_changes_nothing(
     secrets: Caller, attended: Caller, keychain: KeychainDouble, answer: str, kind: type[StoreError]
 ) -> None:
     keychain.set(locked=1, answer=answer)
@@ -120,7 +122,9 @@ def test_a_dialog_that_nobody_answers_ends_at_the_deadline(
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_whether_dialogs_may_appear_is_put_back(secrets: Caller, attended: Caller, keychain: KeychainDouble) -> None:
+def test_user_interaction_setting_is_restored_after_a_call(
+    secrets: Caller, attended: Caller, keychain: KeychainDouble
+) -> None:
     keychain.set(locked=1)
     with pytest.raises(InteractionNotAllowedError):
         secrets.get(SERVICE, "token")
@@ -145,7 +149,9 @@ def test_calls_that_may_not_prompt_do_not_hold_each_other_up(secrets: Caller, ke
 # --- permissions --------------------------------------------------------------------------------------
 
 
-def test_another_program_needs_a_dialog_that_the_error_names(keychain: KeychainDouble, secrets: Caller) -> None:
+def test_reading_another_programs_entry_fails_with_an_always_allow_hint(
+    keychain: KeychainDouble, secrets: Caller
+) -> None:
     keychain.become("another-program")
     with pytest.raises(InteractionNotAllowedError, match="code: -25293") as caught:
         secrets.get(SERVICE, "token")
@@ -171,7 +177,7 @@ def test_programs_of_one_signer_read_an_unrestricted_entry(
     assert secrets.get(SERVICE, "everybody's") == "three"
 
 
-def test_in_a_keychain_elsewhere_all_read_an_unrestricted_entry(
+def test_any_program_reads_an_unrestricted_entry_in_a_custom_keychain(
     keychain: KeychainDouble, open_secrets: Callable[..., Caller]
 ) -> None:
     secrets = open_secrets(keychain.open(), interactive=False)
@@ -190,7 +196,7 @@ def test_only_the_program_that_made_an_entry_deletes_it(keychain: KeychainDouble
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_new_value_keeps_the_entrys_permissions_and_birthday(keychain: KeychainDouble, secrets: Caller) -> None:
+def test_overwriting_keeps_the_access_list_and_creation_date(keychain: KeychainDouble, secrets: Caller) -> None:
     keychain.become("another-program")
     (before,) = secrets.list(SERVICE)
     secrets.set(SERVICE, "token", "two")
@@ -200,7 +206,7 @@ def test_a_new_value_keeps_the_entrys_permissions_and_birthday(keychain: Keychai
         secrets.get(SERVICE, "token")
 
 
-def test_an_access_that_cannot_be_made_stores_nothing(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_set_stores_nothing_if_sec_access_create_fails(secrets: Caller, keychain: KeychainDouble) -> None:
     keychain.set(failing="SecAccessCreate", status=-108)
     with pytest.raises(PlatformError, match="-108"):
         secrets.set(SERVICE, "fresh", "two", allow_unrestricted_access=True)
@@ -247,7 +253,7 @@ def test_every_status_of_every_function_is_an_error_and_changes_nothing(
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_status_nobody_knows_is_told_in_the_system_s_words(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_unknown_status_error_includes_the_system_message(secrets: Caller, keychain: KeychainDouble) -> None:
     keychain.set(failing="SecItemDelete", status=-4242)
     with pytest.raises(PlatformError, match="a made-up message of the system \\(code: -4242\\)"):
         secrets.delete(SERVICE, "token")
@@ -256,7 +262,7 @@ def test_a_status_nobody_knows_is_told_in_the_system_s_words(secrets: Caller, ke
 # --- what is left of a call ---------------------------------------------------------------------------
 
 
-def test_the_counts_of_the_double_are_not_blind(keychain: KeychainDouble, secrets: Caller) -> None:
+def test_mock_detects_leaked_and_unwiped_objects(keychain: KeychainDouble, secrets: Caller) -> None:
     assert keychain.released > 0
     foundation = keychain.foundation
     held = foundation.CFDataCreate(None, b"secret", 6)
@@ -297,7 +303,7 @@ def test_a_forked_child_is_refused_and_the_parent_goes_on(keychain: KeychainDoub
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_where_there_is_no_keychain(keychain: KeychainDouble, secrets: Caller) -> None:
+def test_set_raises_unavailable_without_a_default_keychain(keychain: KeychainDouble, secrets: Caller) -> None:
     keychain.set(no_default=1)
     with pytest.raises(UnavailableError, match="-25307") as caught:
         secrets.set(SERVICE, "token", "two")

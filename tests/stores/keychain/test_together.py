@@ -1,4 +1,4 @@
-"""Several programs on one Keychain, some of them killed; over the double, whose items are whole files under a lock.
+"""Several processes use one Keychain, and some are killed. The mock stores items as whole files under a lock.
 
 What is shown is the store's part: that adding and then updating loses nothing between programs, and that a killed
 program leaves no half of a change behind.
@@ -40,7 +40,7 @@ def start(keychain: KeychainDouble) -> Iterator[Callable[[str, str], Process]]:
 
 
 @pytest.mark.long
-def test_programs_at_once_lose_nothing(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
+def test_concurrent_processes_lose_no_writes(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
     crew = [start("write", f"worker{number}") for number in range(4)]
     for process in crew:
         process.write(b"\n")
@@ -81,10 +81,12 @@ def _kill_and_look(keychain: KeychainDouble, start: Callable[[str, str], Process
 
 
 @pytest.mark.long
-def test_a_killed_program_leaves_no_half(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
+def test_killed_writer_leaves_no_partial_value(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
     _kill_and_look(keychain, start, 5)
 
 
 @pytest.mark.long
-def test_two_hundred_killed_programs_leave_none(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
+def test_two_hundred_killed_writers_leave_no_partial_value(
+    keychain: KeychainDouble, start: Callable[[str, str], Process]
+) -> None:
     _kill_and_look(keychain, start, often(200))

@@ -46,12 +46,12 @@ KNOWN = {
 
 
 @pytest.mark.parametrize(("status", "kind"), KNOWN.items())
-def test_a_status_means(status: int, kind: type[StoreError]) -> None:
+def test_each_known_status_maps_to_its_error_class(status: int, kind: type[StoreError]) -> None:
     assert type(translate(status)) is kind
 
 
 @pytest.mark.parametrize("status", ERROR_SPECS)
-def test_every_meaning_is_whole(status: int) -> None:
+def test_every_translated_error_has_a_store_code_and_hint(status: int) -> None:
     error = translate(status, "words of the system")
     assert (error.store, error.native) == ("keychain", status)
     assert str(error).endswith(f" (code: {status})")
@@ -63,14 +63,14 @@ def test_every_meaning_is_whole(status: int) -> None:
     ("text", "message"),
     [("", "the Keychain reported an error"), ("Something Odd happened.", "something Odd happened")],
 )
-def test_a_status_without_a_meaning_is_told_in_the_system_s_words(text: str, message: str) -> None:
+def test_unknown_status_becomes_a_platform_error_with_the_system_message(text: str, message: str) -> None:
     error = translate(-99999, text)
     assert type(error) is PlatformError
     assert (error.message, error.native) == (message, -99999)
     assert error.hint
 
 
-def test_a_refusal_without_a_dialog_is_no_wrong_password() -> None:
+def test_auth_failure_with_dialogs_disabled_maps_to_interaction_not_allowed() -> None:
     assert type(translate(-25293)) is AuthenticationError
     assert type(translate(-25293, silent=True)) is InteractionNotAllowedError
     assert type(translate(-61, silent=True)) is AccessDeniedError
@@ -81,7 +81,7 @@ def test_over_ssh_the_hint_is_the_command_to_run() -> None:
 
 
 @pytest.mark.parametrize("status", [-50, 100001])
-def test_a_sandbox_is_named_instead_of_a_bug(status: int) -> None:
+def test_statuses_caused_by_a_sandbox_get_a_sandbox_hint(status: int) -> None:
     error = translate(status)
     assert type(error) is PlatformError
     assert "sandbox" in error.hint

@@ -10,6 +10,6 @@ NAMES = ["shop", "com.example.shop", "Shop", "fw-shop", "a/b", "ü", "-", "a..b"
 
 
 @pytest.mark.parametrize("text", NAMES)
-def test_names_come_back(text: str) -> None:
+def test_object_name_and_key_encodings_round_trip(text: str) -> None:
     assert decode_name(encode_object_name(text)) == text
     assert decode_name(encode_key(text)) == text

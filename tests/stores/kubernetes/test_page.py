@@ -14,7 +14,7 @@ pytestmark = MARKS
 PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
-def test_the_page_s_commands(cluster: Namespace, command: CommandLine) -> None:
+def test_documented_commands_work(cluster: Namespace, command: CommandLine) -> None:
     blocks = re.findall(r"^```console\n(.*?)^```", parts(PAGE)["Kubernetes Secrets"], re.M | re.S)
     assert blocks
     replay_guide("".join(blocks), command)

@@ -89,7 +89,7 @@ def _use_plugin(cluster: Namespace, script: str) -> None:
 
 
 @pytest.mark.parametrize("setting", [".kube/config", "./kubeconfig", "./absent:.kube/config"])
-def test_a_relative_kubeconfig(shell: CommandLine, cluster: Namespace, setting: str) -> None:
+def test_store_works_with_a_relative_kubeconfig_path(shell: CommandLine, cluster: Namespace, setting: str) -> None:
     cluster.server.write_config(Path(shell.env["HOME"], ".kube/config"), cluster.server.create_namespace())
     cluster.server.write_config(shell.directory / setting.rpartition(":")[2], cluster.name)
     shell.env["KUBECONFIG"] = setting
@@ -106,7 +106,7 @@ def test_two_projects_do_not_share_an_offline_copy(tmp_path: Path, monkeypatch: 
     assert len(places) == 2
 
 
-def test_the_defaults_of_kuberc(shell: CommandLine, cluster: Namespace) -> None:
+def test_store_works_despite_flag_defaults_in_kuberc(shell: CommandLine, cluster: Namespace) -> None:
     options = {
         "get": {"output": "wide", "selector": "app.kubernetes.io/managed-by", "recursive": "true"},
         "create": {"output": "yaml", "recursive": "true", "edit": "true"},
@@ -132,7 +132,7 @@ def test_the_defaults_of_kuberc(shell: CommandLine, cluster: Namespace) -> None:
 
 
 @pytest.mark.parametrize("version", ["the server's", "the system's"])
-def test_a_cluster_under_a_path(
+def test_store_works_if_the_cluster_url_has_a_path_prefix(
     shell: CommandLine, cluster: Namespace, gateway: Gateway, version: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As with Rancher, which has another cluster at the root.  Older versions of kubectl drop the path of `--raw`."""
@@ -168,7 +168,9 @@ def test_a_store_stays_with_its_context_until_it_is_closed(cluster: Namespace) -
             secrets.get("app", "TOKEN")
 
 
-def test_the_service_account_of_a_pod(shell: CommandLine, cluster: Namespace, tmp_path: Path) -> None:
+def test_get_uses_the_pods_service_account_without_a_kubeconfig(
+    shell: CommandLine, cluster: Namespace, tmp_path: Path
+) -> None:
     """There is no kubeconfig in a pod."""
     require("unshare")
     account = tmp_path / "run/secrets/kubernetes.io/serviceaccount"
@@ -186,7 +188,7 @@ def test_the_service_account_of_a_pod(shell: CommandLine, cluster: Namespace, tm
     assert done.out == b"secret/app\nmade-up\n", done.err
 
 
-def test_a_login_plugin_that_prints_messages(shell: CommandLine, cluster: Namespace) -> None:
+def test_store_works_if_the_login_plugin_writes_to_stderr(shell: CommandLine, cluster: Namespace) -> None:
     status = {"token": cluster.log_in({"secrets": "get,create,update"})}
     answer = {"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": status}
     _use_plugin(cluster, f"echo Refreshing the login >&2; echo '{json.dumps(answer)}'")
@@ -201,7 +203,7 @@ def test_a_login_plugin_that_prints_messages(shell: CommandLine, cluster: Namesp
         ('oauth2: "invalid_grant" "Token has been expired or revoked."', False, False),
     ],
 )
-def test_a_login_plugin_that_fails(
+def test_failed_login_plugin_allows_the_offline_copy_only_for_network_errors(
     shell: CommandLine, cluster: Namespace, message: str, served: bool, kept: bool
 ) -> None:
     _fill_cache(shell, cluster)
@@ -257,7 +259,7 @@ def test_only_an_outage_allows_the_copy(shell: CommandLine, cluster: Namespace, 
     assert _get_cached(shell, cluster).out == b""
 
 
-def test_a_full_quota(shell: CommandLine, cluster: Namespace) -> None:
+def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, cluster: Namespace) -> None:
     """No controller runs, so the test reports the quota's use itself."""
     quota = cluster.create("resourcequotas", "full", spec={"hard": {"secrets": "0"}})
     status = {"hard": {"secrets": "0"}, "used": {"secrets": "0"}}
@@ -269,7 +271,9 @@ def test_a_full_quota(shell: CommandLine, cluster: Namespace) -> None:
 
 
 @pytest.mark.parametrize("reason", ["Invalid", "Forbidden"])
-def test_an_admission_policy(shell: CommandLine, cluster: Namespace, reason: str) -> None:
+def test_set_and_lease_report_a_denial_by_an_admission_policy(
+    shell: CommandLine, cluster: Namespace, reason: str
+) -> None:
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["*"], "resources": ["secrets"]}
     validation = {"expression": f"request.namespace != '{cluster.name}'", "message": "no owner", "reason": reason}
     policy = {"matchConstraints": {"resourceRules": [rule]}, "validations": [validation]}
@@ -289,7 +293,7 @@ def test_an_admission_policy(shell: CommandLine, cluster: Namespace, reason: str
     assert (done.out, "admission policy" in done.err) == (b"", True)
 
 
-def test_a_page_of_large_secrets(shell: CommandLine, cluster: Namespace) -> None:
+def test_list_works_with_many_large_secrets(shell: CommandLine, cluster: Namespace) -> None:
     for number in range(15):
         cluster.create("secrets", f"large-{number}", data={"BUNDLE": "AAAA" * 300_000})
     assert len(json.loads(shell("list", "--all", "--store", "k8s", "--json").out)) == 15

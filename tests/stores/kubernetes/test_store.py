@@ -48,7 +48,7 @@ def test_kubectl_reads_what_is_written_here(secrets: Secrets, cluster: Namespace
     assert secrets.get_many("app") == {"DB_URL": "made-up", "odd name/ü": "two"}
 
 
-def test_places(secrets: Secrets) -> None:
+def test_store_url_selects_the_context_and_namespace(secrets: Secrets) -> None:
     secrets.set("token", "of the team")
     with Secrets("k8s:///other", service=SERVICE, interactive=False, timeout=60) as other:
         assert other.get("token") is None
@@ -61,7 +61,7 @@ def test_places(secrets: Secrets) -> None:
         absent.get(SERVICE, "token")
 
 
-def test_a_namespace_that_is_not_there(cluster: Namespace) -> None:
+def test_set_fails_if_the_namespace_does_not_exist(cluster: Namespace) -> None:
     with (
         Secrets("k8s:///absent", interactive=False, timeout=60) as absent,
         pytest.raises(FactoryWagerError, match="namespace not found: absent"),
@@ -69,7 +69,7 @@ def test_a_namespace_that_is_not_there(cluster: Namespace) -> None:
         absent.set(SERVICE, "token", "made-up")
 
 
-def test_an_immutable_secret(secrets: Secrets, cluster: Namespace) -> None:
+def test_set_raises_conflict_error_for_an_immutable_secret(secrets: Secrets, cluster: Namespace) -> None:
     cluster.create("secrets", SERVICE, stringData={"token": "old"}, immutable=True)
     with pytest.raises(ConflictError) as caught:
         secrets.set("token", "new")
@@ -86,7 +86,7 @@ def test_an_immutable_secret(secrets: Secrets, cluster: Namespace) -> None:
         (refusal(400, "", 'admission webhook "kyverno" denied the request: no owner'), AccessDeniedError),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_with_a_hint(
     secrets: Secrets, gateway: Gateway, answer: tuple[int, dict[str, object]], error: type[StoreError]
 ) -> None:
     gateway.faults.append(answer)
@@ -96,7 +96,7 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_a_warning_hides_no_reason(secrets: Secrets, gateway: Gateway) -> None:
+def test_server_warning_does_not_hide_the_error_reason(secrets: Secrets, gateway: Gateway) -> None:
     """kubectl prints those of the server, such as a policy's, above it."""
     gateway.warning = "a policy wants labels"
     assert secrets.get("com.example.warned", "absent") is None
@@ -131,7 +131,7 @@ def test_another_writer_is_not_overwritten(secrets: Secrets, cluster: Namespace,
     assert secrets.get_many("com.example.both") == {"one": "x", "two": "y", "three": "z"}
 
 
-def test_lists_come_in_pages(secrets: Secrets, cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_list_follows_pagination(secrets: Secrets, cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.stores.kubernetes.store.PAGE_SIZE", 2)
     for number in range(5):
         cluster.create("secrets", f"page{number}", stringData={"one": "x"})
@@ -147,7 +147,9 @@ def test_the_server_accepts_encoded_names(secrets: Secrets) -> None:
         assert secrets.get_many(name) == {name: "x"}
 
 
-def test_what_one_may_not_do_is_known(store: KubernetesStore, cluster: Namespace) -> None:
+def test_permission_check_reports_the_secrets_that_cannot_be_written(
+    store: KubernetesStore, cluster: Namespace
+) -> None:
     terms = Terms(Deadline(60), False)
     cluster.log_in({"secrets": "get", "secrets:ours": "update"})
     assert blocking.run(store.refused("theirs", ["a", "b"], terms, deletes=False)) == {"a", "b"}

@@ -1,4 +1,4 @@
-"""1Password Connect, as it is doubled here, passes the suite that every store passes."""
+"""The 1Password Connect store passes the conformance suite, against a mock server."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ ODD = st.text("aA4/%2F ", min_size=1, max_size=6)
 
 
 @given(service=TEXTS | ODD, name=TEXTS | ODD)
-def test_every_entry_has_a_title_and_comes_back(service: str, name: str) -> None:
+def test_item_title_encoding_round_trips(service: str, name: str) -> None:
     assert decode_ref(encode_title(Ref(service, name))) == Ref(service, name)
 
 
@@ -24,7 +24,7 @@ def test_every_title_is_an_entry(title: str) -> None:
     assert encode_title(ref) == title
 
 
-def test_names_that_people_see() -> None:
+def test_typical_refs_map_to_readable_item_titles() -> None:
     assert encode_title(Ref("shop", "DB_URL")) == "shop/DB_URL"
     assert encode_title(Ref("com.example/mail", "me@example.com")) == "com.example%2Fmail/me@example.com"
     assert decode_ref("Shop / Database") == Ref(ROOT_SERVICE, "Shop / Database")

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.external
 PAGE = Path(__file__).parents[3] / "docs/stores/others.md"
 
 
-def test_the_page_s_commands(store: OnePasswordStore, command: CommandLine) -> None:
+def test_documented_commands_work(store: OnePasswordStore, command: CommandLine) -> None:
     command.env |= {name: text for name, text in os.environ.items() if name.startswith("OP_")}
     blocks = re.findall(r"^```console\n(.*?)^```", parts(PAGE)["1Password Connect"], re.M | re.S)
     assert blocks

@@ -44,7 +44,9 @@ def _made(server: Connect, title: str, category: str = "LOGIN", **more: Any) -> 
 
 
 @pytest.mark.parametrize("category", ["LOGIN", "API_CREDENTIAL"])
-def test_items_that_people_have_made(secrets: Secrets, server: Connect, category: str) -> None:
+def test_manually_created_item_is_updated_without_losing_other_fields(
+    secrets: Secrets, server: Connect, category: str
+) -> None:
     title = f'The "{category}" of {SERVICE}'
     item = _made(server, title, category)
     assert secrets.get("/", title) == "made-up"
@@ -54,14 +56,14 @@ def test_items_that_people_have_made(secrets: Secrets, server: Connect, category
     assert (now["tags"], now["fields"][0]["value"], len(now["fields"])) == (["theirs"], "wendy", 2)
 
 
-def test_items_that_are_no_entries(secrets: Secrets, server: Connect) -> None:
+def test_credit_cards_and_archived_items_are_ignored(secrets: Secrets, server: Connect) -> None:
     _made(server, "a card", "CREDIT_CARD")
     _made(server, "an old login", state="ARCHIVED")
     assert secrets.get_many("/", ["a card", "an old login"]) == {}
     assert not {"a card", "an old login"} & {info.name for info in secrets.list("/")}
 
 
-def test_two_items_of_one_title(secrets: Secrets, server: Connect) -> None:
+def test_duplicate_item_titles_raise_conflict_error(secrets: Secrets, server: Connect) -> None:
     _made(server, "GitHub")
     _made(server, "GitHub")
     for verb in (secrets.get, secrets.delete):
@@ -69,7 +71,7 @@ def test_two_items_of_one_title(secrets: Secrets, server: Connect) -> None:
             verb("/", "GitHub")
 
 
-def test_an_entry_that_was_made_twice_is_one(secrets: Secrets, server: Connect) -> None:
+def test_duplicate_items_from_a_retried_create_act_as_one_entry(secrets: Secrets, server: Connect) -> None:
     secrets.get("twice")  # the vault is known from here on
     server.faults += [(200, []), None]  # there is none, and the answer that it was made is lost
     secrets.set("twice", "one")
@@ -90,7 +92,7 @@ def test_an_entry_that_was_made_twice_is_one(secrets: Secrets, server: Connect) 
         (refusal(404), UnavailableError),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_error_responses_map_to_errors_with_a_hint(
     secrets: Secrets, server: Connect, answer: tuple[int, Any], error: type[StoreError]
 ) -> None:
     secrets.get("token")  # the vault is known from here on
@@ -101,13 +103,15 @@ def test_a_refusal_says_what_to_do(
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_what_passes_is_waited_for(secrets: Secrets, server: Connect) -> None:
+def test_get_retries_after_transient_errors(secrets: Secrets, server: Connect) -> None:
     secrets.set("token", "one")
     server.faults += [refusal(429), refusal(503)]
     assert secrets.get("token") == "one"
 
 
-def test_which_vault(store: OnePasswordStore, server: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_of_several_vaults_must_be_selected_by_url_or_op_vault(
+    store: OnePasswordStore, server: Connect, monkeypatch: pytest.MonkeyPatch
+) -> None:
     other = "o" * 26
     server.vaults[other] = "The other one"
     try:
@@ -136,7 +140,7 @@ def test_which_vault(store: OnePasswordStore, server: Connect, monkeypatch: pyte
         ("OP_CONNECT_HOST", "http://connect.example", ArgumentValueError),
     ],
 )
-def test_an_environment_that_does_not_suffice(
+def test_get_fails_if_an_environment_setting_is_missing_or_wrong(
     secrets: Secrets, monkeypatch: pytest.MonkeyPatch, variable: str, text: str, error: type[Exception]
 ) -> None:
     monkeypatch.setenv(variable, text)

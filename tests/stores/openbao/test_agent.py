@@ -71,7 +71,7 @@ def test_an_agent_needs_no_token(start: Callable[..., Agent], monkeypatch: pytes
         assert secrets.get("token") == "made-up"
 
 
-def test_what_the_agent_may_not_do_is_no_missing_token(
+def test_denial_through_an_agent_is_reported_as_a_policy_error(
     start: Callable[..., Agent], server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     token = server.api("POST", "auth/token/create", {"policies": ["default"]})[1]["auth"]["client_token"]

@@ -48,7 +48,7 @@ def test_a_log_is_compared_with_every_checkpoint_that_openbao_has(
 
 
 @pytest.mark.long
-def test_what_openbao_does_not_say_is_reported(
+def test_audit_reports_foreign_deleted_or_unavailable_checkpoints(
     log: Path, server: Development, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     server.cli("kv", "put", f"secret/{PATH}", "value=another secret")

@@ -114,7 +114,7 @@ only_bao = pytest.mark.parametrize("shell", ["server"], indirect=True)
     [(f"https://{HOST}", "PROXY_ADDR", f"{HOST}:443"), ("", "HTTP_PROXY", "127.0.0.1:8200")],
     ids=["port", "address"],
 )
-def test_defaults(shell: Shell, address: str, variable: str, asked: str) -> None:
+def test_default_address_and_port_match_the_official_cli(shell: Shell, address: str, variable: str, asked: str) -> None:
     authority = Authority(shell.directory)
     proxy = shell.start_proxy(shell.start_gateway(authority.server(asked.partition(":")[0])).port)
     shell.accepts(ADDR=address, CACERT=str(authority.file), **{variable: proxy.url})
@@ -132,7 +132,7 @@ def test_errors_name_the_port(shell: Shell) -> None:
         shell.rejects(place, ADDR=f"http://{place}")
 
 
-def test_path_prefixes(shell: Shell) -> None:
+def test_address_path_prefix_is_parsed_like_the_official_cli(shell: Shell) -> None:
     url = shell.start_gateway(prefix="/team%20a/vault").url
     shell.accepts(ADDR=f"{url}/team%20a/vault")
     shell.accepts(ADDR=f"{url.upper()}//team a/x/../vault/")
@@ -141,7 +141,7 @@ def test_path_prefixes(shell: Shell) -> None:
     shell.rejects("address in PREFIX_ADDR is invalid", ADDR=url.removeprefix("http://"))
 
 
-def test_unix_sockets(shell: Shell) -> None:
+def test_unix_socket_addresses_work_like_the_official_cli(shell: Shell) -> None:
     shell.accepts(ADDR=f"unix://{shell.server.socket}")
     (shell.directory / "a,b.sock").symlink_to(shell.server.socket)
     shell.accepts(ADDR=f"unix://{shell.directory}/missing", AGENT_ADDR="unix://a,b.sock")
@@ -166,7 +166,7 @@ def test_an_intermediate_ca_needs_no_root(shell: Shell) -> None:
     shell.rejects("cannot load", ADDR=url, CACERT_BYTES="-----BEGIN nothing")
 
 
-def test_server_names_and_client_certificates(shell: Shell) -> None:
+def test_tls_server_name_and_client_certificate_work_like_the_official_cli(shell: Shell) -> None:
     authority = Authority(shell.directory)
     certificate, key = authority.issue("client")
     tls = {"ADDR": shell.start_gateway(authority.server(HOST, clients=True)).url, "CACERT": str(authority.file)}
@@ -178,16 +178,16 @@ def test_server_names_and_client_certificates(shell: Shell) -> None:
         shell.accepts(**tls, TLS_SERVER_NAME=HOST, **contents)
 
 
-def test_a_firewall_that_requires_a_user_agent(shell: Shell) -> None:
+def test_requests_include_a_user_agent_header(shell: Shell) -> None:
     shell.accepts(ADDR=shell.start_gateway(needs=b"\r\nUser-Agent: ").url)
 
 
-def test_mfa_credentials(shell: Shell) -> None:
+def test_mfa_variable_is_sent_as_a_header(shell: Shell) -> None:
     shell.accepts(ADDR=shell.start_gateway(needs=b"\r\nX-Vault-MFA: totp:123456\r\n").url, MFA="totp:123456")
 
 
 @only_vault
-def test_additional_headers(shell: Shell) -> None:
+def test_vault_headers_are_validated_and_sent(shell: Shell) -> None:
     gateway = shell.start_gateway(needs="\r\nX-Gate: made-up é\r\n".encode())
     shell.accepts(ADDR=gateway.url, HEADERS='{"X-Gate": "made-up é", "Host": "other", "Content-Length": "9"}')
     assert not any(b"other" in request for request in gateway.requests)
@@ -196,7 +196,7 @@ def test_additional_headers(shell: Shell) -> None:
         shell.rejects("VAULT_HEADERS", HEADERS=invalid)
 
 
-def test_token_helpers(shell: Shell) -> None:
+def test_token_helper_is_run_like_the_official_cli(shell: Shell) -> None:
     (Path.home() / ".vault-token").write_text("outdated")
     address = f"{shell.server.address}/"
     shell.write_helper(f'#!/bin/sh\n[ "$1 $VAULT_ADDR" = "get {address}" ] && printf {TOKEN}')
@@ -230,7 +230,7 @@ def test_token_helpers(shell: Shell) -> None:
         ("made-up-ansible-password\n", False),
     ],
 )
-def test_configuration_syntax(shell: Shell, text: str, valid: bool) -> None:
+def test_config_file_is_parsed_like_the_official_cli(shell: Shell, text: str, valid: bool) -> None:
     helper = shell.write_helper()
     shell.config.write_bytes(text.replace("HELPER", str(helper)).encode())
     if valid:
@@ -239,7 +239,7 @@ def test_configuration_syntax(shell: Shell, text: str, valid: bool) -> None:
         shell.rejects(f"invalid CLI configuration in {shell.config}", TOKEN="")
 
 
-def test_the_token_file(shell: Shell) -> None:
+def test_token_file_is_used_if_no_helper_is_configured(shell: Shell) -> None:
     saved = shell.directory / "token"
     saved.touch(0o600)
     saved.write_text(f"{TOKEN}\n")
@@ -254,7 +254,7 @@ def test_the_token_file(shell: Shell) -> None:
 
 
 @only_bao
-def test_token_sources_of_bao(shell: Shell) -> None:
+def test_token_is_read_from_baos_token_path_or_helper(shell: Shell) -> None:
     (Path.home() / ".vault").write_text('token_helper = "/bin/false"')  # for another server
     (shell.directory / "sink").write_text(TOKEN)
     shell.accepts(TOKEN="", TOKEN_PATH="sink")
@@ -263,8 +263,8 @@ def test_token_sources_of_bao(shell: Shell) -> None:
 
 
 @only_bao
-def test_namespaces(shell: Shell) -> None:
-    """Vault has them only in its Enterprise edition."""
+def test_namespace_can_be_set_by_variable_or_mount_prefix(shell: Shell) -> None:
+    """Vault has namespaces only in its Enterprise edition."""
     api, inside = shell.server.api, {"X-Vault-Namespace": "team"}
     assert api("POST", "sys/namespaces/team", {})[0] == 200
     assert api("POST", "sys/mounts/apps", {"type": "kv"}, headers=inside)[0] == 204
@@ -293,7 +293,7 @@ def test_kv_version_1_is_detected(shell: Shell) -> None:
     assert api("GET", f"old/{SERVICE}/db")[1]["data"] == {"value": VALUE.decode()}
 
 
-def test_unsafe_settings_are_named(shell: Shell) -> None:
+def test_unsafe_settings_are_rejected_even_if_the_official_cli_accepts_them(shell: Shell) -> None:
     secure = shell.server.secure_address
     shell.rejects("PREFIX_SKIP_VERIFY is not supported", cli_accepts=True, ADDR=secure, SKIP_VERIFY="true")
     shell.accepts(ADDR=secure, SKIP_VERIFY="true", CACERT=str(shell.server.authority.file))

@@ -63,8 +63,8 @@ class TestCluster(StoreConformance):
         store.close()
 
 
-def test_no_server_answers_with_less_than_was_written(open_store: Callable[..., OpenBaoStore]) -> None:
-    """Two of them hear of a write late, and refuse to create what they do not know to be deleted."""
+def test_reads_from_any_node_see_the_latest_write(open_store: Callable[..., OpenBaoStore]) -> None:
+    """Two nodes learn of a write late, and refuse to create an entry until they know that it was deleted."""
     for first in range(3):
         with Secrets(open_store(first, alone=True), timeout=PATIENCE, interactive=False) as secrets:
             for number in range(often(100)):
@@ -76,7 +76,7 @@ def test_no_server_answers_with_less_than_was_written(open_store: Callable[..., 
                 assert secrets.get_or_create(SERVICE, "alone", lambda: "fresh") == "fresh"
 
 
-def test_a_value_that_raft_does_not_take(open_store: Callable[..., OpenBaoStore]) -> None:
+def test_value_over_the_raft_size_limit_raises_too_long_error(open_store: Callable[..., OpenBaoStore]) -> None:
     with Secrets(open_store(0), timeout=PATIENCE, interactive=False) as secrets:
         with pytest.raises(TooLongError):
             secrets.set(SERVICE, "long", "x" * (2 << 20))
@@ -179,7 +179,9 @@ class Laptop(Worker):
 
 
 @pytest.mark.timeout(1500)  # the full counts take minutes
-def test_writers_while_leaders_fall(cluster: Cluster, open_store: Callable[..., OpenBaoStore], tmp_path: Path) -> None:
+def test_concurrent_writers_lose_nothing_during_leader_failover(
+    cluster: Cluster, open_store: Callable[..., OpenBaoStore], tmp_path: Path
+) -> None:
     over = threading.Event()
     writers = [Writer(number, open_store, over) for number in range(3)]
     laptop = Laptop(3, open_store, over)

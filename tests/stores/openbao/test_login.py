@@ -112,7 +112,7 @@ def log_in(server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_every_way_in(log_in: Callable[..., Secrets], way: str) -> None:
+def test_every_auth_method_logs_in_for_concurrent_writes(log_in: Callable[..., Secrets], way: str) -> None:
     secrets = log_in(way)
     with ThreadPoolExecutor(8) as pool:  # and one login, because the role's secret may be used once
         list(pool.map(lambda name: secrets.set(SERVICE, name, "one"), "abcdefgh"))
@@ -129,16 +129,16 @@ def test_every_way_in(log_in: Callable[..., Secrets], way: str) -> None:
         ("certificate", "AUTH_ROLE"),
     ],
 )
-def test_a_refused_login(log_in: Callable[..., Secrets], way: str, wrong: str) -> None:
+def test_wrong_credentials_raise_authentication_error(log_in: Callable[..., Secrets], way: str, wrong: str) -> None:
     with pytest.raises(AuthenticationError, match="rejected your credentials") as caught:
         log_in(way, **{wrong: "made-up-too"}).get(SERVICE, "token")
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_a_pod_of_kubernetes(
+def test_kubernetes_auth_logs_in_with_the_pods_service_account_token(
     log_in: Callable[..., Secrets], server: Development, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """The server asks the cluster whose token it is; the cluster is a double."""
+    """The server asks the cluster whose token it is. The cluster is a mock."""
     account = {"namespace": "shop", "serviceaccount": {"name": "app", "uid": "1"}}
     claims = {"iat": 1, "nbf": 1, "exp": int(time.time()) + 3600, "kubernetes.io": account}
     token = ".".join(_coded(part) for part in (b'{"alg": "RS256"}', json.dumps(claims).encode(), b"-"))
@@ -166,7 +166,7 @@ def test_a_pod_of_kubernetes(
 
 
 @pytest.mark.long
-def test_a_wrapping_token_that_somebody_else_has_opened(log_in: Callable[..., Secrets], server: Development) -> None:
+def test_used_or_invalid_wrapping_token_is_rejected(log_in: Callable[..., Secrets], server: Development) -> None:
     """A thief may have wrapped a different secret in its place."""
     wrapped = server.api.wrapped("auth/token/create", {"policies": ["all"]})
     assert Api(server.port, wrapped)("POST", "sys/wrapping/unwrap")[0] == 200

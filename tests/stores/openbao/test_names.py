@@ -38,7 +38,7 @@ from factorywager.stores.store import Terms
         ("/kv", "http://127.0.0.1:8200/", OpenBaoLocation(("http://127.0.0.1:8200",), "kv")),
     ],
 )
-def test_places(text: str, address: str | None, expected: OpenBaoLocation) -> None:
+def test_parse_location_returns_addresses_and_mount(text: str, address: str | None, expected: OpenBaoLocation) -> None:
     assert parse_location(text, address) == expected
 
 
@@ -57,7 +57,7 @@ def test_places(text: str, address: str | None, expected: OpenBaoLocation) -> No
         ",".join("abcdefgh" * 5),
     ],
 )
-def test_places_that_cannot_be(text: str) -> None:
+def test_parse_location_rejects_invalid_locations(text: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         parse_location(text, None)
     assert caught.value.hint
@@ -96,7 +96,7 @@ def test_a_redirect_that_is_not_followed_is_named() -> None:
     assert "redirects to https://active.example:8200" in caught.value.hint
 
 
-def test_only_a_remote_store_has_a_place() -> None:
+def test_only_a_remote_store_accepts_an_address() -> None:
     assert open_store(Settings.current(store="openbao://bao.example/kv")).chosen.name == "openbao"
     with pytest.raises(ArgumentValueError, match="does not accept an address"):
         open_store(Settings.current(store="vault://bao.example"))
@@ -117,11 +117,11 @@ def test_every_entry_has_a_path_of_its_own(service: str, name: str, other: str, 
 
 
 @pytest.mark.parametrize("path", ["a%2Fb/c", "100%/x", "a/%ff", "a/%00", "a//b"])
-def test_paths_that_no_entry_has(path: str) -> None:
+def test_decode_ref_returns_none_for_invalid_paths(path: str) -> None:
     assert decode_ref(path) is None
 
 
-def test_the_state_that_every_server_passes_on() -> None:
+def test_make_future_index_raises_a_valid_index_and_keeps_other_text() -> None:
     import base64
     import json
 

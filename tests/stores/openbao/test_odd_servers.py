@@ -45,7 +45,7 @@ ODD = {
 
 
 @pytest.mark.parametrize("what", ODD)
-def test_odd_answers(what: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_malformed_responses_raise_errors_that_omit_values(what: str, monkeypatch: pytest.MonkeyPatch) -> None:
     status, body = ODD[what]
 
     def script(connection: socket.socket) -> None:
@@ -131,7 +131,9 @@ def test_a_write_that_failed_and_has_happened_is_not_sent_again(monkeypatch: pyt
 
 
 @pytest.mark.parametrize("answer", [b"", FAILS], ids=["no answer", "a failure"])
-def test_a_write_whose_outcome_nobody_can_find_out(answer: bytes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_with_an_unknown_outcome_says_it_may_have_been_stored(
+    answer: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("BAO_TOKEN", TOKEN)
     for timeout in (0.5, RETRY_DEADLINE):
         engine = Engine(False, answer)
@@ -157,7 +159,7 @@ def test_an_error_of_the_second_write_mentions_the_first(monkeypatch: pytest.Mon
     engine.server.stop()
 
 
-def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rate_limit_longer_than_the_timeout_fails_without_more_requests(monkeypatch: pytest.MonkeyPatch) -> None:
     """A refusal as HashiCorp Vault sends it at its rate limits."""
     server = WebServer(lambda connection: None)
     server.busy = 9
@@ -172,10 +174,10 @@ def test_a_server_that_asks_to_be_left_alone(monkeypatch: pytest.MonkeyPatch) ->
     assert len(server.requests) == 1
 
 
-def test_a_value_that_was_stored_without_an_answer_is_not_denied(
+def test_write_timeout_says_the_value_may_have_been_stored(
     server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The real server behind one that passes everything on, and keeps the answers to writes for itself."""
+    """A relay forwards everything to the real server, but drops the responses to writes."""
     writes = (b"POST /v1/secret/data", b"PUT /v1/secret/data")
 
     def script(connection: socket.socket) -> None:

@@ -79,7 +79,7 @@ def secrets(store: OpenBaoStore, line: Line) -> Secrets:
 pytestmark = [pytest.mark.external, pytest.mark.filterwarnings("ignore::factorywager.errors.FallbackWarning")]
 
 
-def test_what_was_read_can_be_read_again(secrets: Secrets, line: Line, tmp_path: Path) -> None:
+def test_previously_read_values_are_available_offline(secrets: Secrets, line: Line, tmp_path: Path) -> None:
     both = {"db": VALUE, "other": VALUE}
     assert secrets.get_many(SERVICE) == both
     assert secrets.get(SERVICE, "none") is None
@@ -98,7 +98,7 @@ def test_what_was_read_can_be_read_again(secrets: Secrets, line: Line, tmp_path:
     assert not [path for path in files if VALUE.encode() in path.read_bytes()]
 
 
-def test_a_network_that_answers_in_the_servers_place(secrets: Secrets, line: Line) -> None:
+def test_offline_copy_is_used_behind_a_captive_portal(secrets: Secrets, line: Line) -> None:
     """As a hotel's does until one has logged in there; with TLS, its certificate is not trusted."""
     assert secrets.get(SERVICE, "db") == VALUE
     line.instead = b"<html>log in first</html>\r\n\r\n"
@@ -136,7 +136,7 @@ def _purged(server: Development, secrets: Secrets, line: Line) -> None:
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.OfflineWarning")
 @pytest.mark.parametrize("taken_back", [_deleted, _forbidden, _revoked, _written, _purged])
-def test_nothing_serves_that_the_server_has_taken_back(
+def test_offline_copy_is_dropped_after_deletion_denial_or_overwrite(
     secrets: Secrets, line: Line, server: Development, taken_back: Callable[..., None]
 ) -> None:
     assert secrets.get(SERVICE, "db") == VALUE
@@ -149,7 +149,7 @@ def test_nothing_serves_that_the_server_has_taken_back(
         assert taken_back is not _deleted
 
 
-def test_nothing_serves_for_longer_than_it_may(secrets: Secrets, line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_expired_offline_copy_is_not_used(secrets: Secrets, line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
     assert secrets.get(SERVICE, "db") == VALUE
     line.instead = CUT
     later = time.time() + 3601
@@ -158,7 +158,7 @@ def test_nothing_serves_for_longer_than_it_may(secrets: Secrets, line: Line, mon
         secrets.get(SERVICE, "db")
 
 
-def test_a_server_that_is_sealed_has_said_something(secrets: Secrets, line: Line) -> None:
+def test_offline_copy_is_not_used_if_the_server_is_sealed(secrets: Secrets, line: Line) -> None:
     """An operator may have sealed it to end all reading."""
     assert secrets.get(SERVICE, "db") == VALUE
     line.instead = SEALED
@@ -166,10 +166,10 @@ def test_a_server_that_is_sealed_has_said_something(secrets: Secrets, line: Line
         secrets.get(SERVICE, "db")
 
 
-def test_a_server_that_does_not_answer_in_time(
+def test_offline_copy_is_used_if_the_server_times_out(
     secrets: Secrets, line: Line, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A lost network often says nothing; the copy has half of the time for itself."""
+    """A lost network often gives no error. Half of the timeout is reserved for the offline copy."""
     assert secrets.get(SERVICE, "db") == VALUE
     left: list[float | None] = []
 
@@ -185,7 +185,9 @@ def test_a_server_that_does_not_answer_in_time(
 
 
 @pytest.mark.long
-def test_the_command_line(line: Line, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+def test_get_uses_the_offline_copy_but_diff_does_not(
+    line: Line, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
     """Commands that write get no copy to read."""
     monkeypatch.setenv("FACTORYWAGER_STORE", "openbao")
     monkeypatch.setenv("FACTORYWAGER_OFFLINE", "8h")
@@ -205,7 +207,7 @@ def test_the_command_line(line: Line, monkeypatch: pytest.MonkeyPatch, capfd: py
 
 
 @pytest.mark.long
-def test_a_program_gets_the_references_and_the_project_s_values(line: Line, command: CommandLine) -> None:
+def test_run_resolves_references_and_project_secrets_offline(line: Line, command: CommandLine) -> None:
     command.env |= {name: text for name, text in os.environ.items() if name.startswith(("BAO_", "FACTORYWAGER_"))}
     command.env |= {"FACTORYWAGER_OFFLINE": "8h", "FACTORYWAGER_STORE": "vault"}
     (command.directory / "app.env").write_text(f"PASSWORD=fw://openbao@{SERVICE}/db\n")

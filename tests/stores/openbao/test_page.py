@@ -18,7 +18,7 @@ PAGE = Path(__file__).parents[3] / "docs/stores/openbao.md"
 
 
 @pytest.mark.long
-def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
+def test_documented_commands_work(store: OpenBaoStore, command: CommandLine) -> None:
     command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
     blocks = re.findall(r"^```console\n(.*?)^```", PAGE.read_text(), re.M | re.S)
     assert blocks
@@ -26,7 +26,7 @@ def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_the_offline_guide_s_commands(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_commands_of_the_offline_guide_work(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
     online, offline = parts("../guides/sync.md")["Work offline"].split("If the server is down")
     (export,) = re.findall(r"^\$ (export .*)", online, re.M)
     server = Development(tmp_path_factory.mktemp("openbao"))

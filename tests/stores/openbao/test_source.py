@@ -47,7 +47,9 @@ def _shop(server: Development, login: dict[str, str], *, allowed: bool) -> Shop:
 
 
 @pytest.mark.long
-def test_the_user_s_entries_log_in_at_the_server_of_the_file(server: Development, login: dict[str, str]) -> None:
+def test_source_logs_in_to_the_manifests_server_with_stored_credentials(
+    server: Development, login: dict[str, str]
+) -> None:
     shop = _shop(server, login, allowed=True)
     assert shop.values() == {"DB": "made-up"}
     shop.resolver.close()
@@ -55,14 +57,14 @@ def test_the_user_s_entries_log_in_at_the_server_of_the_file(server: Development
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_project_that_nobody_allowed_sends_no_login_anywhere(server: Development, login: dict[str, str]) -> None:
+def test_source_of_an_untrusted_project_fails_until_fw_allow(server: Development, login: dict[str, str]) -> None:
     outcome = _shop(server, login, allowed=False).outcomes()["DB"]
     assert isinstance(outcome.error, AccessDeniedError)
     assert "fw allow" in str(outcome.error.hint)
 
 
 @pytest.mark.long
-def test_a_login_that_is_missing_is_named(server: Development, login: dict[str, str]) -> None:
+def test_source_error_names_the_missing_credential(server: Development, login: dict[str, str]) -> None:
     shop = _shop(server, {"bao/role-id": login["bao/role-id"]}, allowed=True)
     assert "source company needs its secret_id" in str(shop.outcomes()["DB"].error)
     shop.resolver.close()

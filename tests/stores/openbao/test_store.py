@@ -66,7 +66,7 @@ def test_a_purge_leaves_no_version_on_the_server(secrets: Secrets, server: Devel
     assert server.api("GET", f"secret/data/{SERVICE}/db?version=1")[0] == 404
 
 
-def test_what_was_deleted_there_is_missing_here_and_can_be_brought_back(secrets: Secrets, server: Development) -> None:
+def test_soft_deleted_secret_is_missing_and_can_be_restored(secrets: Secrets, server: Development) -> None:
     for value in ("one", "two"):
         secrets.set(SERVICE, "db", value)
     server.cli("kv", "delete", f"secret/{SERVICE}/db")
@@ -81,7 +81,7 @@ def test_what_was_deleted_there_is_missing_here_and_can_be_brought_back(secrets:
 
 
 @pytest.mark.long
-def test_other_fields_stay(secrets: Secrets, server: Development) -> None:
+def test_set_preserves_the_other_fields_of_a_secret(secrets: Secrets, server: Development) -> None:
     path = f"secret/{SERVICE}/db"
     server.cli("kv", "put", path, "value=one", "owner=ops")
     secrets.set(SERVICE, "db", "two")
@@ -102,7 +102,7 @@ def test_the_command_line_finds_the_server(
     assert capfd.readouterr().out.strip() == '{"password": "made-up"}'
 
 
-def test_a_server_that_is_far_away_is_asked_for_several_at_a_time(
+def test_get_many_works_with_parallel_requests(
     secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(remote, "_PARALLEL_THRESHOLD", -1)
@@ -120,7 +120,7 @@ def test_a_server_that_is_far_away_is_asked_for_several_at_a_time(
         secrets.get_many("com.example.far", list(values))
 
 
-def test_lists_come_in_pages(secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_list_follows_pagination(secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"name{number}" for number in range(6)]
     secrets.set_many("com.example.pages", dict.fromkeys(names, "x"))
     secrets.set("com.example.pages/deeper", "name9", "x")
@@ -129,7 +129,7 @@ def test_lists_come_in_pages(secrets: Secrets, server: Development, monkeypatch:
         assert [info.name for info in secrets.list("com.example.pages")] == names
 
 
-def test_a_policy_that_knows_no_detailed_lists(
+def test_list_works_if_the_policy_denies_detailed_metadata(
     secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A policy without the detailed lists, as most are, because HashiCorp Vault has no such lists."""
@@ -155,7 +155,9 @@ def _token(server: Development, name: str, rules: str) -> str:
     return str(server.api("POST", "auth/token/create", {"policies": [name]})[1]["auth"]["client_token"])
 
 
-def test_doctor(server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_doctor_checks_the_server_token_and_engine(
+    server: Development, store: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def findings() -> list[tuple[str, str]]:
         return [(each.state, each.what) for each in run(store.examine(Terms(Deadline(30), False)))]
 
@@ -202,21 +204,23 @@ def test_a_wrong_configuration_is_an_error_and_never_a_missing_entry(
 
 
 @pytest.mark.long
-def test_a_value_that_is_too_long(secrets: Secrets) -> None:
+def test_oversized_value_raises_too_long_error(secrets: Secrets) -> None:
     with pytest.raises(TooLongError) as caught:
         secrets.set(SERVICE, "db", "x" * (33 << 20))
     assert caught.value.hint
     assert secrets.get(SERVICE, "db") is None
 
 
-def test_a_version_that_is_gone(secrets: Secrets, server: Development) -> None:
+def test_restoring_a_destroyed_version_raises_not_found(secrets: Secrets, server: Development) -> None:
     secrets.set(SERVICE, "db", "one")
     server.cli("kv", "destroy", "-versions=1", f"secret/{SERVICE}/db")
     with pytest.raises(NotFoundError):
         secrets.restore(SERVICE, "db", number=1)
 
 
-def test_the_token_that_login_has_left(secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_token_file_is_used_only_if_it_is_private(
+    secrets: Secrets, server: Development, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.delenv("BAO_TOKEN")
     left = Path.home() / ".vault-token"
     left.touch(0o600)
@@ -228,7 +232,7 @@ def test_the_token_that_login_has_left(secrets: Secrets, server: Development, mo
         secrets.get(SERVICE, "db")
 
 
-def test_a_redirect_to_a_stranger_gets_no_token(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_redirect_to_an_unknown_server_is_not_followed(monkeypatch: pytest.MonkeyPatch) -> None:
     def says(head: str) -> Callable[[Any], None]:
         return lambda connection: connection.sendall(f"HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n".encode())
 
@@ -249,7 +253,7 @@ def test_a_redirect_to_a_stranger_gets_no_token(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.long
-def test_a_mark_of_who_looks_after_an_entry_stays_with_it(store: OpenBaoStore) -> None:
+def test_owner_metadata_survives_a_write(store: OpenBaoStore) -> None:
     service, terms = "com.example.marked", Terms(Deadline(60), False)
     secrets = Secrets(store, service=service)
     secrets.set("token", "one")

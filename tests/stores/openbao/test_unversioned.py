@@ -38,7 +38,7 @@ class TestUnversioned(StoreConformance):
     """The fixture ``store`` is the one above."""
 
 
-def test_what_the_engine_lacks_is_absent(store: Store) -> None:
+def test_kv_v1_store_has_no_versioning_capabilities(store: Store) -> None:
     for lacking in (abilities.KeepsVersions, abilities.Creates, abilities.Revises, abilities.KnowsOwners):
         assert not isinstance(store, lacking)
     with pytest.raises(ArgumentValueError, match="does not keep previous versions"):
@@ -64,7 +64,7 @@ def test_openbaos_own_command_reads_and_writes_the_same_entries(store: Store, se
     ("name", "found", "hint"),
     [("openbao:///old/kv", "1", "old/kv?version=1"), ("openbao:///secret?version=1", "2", "secret")],
 )
-def test_the_other_version_is_named(store: Store, name: str, found: str, hint: str) -> None:
+def test_wrong_kv_version_error_gives_the_correct_store_url(store: Store, name: str, found: str, hint: str) -> None:
     """An engine answers the paths of the other version as if nothing were there."""
     secrets = Secrets(name, interactive=False)
     asks = [lambda: secrets.set(SERVICE, "none", "one"), lambda: secrets.delete(SERVICE, "none")]

@@ -59,7 +59,7 @@ def test_any_text_round_trips_often(secrets: Secrets, service: str, name: str, v
 
 
 @given(service=TEXT, name=TEXT, value=TEXT)
-def test_call_forms_mean_the_same(service: str, name: str, value: str) -> None:
+def test_all_call_forms_parse_to_the_same_ref_and_value(service: str, name: str, value: str) -> None:
     entry = {"service": service, "name": name}
     forms = [
         read_ref("get", service, name),

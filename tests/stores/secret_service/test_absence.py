@@ -23,7 +23,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("verb", VERBS)
-def test_no_daemon_from_the_start(bus: Bus, secrets: Caller, verb: str) -> None:
+def test_operations_raise_unavailable_if_no_daemon_is_running(bus: Bus, secrets: Caller, verb: str) -> None:
     with under(GRACE), pytest.raises(UnavailableError):
         VERBS[verb][0](secrets)
 
@@ -52,7 +52,7 @@ def test_a_daemon_replaced_during_a_call_still_answers_it(filled: GnomeKeyring, 
 
 
 @pytest.mark.long
-def test_what_was_acknowledged_outlives_kills_under_load(filled: GnomeKeyring, secrets: Caller) -> None:
+def test_acknowledged_writes_survive_daemon_kills_under_load(filled: GnomeKeyring, secrets: Caller) -> None:
     """Writers go on while the daemon is killed and started again; no acknowledged value may be missing after."""
     acknowledged: dict[str, str] = {}
     unexpected: list[BaseException] = []
@@ -105,7 +105,9 @@ def _read_without_hurry(hasty: Caller) -> str | None:
         return hasty.get(SERVICE, "token")
 
 
-def test_a_daemon_stopped_before_the_first_call(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
+def test_first_call_to_a_frozen_daemon_times_out_and_later_calls_work(
+    filled: GnomeKeyring, open_secrets: Callable[..., Caller]
+) -> None:
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
     filled.freeze()
     with under(DEADLINE + GRACE), pytest.raises(DeadlineError):
@@ -134,7 +136,7 @@ def test_fifty_calls_to_a_stopped_daemon_all_end_at_their_deadline(
 
 
 @pytest.mark.parametrize("hurried_first", [True, False])
-def test_a_reader_in_a_hurry_does_not_fail_the_patient_ones(
+def test_short_timeout_of_one_reader_does_not_fail_other_readers(
     filled: GnomeKeyring, open_secrets: Callable[..., Caller], hurried_first: bool
 ) -> None:
     """Readers of one entry share what goes over the wire, and nothing of their deadlines."""
@@ -223,7 +225,7 @@ def test_a_deadline_covers_all_steps_together(filled: GnomeKeyring, open_secrets
     [None, "unix:path=/nonexistent/bus", "unix:abstract=factorywager-nobody", "tcp:host=localhost,port=1", "nonsense"],
 )
 @pytest.mark.parametrize("verb", ["get", "set", "list"])
-def test_no_session_bus(
+def test_operations_raise_unavailable_without_a_session_bus(
     address: str | None, verb: str, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if address is not None:
@@ -233,7 +235,7 @@ def test_no_session_bus(
     assert caught.value.hint
 
 
-def test_a_bus_that_dies(filled: GnomeKeyring, bus: Bus, secrets: Caller) -> None:
+def test_get_raises_unavailable_after_the_bus_dies(filled: GnomeKeyring, bus: Bus, secrets: Caller) -> None:
     assert secrets.get(SERVICE, "token") == "one"
     bus.kill()
     for _ in range(2):
@@ -241,7 +243,9 @@ def test_a_bus_that_dies(filled: GnomeKeyring, bus: Bus, secrets: Caller) -> Non
             secrets.get(SERVICE, "token")
 
 
-def test_a_bus_that_hangs_up_during_the_call(filled: GnomeKeyring, bus: Bus, secrets: Caller) -> None:
+def test_get_raises_unavailable_if_the_bus_dies_during_the_call(
+    filled: GnomeKeyring, bus: Bus, secrets: Caller
+) -> None:
     secrets.get(SERVICE, "token")
     filled.freeze()
     killer = threading.Timer(0.3, bus.kill)

@@ -1,4 +1,4 @@
-"""``auto``: the OS store when one answers, else the vault, saying so once; a locked keyring is no reason for it."""
+"""``auto`` uses the OS store if available, else the vault, with one warning. A locked keyring is no fallback."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def _vault_of(bus: Bus) -> Path:
     return Path(bus.variables["FACTORYWAGER_HOME"], "vault.header")
 
 
-def test_the_os_store_serves_when_it_answers(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_uses_the_os_store_if_it_is_available(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
     secrets = open_secrets("auto", interactive=False)
     with warnings.catch_warnings():
         warnings.simplefilter("error")
@@ -35,7 +35,9 @@ def test_the_os_store_serves_when_it_answers(filled: GnomeKeyring, open_secrets:
     assert not _vault_of(filled.bus).exists()
 
 
-def test_the_vault_serves_where_there_is_none_and_says_so_once(bus: Bus, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_falls_back_to_the_vault_and_warns_once_without_a_keyring(
+    bus: Bus, open_secrets: Callable[..., Caller]
+) -> None:
     secrets = open_secrets("auto", interactive=False)
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
@@ -47,14 +49,16 @@ def test_the_vault_serves_where_there_is_none_and_says_so_once(bus: Bus, open_se
     assert _vault_of(bus).exists()
 
 
-def test_without_a_bus_the_vault_serves_too(own_environment: None, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_falls_back_to_the_vault_without_a_session_bus(
+    own_environment: None, open_secrets: Callable[..., Caller]
+) -> None:
     secrets = open_secrets("auto", interactive=False)
     with pytest.warns(FallbackWarning, match="no D-Bus session bus"):
         secrets.set(SERVICE, "token", "one")
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_locked_keyring_is_an_error_and_no_reason_for_the_vault(
+def test_auto_fails_instead_of_falling_back_if_the_keyring_is_locked(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller]
 ) -> None:
     secrets = open_secrets("auto", interactive=False)
@@ -64,7 +68,7 @@ def test_a_locked_keyring_is_an_error_and_no_reason_for_the_vault(
     assert not _vault_of(locked.bus).exists()
 
 
-def test_a_stopped_daemon_is_an_error_and_no_reason_for_the_vault(
+def test_auto_fails_instead_of_falling_back_if_the_daemon_is_frozen(
     filled: GnomeKeyring, open_secrets: Callable[..., Caller]
 ) -> None:
     secrets = open_secrets("auto", interactive=False, timeout=DEADLINE)

@@ -46,7 +46,7 @@ def run_with_a_kill(wallet, monkeypatch):
     return run
 
 
-def test_an_import_outlives_a_kill_right_after_it(wallet, monkeypatch):
+def test_imported_secret_survives_a_wallet_kill_right_after_the_import(wallet, monkeypatch):
     monkeypatch.setattr(kwallet, "_PATHS", ("/nowhere",))
     do("import --yes")
     wallet.restart()
@@ -74,21 +74,21 @@ def test_a_move_from_another_store_keeps_the_original(run_with_a_kill):
     assert do("get token --store vault") == TOKEN
 
 
-def test_a_vault_keeps_its_old_key(run_with_a_kill):
+def test_sealed_vault_still_opens_if_the_wallet_is_killed_during_a_rekey(run_with_a_kill):
     do("store init --mode sealed")
     do("set token --store vault", TOKEN)
     run_with_a_kill("store rekey")
     assert do("get token --store vault") == TOKEN
 
 
-def test_projects_stay_in_the_vault(run_with_a_kill):
+def test_secrets_survive_a_wallet_kill_during_move_projects_undo(run_with_a_kill):
     do("store init --move-projects --yes")
     do("import --yes")
     run_with_a_kill("store init --move-projects --undo --yes")
     assert do("get API_TOKEN") == TOKEN
 
 
-def test_a_tool_keeps_its_login(run_with_a_kill, monkeypatch):
+def test_integrate_keeps_the_credentials_file_if_the_wallet_is_killed(run_with_a_kill, monkeypatch):
     monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=":")
     monkeypatch.delenv("CARGO_HOME", raising=False)
     settings = Path.home() / ".cargo/credentials.toml"

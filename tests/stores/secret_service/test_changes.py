@@ -41,13 +41,13 @@ def _reads(secrets: Caller) -> tuple[object, ...]:
     )
 
 
-def test_a_value_replaced_in_place(known: Caller, raw: RawService) -> None:
+def test_reads_see_a_value_replaced_by_another_program(known: Caller, raw: RawService) -> None:
     for turn in range(20):
         raw.create(ENTRY, f"turn {turn}".encode(), replace=True)
         assert _reads(known) == (f"turn {turn}",) * 3
 
 
-def test_an_item_deleted(known: Caller, raw: RawService) -> None:
+def test_reads_see_an_item_deleted_by_another_program(known: Caller, raw: RawService) -> None:
     (item,) = raw.search(ENTRY)
     raw.delete(item)
     assert _reads(known) == (None,) * 3
@@ -56,7 +56,7 @@ def test_an_item_deleted(known: Caller, raw: RawService) -> None:
 
 
 @pytest.mark.long
-def test_an_item_deleted_and_made_anew(known: Caller, raw: RawService) -> None:
+def test_reads_see_an_item_deleted_and_recreated_by_another_program(known: Caller, raw: RawService) -> None:
     for turn in range(20):
         for item in raw.search(ENTRY):
             raw.delete(item)
@@ -64,7 +64,7 @@ def test_an_item_deleted_and_made_anew(known: Caller, raw: RawService) -> None:
         assert _reads(known) == (f"turn {turn}",) * 3
 
 
-def test_an_absent_entry_that_appears(known: Caller, raw: RawService) -> None:
+def test_reads_see_a_previously_missing_entry_once_it_is_created(known: Caller, raw: RawService) -> None:
     for _ in range(2):
         assert known.get(SERVICE, "later") is None
         assert known.get_many(SERVICE, ["later"]) == {}
@@ -73,7 +73,7 @@ def test_an_absent_entry_that_appears(known: Caller, raw: RawService) -> None:
     assert known.get_many(SERVICE, ["later"]) == {"later": "here"}
 
 
-def test_a_twin_that_appears(known: Caller, raw: RawService) -> None:
+def test_new_duplicate_item_makes_the_entry_ambiguous(known: Caller, raw: RawService) -> None:
     raw.create({**ENTRY, "extra": "1"}, b"other")
     with pytest.raises(AmbiguousError):
         known.get(SERVICE, "token")
@@ -86,7 +86,7 @@ def test_a_twin_that_appears(known: Caller, raw: RawService) -> None:
             found["token"]
 
 
-def test_an_entry_of_another_collection_that_appears_in_the_default_one(known: Caller, raw: RawService) -> None:
+def test_new_item_in_the_default_collection_takes_precedence(known: Caller, raw: RawService) -> None:
     other = raw.create_collection("Other", "pw")
     raw.create(bun_attributes(SERVICE, "elsewhere"), b"old", collection=other)
     assert known.get(SERVICE, "elsewhere") == "old"
@@ -94,7 +94,7 @@ def test_an_entry_of_another_collection_that_appears_in_the_default_one(known: C
     assert known.get(SERVICE, "elsewhere") == "new"
 
 
-def test_the_default_alias_moves_to_another_collection(known: Caller, raw: RawService) -> None:
+def test_reads_follow_the_default_alias_to_another_collection(known: Caller, raw: RawService) -> None:
     other = raw.create_collection("Other", "pw")
     raw.create(ENTRY, b"two", collection=other)
     assert known.get(SERVICE, "token") == "one"
@@ -102,14 +102,16 @@ def test_the_default_alias_moves_to_another_collection(known: Caller, raw: RawSe
     assert _reads(known) == ("two",) * 3
 
 
-def test_attributes_changed_so_that_it_is_another_entry(known: Caller, raw: RawService) -> None:
+def test_reads_see_an_item_renamed_by_another_program(known: Caller, raw: RawService) -> None:
     (item,) = raw.search(ENTRY)
     raw.set_attributes(item, bun_attributes(SERVICE, "renamed"))
     assert _reads(known) == (None,) * 3
     assert known.get(SERVICE, "renamed") == "one"
 
 
-def test_a_collection_locked_and_unlocked(known: Caller, filled: GnomeKeyring, raw: RawService) -> None:
+def test_reads_fail_while_the_collection_is_locked_and_work_after_unlock(
+    known: Caller, filled: GnomeKeyring, raw: RawService
+) -> None:
     for _ in range(3):
         filled.lock()
         for read in (
@@ -123,8 +125,10 @@ def test_a_collection_locked_and_unlocked(known: Caller, filled: GnomeKeyring, r
         assert _reads(known) == ("one",) * 3
 
 
-def test_a_daemon_restarted_with_other_items(known: Caller, filled: GnomeKeyring, raw: RawService) -> None:
-    """Item paths are numbers that begin anew: what was learned from the old daemon names other items now."""
+def test_cached_item_paths_are_dropped_after_a_daemon_restart(
+    known: Caller, filled: GnomeKeyring, raw: RawService
+) -> None:
+    """Item paths are numbers that start again, so paths from the old daemon now refer to other items."""
     filled.restart()
     with filled.raw() as fresh:
         for item in fresh.search(ENTRY):

@@ -72,7 +72,9 @@ def test_a_full_backlog_is_waited_for(bus: Bus, listener: socket.socket, open_se
         each.close()
 
 
-def test_a_bus_that_hangs_up_is_there(bus: Bus, listener: socket.socket, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_does_not_fall_back_if_the_bus_closes_the_connection(
+    bus: Bus, listener: socket.socket, open_secrets: Callable[..., Caller]
+) -> None:
     listener.listen(5)
 
     def hang_up() -> None:
@@ -109,7 +111,9 @@ for call in (lambda s: s.get("com.example", "n"), lambda s: s.set("com.example",
 @pytest.mark.skipif(os.name == "nt" or os.geteuid() != 0, reason="only root can become another user")
 @pytest.mark.parametrize("mode", [0o755, 0o700])
 @pytest.mark.parametrize("by", ["DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR"])
-def test_another_users_bus_is_not_absent(filled: GnomeKeyring, tmp_path: Path, mode: int, by: str) -> None:
+def test_auto_does_not_fall_back_if_the_bus_belongs_to_another_user(
+    filled: GnomeKeyring, tmp_path: Path, mode: int, by: str
+) -> None:
     """With 0755 the bus answers, and rejects the user; with 0700 the socket cannot be reached."""
     bus = filled.bus
     home = Path("/tmp") / f"fw-nobody-{os.getpid()}"
@@ -136,7 +140,7 @@ def test_another_users_bus_is_not_absent(filled: GnomeKeyring, tmp_path: Path, m
         shutil.rmtree(home)
 
 
-def test_a_daemon_that_cannot_be_started_is_not_absent() -> None:
+def test_daemon_that_fails_to_start_is_not_treated_as_absent() -> None:
     from factorywager.stores.secret_service.translate import translate
 
     def absent(name: str) -> bool:
@@ -186,7 +190,7 @@ print(blocking())
 
 
 @pytest.mark.long
-def test_without_descriptors_nothing_falls_back(filled: GnomeKeyring) -> None:
+def test_auto_does_not_fall_back_if_file_descriptors_run_out(filled: GnomeKeyring) -> None:
     done = subprocess.run(
         [sys.executable, "-c", _WITHOUT_DESCRIPTORS], env=filled.bus.env, capture_output=True, text=True, timeout=60
     )
@@ -307,7 +311,7 @@ def test_the_fallback_is_decided_and_reported_once(bus: Bus, facade: str, recwar
     assert sum(one.category is FallbackWarning for one in recwarn) == 1
 
 
-def test_the_one_that_decides_may_be_canceled(filled: GnomeKeyring) -> None:
+def test_canceling_the_task_that_selects_the_store_does_not_fail_others(filled: GnomeKeyring) -> None:
     async def main() -> list[object]:
         secrets = AsyncSecrets("auto", interactive=False, timeout=60)
         filled.freeze()
@@ -326,8 +330,8 @@ def test_the_one_that_decides_may_be_canceled(filled: GnomeKeyring) -> None:
         assert asyncio.run(main()) == ["one"] * 5
 
 
-def test_one_that_gives_up_does_not_take_the_others_along(filled: GnomeKeyring) -> None:
-    """The one that decides has the shorter deadline; the choice is shared, the deadline is not."""
+def test_timeout_of_the_caller_that_selects_the_store_does_not_fail_others(filled: GnomeKeyring) -> None:
+    """The caller that selects the store has the shorter deadline. The choice is shared, the deadline is not."""
     from factorywager.stores.registry import open_store
 
     choice = open_store()

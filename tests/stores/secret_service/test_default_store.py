@@ -104,7 +104,7 @@ def test_nothing_is_remembered_until_a_secret_is_stored_or_found(user: User) -> 
     assert user.record.read_text() == "secret-service\n"
 
 
-def test_after_an_upgrade_undo_data_shows_a_job_that_the_keyring_is_in_use(user: User, tmp_path: Path) -> None:
+def test_job_without_a_keyring_fails_if_undo_data_shows_keyring_use(user: User, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("API_TOKEN=made-up-8Hq2Zx9LwK4v\n")
     assert user.desktop("import", "--yes", "--store", "secret-service").status == 0
     assert user.job("run", "--", "true").status == 10
@@ -157,7 +157,7 @@ def test_a_home_that_cannot_be_written_does_not_stop_the_keyring(user: User) -> 
     ("content", "status", "message"),
     [(b"volt\n", 14, "to choose again"), (b"2:later", 10, "upgrade"), ("vault\r\n".encode("utf-16"), 0, "")],
 )
-def test_a_record_is_checked(command: CommandLine, content: bytes, status: int, message: str) -> None:
+def test_default_store_file_is_validated(command: CommandLine, content: bytes, status: int, message: str) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     home.mkdir(0o700)
     (home / "default-store").write_bytes(content)
@@ -178,7 +178,7 @@ def test_the_other_local_store_is_known_without_opening_it(keyring: GnomeKeyring
 
 
 @pytest.mark.parametrize("has_keyring", [True, False])
-def test_the_name_is_known_before_the_first_operation(keyring: GnomeKeyring, has_keyring: bool) -> None:
+def test_store_name_is_known_before_the_first_operation(keyring: GnomeKeyring, has_keyring: bool) -> None:
     if has_keyring:
         keyring.start()
     with Secrets() as secrets:
@@ -211,7 +211,7 @@ def test_a_job_keeps_the_vault_that_an_earlier_release_gave_it(user_bus: None, m
 
 
 @pytest.mark.parametrize("variable", ["HOME", "FACTORYWAGER_HOME"])
-def test_a_process_with_another_home_never_gets_that_bus(
+def test_process_with_another_home_does_not_use_the_login_sessions_bus(
     user_bus: None, variable: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """This is what keeps every test, with any environment, away from the developer's keyring."""

@@ -58,7 +58,9 @@ def test_a_program_with_the_permission_uses_the_keyring(
         assert secrets.get(SERVICE, "token") == value
 
 
-def test_one_without_it_uses_the_vault_at_once(enter: Callable[..., None], open_secrets: Callable[..., Caller]) -> None:
+def test_flatpak_without_keyring_permission_falls_back_to_the_vault(
+    enter: Callable[..., None], open_secrets: Callable[..., Caller]
+) -> None:
     enter()
     secrets = open_secrets("auto", interactive=False, timeout=60)
     with under(GRACE), pytest.warns(FallbackWarning, match="no keyring service"):
@@ -67,7 +69,7 @@ def test_one_without_it_uses_the_vault_at_once(enter: Callable[..., None], open_
         open_secrets("secret-service", interactive=False, timeout=60).get(SERVICE, "token")
 
 
-def test_one_that_only_sees_it_is_told_what_to_grant(
+def test_flatpak_with_only_see_permission_gets_access_denied_with_a_hint(
     enter: Callable[..., None], open_secrets: Callable[..., Caller]
 ) -> None:
     enter("--see=org.freedesktop.secrets")

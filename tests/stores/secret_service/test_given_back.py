@@ -1,4 +1,4 @@
-"""Objects that are dropped, broken off or closed give back their socket, thread and subscription."""
+"""Objects that are dropped, abandoned or closed release their socket, thread and subscription."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def _held() -> tuple[int, int]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("cache", [None, 600])
-def test_dropped_facades_give_everything_back(store: Callable[[], Store], cache: float | None) -> None:
+def test_garbage_collected_clients_release_their_resources(store: Callable[[], Store], cache: float | None) -> None:
     def use() -> None:
         secrets = Secrets(store(), service=SERVICE, interactive=False, cache=cache)
         secrets.set(SERVICE, "token", "one")
@@ -52,7 +52,7 @@ def test_dropped_facades_give_everything_back(store: Callable[[], Store], cache:
 
 
 @pytest.mark.long
-def test_dropped_asynchronous_facades_give_everything_back(store: Callable[[], Store]) -> None:
+def test_garbage_collected_async_clients_release_their_resources(store: Callable[[], Store]) -> None:
     async def use() -> None:
         secrets = AsyncSecrets(store(), service=SERVICE, interactive=False, cache=600)
         await secrets.set(SERVICE, "token", "one")
@@ -66,7 +66,7 @@ def test_dropped_asynchronous_facades_give_everything_back(store: Callable[[], S
     eventually(lambda: _held()[0] <= before[0], f"as at the start: {before}")
 
 
-def test_a_watch_begins_with_its_call(store: Callable[[], Store]) -> None:
+def test_watch_reports_only_changes_made_after_it_starts(store: Callable[[], Store]) -> None:
     """A daemon's signals of what was changed before may still be on their way."""
     shared = store()
     mine, other = (Secrets(one, service=SERVICE, interactive=False) for one in (shared, shared))
@@ -79,8 +79,8 @@ def test_a_watch_begins_with_its_call(store: Callable[[], Store]) -> None:
             assert next(changes).name == f"after {turn}"
 
 
-def test_a_watch_that_is_broken_off_ends(store: Callable[[], Store], monkeypatch: pytest.MonkeyPatch) -> None:
-    """And what is not read does not end the connection that others use."""
+def test_abandoned_watch_is_released(store: Callable[[], Store], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also, an unread watch does not close the shared connection."""
     monkeypatch.setattr(conversation, "MAX_QUEUED_SIGNALS", 20)
     secrets = Secrets(store(), service=SERVICE, interactive=False)
     for number in range(3):

@@ -42,12 +42,12 @@ def test_without_login_the_default_alias_points_nowhere(keyring: GnomeKeyring) -
         assert raw.default() is None
 
 
-def test_nothing_starts_itself_on_the_bus(bus: Bus) -> None:
+def test_harness_bus_has_no_secret_service_until_one_is_started(bus: Bus) -> None:
     assert bus.owner(NAME) is None
 
 
 @pytest.mark.long
-def test_the_double_shows_the_daemons_prompt(keyring: GnomeKeyring, prompter: Callable[..., Prompter]) -> None:
+def test_mock_prompter_receives_the_daemons_prompt(keyring: GnomeKeyring, prompter: Callable[..., Prompter]) -> None:
     keyring.start(unlocked=False)
     double = prompter("dismiss")
     assert double.prompts_after(keyring) == []

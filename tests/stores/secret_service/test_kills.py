@@ -113,7 +113,7 @@ class Writer(threading.Thread):
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-def test_hundreds_of_kills_under_load(daemon: Daemon) -> None:
+def test_saved_values_and_clients_survive_repeated_daemon_kills(daemon: Daemon) -> None:
     secrets = Secrets("secret-service", interactive=False, timeout=TIMEOUT)
     settled = {f"entry{number}": f"in the file {number}" for number in range(10)}
 

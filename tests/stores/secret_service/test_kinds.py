@@ -68,7 +68,7 @@ def test_a_daemon_is_known_whatever_its_process_is_called(
         daemon.stop()
 
 
-def test_a_daemon_that_imitates_another_has_none_of_its_ways() -> None:
+def test_daemon_with_gnome_keyrings_interface_is_not_taken_for_gnome_keyring() -> None:
     """As oo7-daemon does, so that GNOME's settings can change its passwords."""
     imitated = '<node><interface name="org.gnome.keyring.InternalUnsupportedGuiltRiddenInterface"/></node>'
     assert daemons.KeyringDaemon().identify_by_interface(imitated) == daemons.KeyringDaemon()

@@ -20,7 +20,7 @@ def _env(bus: Bus) -> dict[str, str]:
 
 
 @pytest.mark.long
-def test_a_fork_in_between_blocking(filled: GnomeKeyring) -> None:
+def test_blocking_client_works_in_parent_and_child_after_a_fork(filled: GnomeKeyring) -> None:
     out = run_python(
         f"""
         import os
@@ -45,7 +45,7 @@ def test_a_fork_in_between_blocking(filled: GnomeKeyring) -> None:
 
 
 @pytest.mark.long
-def test_a_fork_in_between_asyncio(filled: GnomeKeyring) -> None:
+def test_asyncio_client_works_in_parent_and_child_after_a_fork(filled: GnomeKeyring) -> None:
     out = run_python(
         f"""
         import asyncio, os
@@ -66,7 +66,7 @@ def test_a_fork_in_between_asyncio(filled: GnomeKeyring) -> None:
 
 
 @pytest.mark.long
-def test_loops_one_after_the_other_share_the_global(filled: GnomeKeyring) -> None:
+def test_global_client_works_in_successive_event_loops_without_leaks(filled: GnomeKeyring) -> None:
     out = run_python(
         f"""
         import asyncio, gc, os, warnings

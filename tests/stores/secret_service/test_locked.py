@@ -48,7 +48,7 @@ def test_without_permission_to_prompt_every_verb_fails_at_once(
     assert dialogs.prompts_after(locked) == []
 
 
-def test_safe_get_says_why_it_gives_nothing(locked: GnomeKeyring, secrets: Caller) -> None:
+def test_safe_get_warns_and_returns_none_if_the_keyring_is_locked(locked: GnomeKeyring, secrets: Caller) -> None:
     with pytest.warns(UnreadableWarning, match=f"{SERVICE}/token.*locked"):
         assert secrets.safe_get(SERVICE, "token") is None
 
@@ -65,7 +65,7 @@ def test_the_environment_forbids_prompts(
     assert dialogs.prompts_after(locked) == []
 
 
-def test_a_display_allows_them(
+def test_prompts_are_allowed_if_display_is_set(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller], prompter: Prompts, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dialogs = prompter(PASSWORD_ANSWER)
@@ -75,7 +75,7 @@ def test_a_display_allows_them(
     assert len(dialogs.prompts) == 1
 
 
-def test_once_unlocked_by_another_program_it_is_read(locked: GnomeKeyring, secrets: Caller) -> None:
+def test_get_works_after_another_program_unlocks_the_keyring(locked: GnomeKeyring, secrets: Caller) -> None:
     with pytest.raises(InteractionNotAllowedError):
         secrets.get(SERVICE, "token")
     locked.unlock_without_prompt()
@@ -90,7 +90,7 @@ def test_once_unlocked_by_another_program_it_is_read(locked: GnomeKeyring, secre
 
 @pytest.mark.long
 @pytest.mark.parametrize("verb", VERBS)
-def test_an_answered_prompt_serves_every_verb(
+def test_every_operation_succeeds_after_one_answered_prompt(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts, verb: str
 ) -> None:
     dialogs = prompter(PASSWORD_ANSWER)
@@ -101,7 +101,7 @@ def test_an_answered_prompt_serves_every_verb(
     assert len(dialogs.prompts_after(locked)) == 1
 
 
-def test_a_wrong_password_is_the_daemons_to_ask_again(
+def test_get_succeeds_after_the_daemon_reprompts_for_a_wrong_password(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts
 ) -> None:
     dialogs = prompter("password:wrong", PASSWORD_ANSWER)
@@ -208,7 +208,7 @@ def test_listing_after_a_prompt_gives_names_and_no_hashes(
     assert "gkr:compat" not in repr(listed)
 
 
-def test_what_is_stored_through_a_prompt_is_stored(
+def test_set_stores_the_value_after_an_unlock_prompt(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts
 ) -> None:
     prompter(PASSWORD_ANSWER)

@@ -1,4 +1,4 @@
-"""Values that many make at once in a real keyring, which has no step that stores an absent entry only."""
+"""Concurrent `get_or_create` on a real keyring, which has no atomic create-if-absent."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SERVICE = "com.example.making"
 
 
 @pytest.mark.external
-def test_threads_and_tasks_get_the_one_that_is_stored(keyring: GnomeKeyring) -> None:
+def test_get_or_create_returns_one_value_to_all_threads_and_tasks(keyring: GnomeKeyring) -> None:
     keyring.start()
     made: list[str] = []
 
@@ -38,7 +38,7 @@ def test_threads_and_tasks_get_the_one_that_is_stored(keyring: GnomeKeyring) -> 
 
 
 @pytest.mark.long
-def test_processes_get_the_one_that_is_stored(keyring: GnomeKeyring) -> None:
+def test_get_or_create_returns_one_value_to_all_processes(keyring: GnomeKeyring) -> None:
     keyring.start()
     code = f"""
     from uuid import uuid4

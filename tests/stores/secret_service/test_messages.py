@@ -26,7 +26,7 @@ def _by_jeepney(paths: list[str], session: str) -> Message:
 
 @pytest.mark.long
 @given(paths=_PATHS, session=_PATH, serial=st.integers(1, 2**32 - 1))
-def test_get_secrets(paths: list[str], session: str, serial: int) -> None:
+def test_get_secrets_call_is_serialized_like_jeepney(paths: list[str], session: str, serial: int) -> None:
     assert api.get_secrets(paths, session).serialise(serial) == _by_jeepney(paths, session).serialise(serial)
 
 
@@ -35,7 +35,7 @@ _NAME = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"
 
 
 @given(attributes=st.dictionaries(_TEXT, _TEXT, max_size=5), serial=st.integers(1, 2**32 - 1))
-def test_search(attributes: dict[str, str], serial: int) -> None:
+def test_search_items_call_is_serialized_like_jeepney(attributes: dict[str, str], serial: int) -> None:
     address = DBusAddress(api.ROOT, api.BUS_NAME, "org.freedesktop.Secret.Service")
     expected = new_method_call(address, "SearchItems", "a{ss}", (attributes,)).serialise(serial)
     assert api.search(attributes).serialise(serial) == expected
@@ -49,7 +49,9 @@ def test_search(attributes: dict[str, str], serial: int) -> None:
     secret=st.tuples(_PATH, st.binary(max_size=40), st.binary(max_size=200), _TEXT),
     serial=st.integers(1, 2**32 - 1),
 )
-def test_create_item(collection: str, service: str, name: str, secret: tuple, serial: int) -> None:
+def test_create_item_call_is_serialized_like_jeepney(
+    collection: str, service: str, name: str, secret: tuple, serial: int
+) -> None:
     properties = {
         "org.freedesktop.Secret.Item.Label": ("s", f"{service}/{name}"),
         "org.freedesktop.Secret.Item.Attributes": ("a{ss}", api.attributes(Ref(service, name))),

@@ -45,7 +45,7 @@ def daemon() -> Daemon:
 
 
 @pytest.mark.parametrize("member", ["ItemCreated", "ItemChanged", "ItemDeleted"])
-def test_any_change_ends_what_is_known_of_an_item(daemon: Daemon, member: str) -> None:
+def test_any_item_signal_invalidates_the_cached_path(daemon: Daemon, member: str) -> None:
     daemon.remember(A, P)
     daemon.remember(B, Q)
     before = daemon.paths.position
@@ -59,21 +59,21 @@ def test_any_change_ends_what_is_known_of_an_item(daemon: Daemon, member: str) -
     assert daemon.paths.unidentified == (set() if member == "ItemDeleted" else {P})
 
 
-def test_nobody_else_is_believed(daemon: Daemon) -> None:
+def test_signals_from_other_senders_are_ignored(daemon: Daemon) -> None:
     daemon.remember(A, P)
     daemon.tell("ItemDeleted", P, sender=":1.2")
     assert daemon.paths.find(A) == P
 
 
-def test_what_was_found_out_before_a_change_is_not_remembered(daemon: Daemon) -> None:
+def test_path_looked_up_before_a_change_is_not_cached(daemon: Daemon) -> None:
     epoch = daemon.paths.position
     daemon.tell("ItemChanged", Q)
     daemon.paths.remember(A, P, epoch)
     assert daemon.paths.find(A) is None
 
 
-def test_an_entry_found_elsewhere_leaves_nothing_of_its_old_item(daemon: Daemon) -> None:
-    """Of the items of a collection that is deleted no signal tells, and a new one may have the same path."""
+def test_caching_a_new_path_for_an_entry_drops_the_old_path(daemon: Daemon) -> None:
+    """No signal reports the items of a deleted collection, and a new item may get the same path."""
     daemon.remember(A, P)
     daemon.remember(A, Q)
     assert daemon.paths.ref(P) is None
@@ -81,7 +81,7 @@ def test_an_entry_found_elsewhere_leaves_nothing_of_its_old_item(daemon: Daemon)
     assert daemon.paths.find(A) == Q
 
 
-def test_a_stranger_that_is_a_known_entry_makes_it_unknown(daemon: Daemon) -> None:
+def test_new_item_for_a_cached_entry_invalidates_its_path(daemon: Daemon) -> None:
     daemon.remember(A, P)
     daemon.tell("ItemCreated", Q)
     daemon.paths.identify([Q], [A], daemon.paths.position)
@@ -89,7 +89,7 @@ def test_a_stranger_that_is_a_known_entry_makes_it_unknown(daemon: Daemon) -> No
     assert not daemon.paths.unidentified
 
 
-def test_a_stranger_that_is_another_entry_changes_nothing(daemon: Daemon) -> None:
+def test_new_item_for_another_entry_keeps_the_cached_path(daemon: Daemon) -> None:
     daemon.remember(A, P)
     daemon.tell("ItemCreated", Q)
     daemon.paths.identify([Q], [B], daemon.paths.position)
@@ -97,7 +97,7 @@ def test_a_stranger_that_is_another_entry_changes_nothing(daemon: Daemon) -> Non
     assert not daemon.paths.unidentified
 
 
-def test_a_stranger_that_changes_while_it_is_asked_stays_one(daemon: Daemon) -> None:
+def test_item_that_changes_during_identification_stays_unidentified(daemon: Daemon) -> None:
     daemon.tell("ItemCreated", Q)
     asked = daemon.paths.position
     daemon.tell("ItemChanged", Q)
@@ -106,7 +106,7 @@ def test_a_stranger_that_changes_while_it_is_asked_stays_one(daemon: Daemon) -> 
 
 
 @pytest.mark.long
-def test_very_many_unidentified_end_everything_that_is_known(daemon: Daemon) -> None:
+def test_too_many_unidentified_items_clear_the_path_cache(daemon: Daemon) -> None:
     daemon.remember(A, P)
     before = daemon.paths.position
     for number in range(10_000):
@@ -132,13 +132,13 @@ ROUTES = {"unknown": [], "known": ["found"], "unidentified": ["signaled"]}
 @pytest.mark.parametrize(
     ("item", "change"), [(item, change) for item, row in ITEM_TRANSITIONS.items() for change in row]
 )
-def test_each_row_of_an_item(daemon: Daemon, item: ItemState, change: ItemEvent) -> None:
+def test_item_states_follow_the_transition_table(daemon: Daemon, item: ItemState, change: ItemEvent) -> None:
     for step in [*ROUTES[item], change]:
         STEPS[step](daemon)
     assert daemon.paths.state(P) == ITEM_TRANSITIONS[item][change]
 
 
-def test_what_else_has_changed_is_known_by_position(daemon: Daemon) -> None:
+def test_changed_only_detects_other_changes_since_a_position(daemon: Daemon) -> None:
     daemon.tell("ItemChanged", Q)
     since = daemon.paths.position
     daemon.tell("ItemCreated", P)

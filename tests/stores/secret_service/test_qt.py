@@ -78,8 +78,8 @@ def test_kwallet_is_given_no_public_key_that_it_misreads(kwallet: KWallet, monke
 
 
 @pytest.mark.long
-def test_neither_vouches_for_the_order_of_its_signals(daemon: Daemon) -> None:
-    """So nothing is cached, and no item's path is remembered."""
+def test_caching_is_disabled_for_kwallet_and_keepassxc(daemon: Daemon) -> None:
+    """Neither guarantees the order of its signals, so no value and no item path is cached."""
     store = SecretServiceStore()
     assert blocking.run(store.stamps(Terms(Deadline(20), False))) is None
     assert Secrets(store, interactive=False).get(SERVICE, "token") == "one"
@@ -88,7 +88,7 @@ def test_neither_vouches_for_the_order_of_its_signals(daemon: Daemon) -> None:
 
 
 @pytest.mark.long
-def test_doctor_knows_it_by_name(daemon: Daemon) -> None:
+def test_doctor_identifies_the_daemon_by_name(daemon: Daemon) -> None:
     store = SecretServiceStore()
     found = {finding.what: finding for finding in blocking.run(store.examine(Terms(Deadline(20), False)))}
     assert type(daemon).__name__ in found["daemon"].detail
@@ -102,7 +102,7 @@ def test_doctor_knows_it_by_name(daemon: Daemon) -> None:
 # --- KWallet ------------------------------------------------------------------------------------------
 
 
-def test_a_wallet_that_the_login_opened_needs_nobody(kwallet: KWallet, secrets: Caller) -> None:
+def test_wallet_opened_at_login_works_without_a_dialog(kwallet: KWallet, secrets: Caller) -> None:
     """It reports that it is locked, and returns a prompt, which shows no dialog."""
     kwallet.start(unlocked=False)
     kwallet._login()
@@ -156,7 +156,7 @@ def test_an_item_that_keepassxc_asks_about_needs_consent(
 
 
 @pytest.mark.long
-def test_replacing_what_another_program_stored_asks_nobody(bus: Bus, secrets: Caller) -> None:
+def test_keepassxc_overwrites_another_programs_item_without_a_prompt(bus: Bus, secrets: Caller) -> None:
     daemon = KeePassXC(bus).start()
     try:
         with daemon.raw() as raw:

@@ -14,7 +14,7 @@ def test_exponents_are_random_and_have_160_bits() -> None:
         assert len({each >> bit & 1 for each in exponents}) == 2
 
 
-def test_a_line_says_that_an_argument_can_be_seen(command: CommandLine) -> None:
+def test_set_warns_that_a_value_argument_is_visible_in_ps(command: CommandLine) -> None:
     done = command("set", "entry", "made-up-value")
     assert done.status == 0
     assert "visible in `ps`" in done.err

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.external
 NAMES = [f"several-{number:03}" for number in range(200)]
 
 
-def test_what_a_killed_daemon_acknowledged_is_named(
+def test_set_many_error_lists_the_writes_acknowledged_before_a_kill(
     keyring: GnomeKeyring, facade: str, open_secrets: Callable[..., Caller]
 ) -> None:
     keyring.start()

@@ -110,13 +110,13 @@ def crowd(daemon: Daemon, open_secrets: Callable[..., Caller]) -> Crowd:
 
 
 @pytest.mark.long
-def test_restarted_between_calls_it_is_not_noticed(daemon: Daemon, crowd: Crowd) -> None:
+def test_operations_succeed_after_a_daemon_restart_between_calls(daemon: Daemon, crowd: Crowd) -> None:
     daemon.restart()
     assert crowd.call(within=SOON) == crowd.right
 
 
 @pytest.mark.long
-def test_gone_it_is_unavailable_and_back_when_it_is_back(daemon: Daemon, crowd: Crowd) -> None:
+def test_operations_fail_while_the_daemon_is_down_and_then_recover(daemon: Daemon, crowd: Crowd) -> None:
     daemon.kill()
     for _ in range(2):
         assert crowd.call(within=SOON) == crowd.failing(UnavailableError)
@@ -125,7 +125,7 @@ def test_gone_it_is_unavailable_and_back_when_it_is_back(daemon: Daemon, crowd: 
 
 
 @pytest.mark.long
-def test_killed_during_the_calls_it_fails_them_soon(daemon: Daemon, crowd: Crowd) -> None:
+def test_pending_operations_fail_promptly_if_the_daemon_is_killed(daemon: Daemon, crowd: Crowd) -> None:
     daemon.freeze()  # the calls are under way for as long as the daemon does not read them
     killer = threading.Timer(0.3, daemon.kill)
     killer.start()
@@ -136,7 +136,7 @@ def test_killed_during_the_calls_it_fails_them_soon(daemon: Daemon, crowd: Crowd
 
 
 @pytest.mark.long
-def test_replaced_during_the_calls_it_answers_or_fails_them_in_time(daemon: Daemon, crowd: Crowd) -> None:
+def test_pending_operations_succeed_or_fail_in_time_if_the_daemon_restarts(daemon: Daemon, crowd: Crowd) -> None:
     """The next call finds no daemon, a new one that is still locked, or the right answer; never a wrong one."""
     daemon.freeze()
     restarter = threading.Timer(0.3, daemon.restart)
@@ -155,7 +155,7 @@ def test_replaced_during_the_calls_it_answers_or_fails_them_in_time(daemon: Daem
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_stopped_it_ends_every_verb_at_its_deadline(daemon: Daemon, crowd: Crowd) -> None:
+def test_operations_time_out_while_the_daemon_is_frozen(daemon: Daemon, crowd: Crowd) -> None:
     daemon.freeze()
     assert crowd.call(timeout=DEADLINE, within=DEADLINE + GRACE) == crowd.failing(DeadlineError)
     daemon.thaw()
@@ -166,7 +166,7 @@ def test_stopped_it_ends_every_verb_at_its_deadline(daemon: Daemon, crowd: Crowd
 
 
 @pytest.mark.long
-def test_locked_it_says_so_at_once_to_a_program_that_may_not_prompt(
+def test_non_interactive_operations_fail_promptly_on_a_locked_keyring(
     daemon: Daemon, open_secrets: Callable[..., Caller]
 ) -> None:
     """KeePassXC finds nothing in a locked database, and its search blocks: neither reaches the caller."""

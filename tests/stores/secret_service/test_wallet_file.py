@@ -25,7 +25,7 @@ from .verbs import SERVICE
 pytestmark = pytest.mark.external
 
 
-def test_what_was_moved_from_a_file_outlives_a_kill(wallet: KWallet, command: CommandLine) -> None:
+def test_imported_secret_survives_a_kwallet_kill(wallet: KWallet, command: CommandLine) -> None:
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     file = command.directory / ".env"
     file.write_text("API_TOKEN=made-up-secret-17_aZ93kQ\n")
@@ -37,7 +37,7 @@ def test_what_was_moved_from_a_file_outlives_a_kill(wallet: KWallet, command: Co
     assert "made-up" in file.read_text()
 
 
-def test_a_vault_whose_key_is_there_outlives_a_kill(wallet: KWallet, command: CommandLine) -> None:
+def test_sealed_vault_key_survives_a_kwallet_kill(wallet: KWallet, command: CommandLine) -> None:
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     assert command("vault", "init", "--mode", "sealed").status == 0
     assert command("set", "--store", "vault", "token", stdin=b"made-up").status == 0
@@ -60,15 +60,15 @@ def test_a_deleted_value_is_gone_from_the_file(wallet: KWallet, several: bool) -
 
 
 @pytest.mark.parametrize("wallet", [{"leave_open": False}], indirect=True)
-def test_the_wallet_stays_open(wallet: KWallet, secrets: Caller) -> None:
-    """Also for who has KWallet close it when no program uses it any more."""
+def test_wallet_stays_open_after_a_write(wallet: KWallet, secrets: Caller) -> None:
+    """Even if KWallet is configured to close a wallet that no program uses."""
     for value in ("one", "two"):
         secrets.set(SERVICE, "token", value)
         assert wallet.is_open()
         assert secrets.get(SERVICE, "token") == value
 
 
-def test_nobody_is_asked_who_wants_a_question_for_each_program(wallet: KWallet, secrets: Caller) -> None:
+def test_write_shows_no_dialog_if_kwallet_prompts_for_each_application(wallet: KWallet, secrets: Caller) -> None:
     wallet.ask_for_each_program()
     secrets.set(SERVICE, "token", "one")
     assert wallet.admits("")  # it would wait behind a dialog
@@ -77,7 +77,7 @@ def test_nobody_is_asked_who_wants_a_question_for_each_program(wallet: KWallet, 
 
 
 @pytest.mark.long
-def test_behind_the_dialog_for_another_program_a_change_waits_for_the_file(
+def test_write_waits_for_the_save_while_another_programs_dialog_is_open(
     bus: Bus, wallet: KWallet, secrets: Caller, open_secrets: Callable[..., Caller]
 ) -> None:
     wallet.ask_for_each_program()
@@ -109,10 +109,10 @@ def test_a_value_that_a_kill_took_before_it_was_saved_is_stored_again(
 
 
 @pytest.mark.parametrize("there", ["/modules/kwalletd6", "/ksecretd"])
-def test_the_interface_is_found_where_later_versions_have_it(
+def test_kwallet_interface_is_found_at_the_paths_of_later_versions(
     bus: Bus, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch, there: str
 ) -> None:
-    """The real kwalletd5 is their double: it answers for the path that their source names, and for no other."""
+    """The real kwalletd5 stands in for them: it answers only at the path given in their source."""
     call = interface._call
     moved = {there: ADDRESS.object_path}
     monkeypatch.setattr(interface, "_call", lambda path, *rest: call(moved.get(path, "/nowhere"), *rest))

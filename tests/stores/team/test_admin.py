@@ -136,7 +136,7 @@ def test_a_removal_is_unfinished_only_where_the_member_may_read(pair) -> None:
     assert (removal.files, [each.name for each in removal.unfinished]) == ([""], ["production"])
 
 
-def test_a_profile_with_a_leaver_takes_no_new_member(pair) -> None:
+def test_adding_to_a_profile_fails_while_a_removal_from_it_is_unfinished(pair) -> None:
     pair.alice.add("carol", SOMEBODY)
     pair.alice.restrict("production", "carol")
     pair.bob.check_out(pair.alice.commit())

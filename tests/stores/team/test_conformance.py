@@ -1,4 +1,4 @@
-"""A team's file passes the suite that every store passes."""
+"""The team file store passes the conformance suite."""
 
 from __future__ import annotations
 

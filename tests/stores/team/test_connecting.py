@@ -86,12 +86,12 @@ def test_a_new_member_s_program_runs_after_a_pull(command: CommandLine, alice: P
     assert nina(*run).out.decode() == f"{TOKEN}\n"
 
 
-def test_the_project_s_file_has_these_lines_more(alice: Person) -> None:
+def test_team_init_adds_only_the_team_source_to_the_manifest(alice: Person) -> None:
     text = (alice.directory / "factorywager.toml").read_text()
     assert text == PROJECT.replace("# of the service\n", f"{LINES}# of the service\n")
 
 
-def test_a_project_that_does_not_read_the_file_is_told_how(command: CommandLine, alice: Person) -> None:
+def test_check_and_setup_explain_how_to_add_the_team_source(command: CommandLine, alice: Person) -> None:
     (alice.directory / "factorywager.toml").write_text(PROJECT)
     how = 'factorywager.team contains API_TOKEN; to use it, add [sources.team] with `kind = "team"`'
     assert how in alice("check", "--store", "vault").err
@@ -102,14 +102,14 @@ def test_a_project_that_does_not_read_the_file_is_told_how(command: CommandLine,
     assert "factorywager.team contains API_TOKEN, but you cannot read it yet: " in other("check").err
 
 
-def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
+def test_team_init_keeps_an_allowed_project_allowed(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(PROJECT)
     assert command("allow").status == 0
     assert command("team", "init", "alice").status == 0
     assert "already allowed" in command("allow").err
 
 
-def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) -> None:
+def test_init_after_team_init_adds_the_team_source(command: CommandLine) -> None:
     assert "Next: fw project init" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
@@ -123,7 +123,7 @@ def test_a_dry_run_changes_no_file(command: CommandLine) -> None:
     assert file.read_text() == PROJECT
 
 
-def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: CommandLine) -> None:
+def test_team_init_succeeds_with_a_warning_if_the_manifest_is_uneditable(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
     done = command("team", "init", "alice")
     assert done.status == 0
@@ -141,7 +141,7 @@ def test_a_file_that_takes_no_lines_is_reported_and_the_team_is_there(command: C
         '[sources]\na = { kind = "env" }\n[secrets]\nA = {}\n',
     ],
 )
-def test_everything_else_stays_byte_for_byte(text: str) -> None:
+def test_add_team_source_preserves_the_rest_of_the_manifest(text: str) -> None:
     made = add_team_source(text)
     rest = iter(made)
     assert all(character in rest for character in text.rstrip("\r\n"))  # in the same order
@@ -155,7 +155,7 @@ def test_everything_else_stays_byte_for_byte(text: str) -> None:
 @pytest.mark.parametrize(
     "text", ["defaults = { secret = true }\n", "[defaults]\nchain = []\n", '[sources.team]\nkind = "openbao"\n']
 )
-def test_a_file_that_cannot_take_them_is_refused(text: str) -> None:
+def test_add_team_source_rejects_an_uneditable_manifest(text: str) -> None:
     with pytest.raises(UneditableManifestError):
         add_team_source(text)
 

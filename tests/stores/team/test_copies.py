@@ -211,7 +211,7 @@ def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
     assert "skipped API_TOKEN (stored in the team file)" in _succeed(shared, "rotate", "--due").err
 
 
-def test_somebody_who_is_no_member_runs_with_a_value_of_their_own(shared: CommandLine) -> None:
+def test_non_member_can_run_with_a_value_from_their_own_store(shared: CommandLine) -> None:
     env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
     assert (
         "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
@@ -227,7 +227,7 @@ def test_deleting_the_team_s_copy_names_the_member_s_own(synced: CommandLine) ->
     assert synced("get", "API_TOKEN").status != 0
 
 
-def test_a_named_service_and_a_profile_are_compared_too(synced: CommandLine) -> None:
+def test_team_copy_is_compared_for_an_explicit_service_and_a_profile(synced: CommandLine) -> None:
     service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
     with (synced.directory / "factorywager.toml").open("a") as file:
         file.write("\n[profiles.staging]\n")
@@ -249,7 +249,7 @@ def test_a_named_service_and_a_profile_are_compared_too(synced: CommandLine) -> 
         ("JWT_SIGNING_KEY", "generate-jwt --force", ""),
     ],
 )
-def test_the_shortcuts_name_the_team_s_copy(
+def test_shortcut_commands_warn_that_the_team_copy_differs(
     command: CommandLine, variable: str, words: str, given: str, own: bool
 ) -> None:
     (command.directory / ".env").write_text(f"{variable}={OLD}\n")
@@ -295,7 +295,7 @@ def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine
     assert "still has" not in _succeed(synced, "rename", "API_TOKEN", "--to-store", "team").err
 
 
-def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
+def test_changing_a_secret_suggests_syncing_its_remotes(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
@@ -334,7 +334,9 @@ def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> 
         (["set", ""], "conflict"),
     ],
 )
-def test_sync_knows_that_a_rotation_made_both_equal(synced: CommandLine, changes: list[str], action: str) -> None:
+def test_sync_treats_a_rotation_of_both_copies_as_the_last_synced_state(
+    synced: CommandLine, changes: list[str], action: str
+) -> None:
     _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
     for words in changes:
         if words:
@@ -344,7 +346,7 @@ def test_sync_knows_that_a_rotation_made_both_equal(synced: CommandLine, changes
     assert _plan(synced) == [action]
 
 
-def test_run_knows_what_sync_found_equal(synced: CommandLine) -> None:
+def test_run_uses_the_newer_team_value_after_sync_found_the_copies_equal(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", stdin=NEW)
     _pull(synced, NEW)
     assert "Already in sync" in _succeed(synced, "sync", "apply").err

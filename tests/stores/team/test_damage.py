@@ -1,4 +1,4 @@
-"""A damaged line of a team's file costs only itself, and comes back from git."""
+"""A damaged line of a team file affects only its own entry, and is restored from git."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def _cut(line: bytes) -> bytes:
     return line[:-30]
 
 
-def test_a_few_entries_are_listed_as_in_the_whole_listing(alice: Member) -> None:
+def test_list_named_matches_the_full_listing_of_a_damaged_file(alice: Member) -> None:
     Secrets(alice.store).delete(SERVICE, "three")
     _change(alice, b'"name":"two"', lambda line: line.replace(b'"by":"alice"', b'"by":"bob"'))
     operations = Operations(alice.store)
@@ -62,7 +62,7 @@ def test_a_damaged_line_does_not_look_like_a_deletion_to_sync(alice: Member) -> 
         run(alice.store.revisions(SERVICE, alice.terms()))
 
 
-def test_a_damaged_line_of_keys_is_named(alice: Member) -> None:
+def test_damaged_keys_line_is_reported_with_its_line_number(alice: Member) -> None:
     for change in (_cut, lambda line: line.replace(b'{"keys":"YWdl', b'{"keys":"YWdm')):
         before = (alice.place / TEAM_FILE_NAME).read_bytes()
         number = _change(alice, b'"keys"', change)
@@ -75,7 +75,7 @@ def test_a_damaged_line_of_keys_is_named(alice: Member) -> None:
 @pytest.mark.parametrize(
     "change", [_cut, lambda line: line.replace(b'"sealed":"', b'"sealed":"AA')], ids=["cut", "value"]
 )
-def test_one_damaged_entry_costs_only_itself(alice: Member, change: Callable[[bytes], bytes]) -> None:
+def test_one_damaged_entry_leaves_the_others_readable(alice: Member, change: Callable[[bytes], bytes]) -> None:
     _change(alice, b'"name":"two"', change)
     secrets = Secrets(alice.store)
     assert [secrets.get(SERVICE, name) for name in ("one", "three")] == ["1", "3"]
@@ -121,7 +121,7 @@ def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
 
 
 @pytest.mark.external
-def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: CommandLine) -> None:
+def test_deleted_team_file_is_restored_by_repair_and_blocks_team_init(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / TEAM_FILE_NAME
     _commit(command)
@@ -138,7 +138,7 @@ def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: Co
 
 
 @pytest.mark.external
-def test_a_file_that_a_crash_has_emptied_comes_back(command: CommandLine) -> None:
+def test_repair_restores_an_emptied_team_file(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / TEAM_FILE_NAME
     _commit(command)
@@ -151,7 +151,7 @@ def test_a_file_that_a_crash_has_emptied_comes_back(command: CommandLine) -> Non
         assert path.read_bytes() == content
 
 
-def test_what_git_does_not_have_either_is_not_to_be_repaired_again(command: CommandLine) -> None:
+def test_failed_repair_does_not_suggest_repair_if_git_has_no_intact_copy(command: CommandLine) -> None:
     team.have_key(command)
     for more in ((), ("--dry-run",)):
         refused = command("team", "repair", *more)

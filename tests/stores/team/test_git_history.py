@@ -75,7 +75,7 @@ def topic(team):
     ["git commit -qam add; git revert --no-edit HEAD", "git switch -qc add; git commit -qam add; git switch -q main"],
     ids=["reverted", "declined"],
 )
-def test_somebody_who_was_added_is_known_until_the_key_is_replaced(team, script):
+def test_member_added_only_in_git_history_is_a_key_holder_until_removed(team, script):
     team.alice.add("carol", team.carol.key)
     given = team.alice.commit()
     git(team.alice, script)
@@ -88,14 +88,14 @@ def test_somebody_who_was_added_is_known_until_the_key_is_replaced(team, script)
     assert team.bob.commit()[MAIN_FILE].split(b'"key":')[-1] != given[MAIN_FILE].split(b'"key":')[-1]
 
 
-def test_an_addition_that_git_has_lost_stays_known_after_trust(team):
+def test_member_from_a_discarded_addition_is_still_a_key_holder_after_trust(team):
     team.alice.add("carol", team.carol.key)
     git(team.alice, "git restore .")
     team.alice.trust()
     assert list_holders(team.alice) == ["carol"]
 
 
-def test_a_wrong_key_under_a_member_s_name_is_known(team, clone):
+def test_wrong_key_once_added_for_a_member_is_listed_as_a_key_holder(team, clone):
     team.alice.add("carol", clone("stranger").key)
     git(team.alice, "git restore .")
     team.alice.add("carol", team.carol.key)
@@ -117,7 +117,7 @@ def test_a_reverted_addition_to_a_profile_is_removed_there(team, profile):
     assert LIVE in team.alice.team().exposed
 
 
-def test_a_branch_that_is_only_behind_main_names_nobody(team):
+def test_branch_behind_main_gives_no_warning_about_members_added_later(team):
     git(team.alice, "git branch behind")
     team.alice.add("carol", team.carol.key)
     git(team.alice, "git commit -qam add; git switch -q behind")
@@ -142,7 +142,7 @@ def test_a_removed_member_and_a_forged_line_are_no_key_holders(team):
 
 
 @pytest.mark.parametrize("script", ["git remote rename origin other", "git remote set-head origin live"])
-def test_a_removal_counts_on_the_main_branch_of_any_remote(team, script):
+def test_removal_on_any_remotes_main_branch_blocks_writes(team, script):
     team.alice.add("carol", team.carol.key)
     git(team.alice, "git commit -qam add; git branch live")
     git(team.bob, f"git pull -q; {script}")
@@ -176,7 +176,7 @@ def test_looking_at_a_teammate_s_branch_does_not_block_main(topic):
 
 
 @pytest.mark.parametrize("use", ["push", "write", "merge"])
-def test_a_teammate_s_value_counts_once_it_is_used_or_merged(topic, use):
+def test_value_from_a_teammates_branch_supersedes_mains_once_used_or_merged(topic, use):
     git(topic.bob, "git switch -q topic")
     topic.bob.get(TOKEN)
     if use == "push":

@@ -86,7 +86,7 @@ def test_a_list_that_age_rejects_adds_nobody(command: CommandLine, contents: str
 
 @pytest.mark.long
 @pytest.mark.parametrize("form", ["PEM", "PKCS8"])
-def test_an_rsa_key_in_another_format(command: CommandLine, form: str) -> None:
+def test_member_can_use_an_rsa_key_in_pem_or_pkcs8_format(command: CommandLine, form: str) -> None:
     key = command.directory / "id"
     assert command("team", "add", "carol", create_ssh_key(key, "-t", "rsa", "-b", "2048", "-m", form)).status == 0
     assert age_opens(command, key)

@@ -63,7 +63,7 @@ def _write(member: Member, rows: list[dict[str, object]]) -> None:
     (member.place / TEAM_FILE_NAME).write_text("".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows))
 
 
-def test_a_team_whose_lines_git_would_not_merge_is_none(member: Make) -> None:
+def test_team_init_fails_if_gitattributes_cannot_be_written(member: Make) -> None:
     alice = member()
     (alice.place / ".gitattributes").mkdir()
     with pytest.raises(FactoryWagerError, match="permission denied" if os.name == "nt" else "a directory"):
@@ -113,7 +113,7 @@ def test_members_read_and_others_do_not(alice: Member, member: Make) -> None:
             alice.add(name, again)
 
 
-def test_who_has_left_reads_nothing_new_and_what_he_knew_is_listed(alice: Member, member: Make) -> None:
+def test_removed_member_cannot_read_new_values_and_old_ones_are_exposed(alice: Member, member: Make) -> None:
     bob = member()
     alice.add("bob", bob.key)
     assert _get(bob) == "made-up-one"
@@ -134,7 +134,7 @@ def test_who_has_left_reads_nothing_new_and_what_he_knew_is_listed(alice: Member
     assert not old & new
 
 
-def test_what_a_lost_key_opens_is_listed_after_its_owner_has_a_new_one(alice: Member, member: Make) -> None:
+def test_secrets_stay_exposed_after_a_member_is_re_added_with_a_new_key(alice: Member, member: Make) -> None:
     old, new = member(), member()
     alice.add("bob", old.key)
     alice.remove("bob")
@@ -149,7 +149,9 @@ def test_what_a_lost_key_opens_is_listed_after_its_owner_has_a_new_one(alice: Me
 
 
 @pytest.mark.parametrize("name", ["bob", "robert"])
-def test_nothing_is_listed_once_a_member_is_back_with_the_same_key(alice: Member, member: Make, name: str) -> None:
+def test_no_secret_is_exposed_after_a_member_is_re_added_with_the_same_key(
+    alice: Member, member: Make, name: str
+) -> None:
     key = member().key
     alice.add("bob", key)
     alice.remove("bob")
@@ -157,7 +159,7 @@ def test_nothing_is_listed_once_a_member_is_back_with_the_same_key(alice: Member
     assert alice.team().exposed == []
 
 
-def test_the_last_member_stays(alice: Member) -> None:
+def test_remove_rejects_the_last_member_and_unknown_names(alice: Member) -> None:
     with pytest.raises(ArgumentValueError):
         alice.remove("alice")
     with pytest.raises(NotFoundError):
@@ -169,7 +171,7 @@ def test_the_last_member_stays(alice: Member) -> None:
         alice.init("alice")
 
 
-def test_nobody_takes_himself_out(alice: Member, member: Make) -> None:
+def test_members_cannot_remove_themselves(alice: Member, member: Make) -> None:
     bob = member()
     alice.add("Bob B", bob.key)
     with pytest.raises(ArgumentValueError, match="you cannot remove yourself") as caught:
@@ -187,7 +189,7 @@ def test_a_value_moved_to_another_entry_is_refused(alice: Member) -> None:
         _get(alice)
 
 
-def test_who_may_only_push_cannot_become_a_member(alice: Member, member: Make) -> None:
+def test_member_line_forged_by_a_non_member_is_rejected(alice: Member, member: Make) -> None:
     mallory = member()
     rows = _rows(alice)
     like = next(row for row in rows if "member" in row)
@@ -197,7 +199,7 @@ def test_who_may_only_push_cannot_become_a_member(alice: Member, member: Make) -
     assert _get(alice) == "made-up-one"
 
 
-def test_who_may_only_push_cannot_delete_unseen(alice: Member) -> None:
+def test_deletion_forged_by_a_non_member_raises_corrupt_error(alice: Member) -> None:
     rows = _rows(alice)
     forged = {**rows[-1], "gone": True, "identity": "0" * 12, "replaces": [rows[-1]["identity"]]}
     _write(alice, [*rows, forged])
@@ -217,7 +219,7 @@ def test_a_file_that_somebody_else_made_for_the_same_members_is_refused(alice: M
         _get(alice)
 
 
-def test_who_has_stored_something_there_has_seen_the_team_too(alice: Member, member: Make) -> None:
+def test_replaced_team_file_is_rejected_by_a_member_who_has_written_to_it(alice: Member, member: Make) -> None:
     bob, mallory = member(), member()
     key = bob.key
     alice.add("bob", key)
@@ -282,8 +284,8 @@ def test_a_value_under_a_previous_key_stays_untrusted_after_a_removal(alice: Mem
         _get(alice, "new")
 
 
-def test_many_entries_are_stored_by_one_look_at_the_members(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
-    """With a look for each, an import of a thousand values into a file of a hundred members took half a minute."""
+def test_set_many_does_not_look_up_the_member_for_each_entry(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With one lookup per entry, importing 1,000 values into a file with 100 members took half a minute."""
     looks, me = [], UnlockedTeamFile.find_own_name
     monkeypatch.setattr(UnlockedTeamFile, "find_own_name", lambda opened: looks.append(opened) or me(opened))
     Secrets(alice.store).set_many(SERVICE, {f"made-up-{at}": "made-up" for at in range(20)})
@@ -331,7 +333,9 @@ def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> No
 
 @pytest.mark.external
 @pytest.mark.parametrize("kind", ["ed25519", "rsa"])
-def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
+def test_member_with_an_ssh_key_can_read_and_write(
+    alice: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
     file = tmp_path / "id"
     subprocess.run(["ssh-keygen", "-q", "-t", kind, "-b", "2048", "-N", "", "-f", file], check=True, timeout=60)
     alice.add("bob", file.with_suffix(".pub").read_text())
@@ -357,7 +361,7 @@ def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
         Secrets(TeamStore(str(alice.place), key_store=open_user_store)).get(SERVICE, "token")
 
 
-def test_only_encrypting_the_key_needs_the_extra(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pyrage_is_needed_to_add_a_member_but_not_to_read(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
     alice.store.close()
     monkeypatch.setitem(sys.modules, "pyrage", None)
     assert _get(alice) == "made-up-one"
@@ -366,7 +370,7 @@ def test_only_encrypting_the_key_needs_the_extra(alice: Member, monkeypatch: pyt
     assert re.search(r"\[team\]|pyrage", str(caught.value.hint))
 
 
-def test_without_a_file_it_says_how_one_begins(member: Make) -> None:
+def test_missing_team_file_error_suggests_team_init(member: Make) -> None:
     with pytest.raises(UnavailableError) as caught:
         _get(member())
     assert "team init" in str(caught.value.hint)

@@ -76,14 +76,14 @@ def test_a_line_that_git_lacks_is_reported_as_lost(merge, change, is_committed):
 
 
 @pytest.mark.parametrize("change", ["cut", "no IDs", "no start", "name"])
-def test_a_damaged_predecessor_costs_nothing(merge, change):
+def test_damaged_superseded_line_does_not_affect_the_current_value(merge, change):
     merge.replace_row(merge.old, CHANGES[change](merge.old))
     assert merge.alice.get(ONE) == "new"
     repair(merge.alice, merge.base)
     assert merge.alice.get(ONE) == "new"
 
 
-def test_a_line_of_which_nothing_is_left_warns(merge):
+def test_erased_line_warns_that_the_value_may_be_older(merge):
     merge.replace_row(merge.new, erase(merge.new))
     with pytest.warns(UnreadableWarning, match="older value"):
         merge.alice.get(ONE)

@@ -62,7 +62,7 @@ def team(member: Make, tmp_path: Path) -> Team:
 
 
 @pytest.mark.parametrize("how", ["--union", "--diff3"])
-def test_each_branch_s_changes_are_there(team: Team, how: str) -> None:
+def test_merge_keeps_the_changes_of_both_branches(team: Team, how: str) -> None:
     team.set(team.alice, one="alice's", new_a="a")
     team.set(team.bob, two="bob's", new_b="b")
     Secrets(team.bob.store).delete(SERVICE, "three")
@@ -89,7 +89,7 @@ def test_two_values_of_one_entry_are_a_conflict_until_somebody_chooses(team: Tea
     assert team.alice.team().conflicts == []
 
 
-def test_a_conflict_costs_only_its_own_entry(team: Team) -> None:
+def test_merge_conflict_in_one_entry_leaves_the_others_readable(team: Team) -> None:
     """Also where several are read at once, as `run` does, or all are compared, as `sync` does."""
     secrets = Secrets(team.alice.store)
     before = blocking.run(team.alice.store.revisions(SERVICE, Member.terms()))
@@ -112,7 +112,7 @@ def test_an_entry_that_is_deleted_here_and_changed_there_stays(team: Team) -> No
     assert team.get(team.alice, "one") == "still needed"
 
 
-def test_two_branches_that_each_add_a_member(team: Team, member: Make) -> None:
+def test_merge_keeps_the_members_added_on_both_branches(team: Team, member: Make) -> None:
     erin, frank = member(team.alice.place), member(team.alice.place)
     team.alice.add("erin", erin.key)
     team.bob.add("frank", frank.key)
@@ -140,8 +140,8 @@ def test_what_a_branch_wrote_under_an_earlier_key_is_a_conflict(team: Team) -> N
     assert value.reveal() == "bob's"
 
 
-def test_who_was_taken_out_meanwhile_is_told_so(team: Team) -> None:
-    """And not that the file is damaged, which users would put right from git's history."""
+def test_member_removed_on_the_other_branch_gets_access_denied_after_a_merge(team: Team) -> None:
+    """The error must not say that the file is damaged, or users would restore it from git."""
     team.set(team.bob, two="bob's")
     team.alice.remove("bob")
     team.merge()

@@ -53,7 +53,7 @@ def _create_team(alice: Shell, bob: Shell) -> None:
 
 
 @pytest.mark.long
-def test_the_reference_s_commands(shells: list[Shell]) -> None:
+def test_commands_of_the_team_reference_work(shells: list[Shell]) -> None:
     alice, bob = shells
     page = parts("../reference/team.md")
     _create_team(alice, bob)
@@ -95,7 +95,7 @@ def test_a_lost_laptop_s_key_is_replaced(shells: list[Shell], is_alone: bool) ->
 
 
 @pytest.mark.long
-def test_the_page_s_commands(shells: list[Shell]) -> None:
+def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
     alice, bob = shells
     _create_team(alice, bob)
     follow(GUIDE["Change a secret"], alice, secret="second")

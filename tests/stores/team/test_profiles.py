@@ -81,7 +81,7 @@ def test_members_read_the_profile_and_outsiders_everything_else(team) -> None:
     assert f"{PROFILE_FILE} merge=union" in (team.alice.place / ".gitattributes").read_text()
 
 
-def test_moved_values_and_development_values_are_exposed(team) -> None:
+def test_profile_values_that_outsiders_could_read_are_listed_as_exposed(team) -> None:
     assert (team.bob.team().exposed, team.carol.team().exposed) == ([LIVE], [])
     assert team.alice.find_older(LIVE) == {}
     assert team.alice.find_replaced(LIVE, "made-up-live-1") is None
@@ -91,7 +91,7 @@ def test_moved_values_and_development_values_are_exposed(team) -> None:
     assert team.bob.team().exposed == [NEW]
 
 
-def test_a_branch_from_before_is_read_and_takes_no_value(team) -> None:
+def test_branch_from_before_a_restriction_is_read_only_for_the_profile(team) -> None:
     team.bob.get(DEVELOPMENT)
     team.bob.check_out(team.first)
     assert team.bob.get(LIVE) == "made-up-live-1"
@@ -204,7 +204,9 @@ def test_restricting_checks_names_members_and_conflicts(shared) -> None:
 
 
 @pytest.mark.parametrize("finish", ["restrict", "set"])
-def test_an_interrupted_restriction_holds_and_is_finished(shared, monkeypatch: pytest.MonkeyPatch, finish: str) -> None:
+def test_interrupted_restriction_is_enforced_and_can_be_finished(
+    shared, monkeypatch: pytest.MonkeyPatch, finish: str
+) -> None:
     replace = storage.replace
 
     def stop_at_main_file(path: str, before: bytes | None, after: bytes) -> None:
@@ -229,7 +231,7 @@ def test_an_interrupted_restriction_holds_and_is_finished(shared, monkeypatch: p
         shared.carol.get(LIVE)
 
 
-def test_a_profile_s_file_that_a_stranger_made_gets_no_value(shared, clone: Clone) -> None:
+def test_set_rejects_a_profile_file_created_by_a_non_member(shared, clone: Clone) -> None:
     stranger = clone("stranger")
     stranger.init("alice")
     stranger.add("bob", shared.bob.key)
@@ -248,7 +250,7 @@ def test_an_outsider_cannot_replace_the_profile_s_file(team) -> None:
         team.bob.set(LIVE, "made-up-live-2")
 
 
-def test_a_restriction_beside_a_removal_is_confirmed_by_its_author(shared) -> None:
+def test_restriction_merged_with_a_removal_must_be_confirmed_by_its_author(shared) -> None:
     shared.alice.restrict("production", "bob")
     shared.bob.remove("carol")
     merge = (shared.alice.commit(), shared.bob.commit())
@@ -261,7 +263,7 @@ def test_a_restriction_beside_a_removal_is_confirmed_by_its_author(shared) -> No
     assert shared.bob.get(LIVE) == "made-up-live-1"
 
 
-def test_another_team_whose_file_has_such_a_name_stays_apart(shared) -> None:
+def test_other_teams_file_named_like_a_profile_file_is_not_used(shared) -> None:
     path = shared.alice.place / PROFILE_FILE
     other = TeamStore(str(path), key_store=lambda: FixedChoice(shared.alice.own))
     blocking.run(other.admin.init("alice", shared.alice.terms()))
@@ -286,7 +288,7 @@ def test_a_write_copies_no_line_from_the_main_file(team) -> None:
     assert b'"by":"carol"' not in team.alice.commit()[PROFILE_FILE]
 
 
-def test_a_branch_from_before_an_outsider_s_removal_takes_no_value(team) -> None:
+def test_set_fails_on_a_branch_from_before_a_removal_by_an_outsider(team) -> None:
     before = team.alice.commit()
     team.carol.remove("bob")
     team.alice.check_out(team.carol.commit())

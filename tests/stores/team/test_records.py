@@ -64,7 +64,7 @@ def test_each_team_has_rotations_of_its_own(teams: list[Member]) -> None:
         assert Secrets(each.store).get(*REF) == "made-up"
 
 
-def test_a_rotation_can_be_taken_back_on_another_branch(teams: list[Member]) -> None:
+def test_rotation_journal_is_still_found_after_switching_branches(teams: list[Member]) -> None:
     file = teams[0].place / TEAM_FILE_NAME
     before = file.read_bytes()
     mine = _rotations(teams[0])

@@ -71,7 +71,7 @@ def committed(alice: Member) -> bytes:
     ("text", "change"),
     [("old", cut), ("old", forge), ("old", erase), ("bob", cut), ("keys", cut), ("factorywager-team", erase)],
 )
-def test_a_committed_line_comes_back_and_later_changes_stay(alice, committed, text, change) -> None:
+def test_repair_restores_a_committed_line_and_keeps_later_changes(alice, committed, text, change) -> None:
     intact = alice.commit()
     alice.check_out({MAIN_FILE: damage(intact[MAIN_FILE], text, change)})
     assert repair(alice, committed) == []
@@ -179,7 +179,7 @@ def test_only_a_member_of_a_profile_repairs_its_file(alice, clone) -> None:
         assert alice.commit() == intact
 
 
-def test_a_file_that_may_not_be_read_makes_nobody_an_outsider(alice) -> None:
+def test_symlinked_profile_file_is_reported_as_a_link_error(alice) -> None:
     alice.restrict("production")
     file = alice.place / PROFILE_FILE
     file.symlink_to(file.rename(alice.place / "elsewhere"))

@@ -74,7 +74,7 @@ def _commit_all(person: Member) -> None:
     _git(person, "commit", "-qm", "change")
 
 
-def test_who_has_only_read_a_removal_writes_with_no_older_key(team, tmp_path: Path) -> None:
+def test_member_who_has_seen_a_removal_cannot_write_to_an_older_checkout(team, tmp_path: Path) -> None:
     team.alice.remove("carol")
     team.bob.check_out(team.alice.commit())
     team.bob.get(TOKEN)
@@ -90,7 +90,7 @@ def test_who_has_only_read_a_removal_writes_with_no_older_key(team, tmp_path: Pa
 
 
 @pytest.mark.parametrize("is_back", [False, True])
-def test_who_has_left_a_profile_writes_with_no_older_key(team, is_back: bool) -> None:
+def test_member_removed_from_a_profile_cannot_write_with_its_old_key(team, is_back: bool) -> None:
     team.alice.restrict("production", "bob", "carol")
     before = team.alice.commit()
     for name in ("carol", "bob"):
@@ -122,7 +122,7 @@ def test_a_running_process_learns_of_a_removal_from_another(team, tmp_path: Path
         Secrets(running).set(*OTHER, "made-up-3")
 
 
-def test_who_has_only_read_the_file_rejects_another_team_s(team, clone: Clone) -> None:
+def test_replaced_team_file_is_rejected_by_a_member_who_has_only_read_it(team, clone: Clone) -> None:
     team.bob.get(TOKEN)
     stranger = clone("stranger")
     stranger.init("alice")
@@ -170,7 +170,7 @@ def test_a_secret_that_is_no_longer_shared_is_still_deployed(team) -> None:
     assert team.alice.find_replaced(TOKEN, "made-up-1") == REPLACED_VALUE
 
 
-def test_a_line_is_older_after_more_changes_than_the_file_lists(team) -> None:
+def test_outdated_entry_is_detected_after_more_changes_than_the_file_lists(team) -> None:
     team.bob.get(TOKEN)
     for number in range(15):
         team.alice.set(TOKEN, f"made-up-later-{number}")
@@ -180,7 +180,7 @@ def test_a_line_is_older_after_more_changes_than_the_file_lists(team) -> None:
     assert TOKEN in team.bob.find_older(TOKEN)
 
 
-def test_an_undo_and_a_copy_stay_listed_for_everybody(team, clone: Clone) -> None:
+def test_restored_or_copied_exposed_value_is_listed_for_all_members(team, clone: Clone) -> None:
     team.alice.remove("carol")
     team.alice.set(TOKEN, "made-up-2")
     assert team.alice.team().exposed == []
@@ -337,7 +337,7 @@ def test_reading_needs_no_writable_home(team, monkeypatch: pytest.MonkeyPatch, t
 
 
 @pytest.mark.external
-def test_a_removal_that_was_only_fetched_counts(team, tmp_path: Path) -> None:
+def test_fetched_but_unmerged_removal_blocks_writes(team, tmp_path: Path) -> None:
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
     _enter(team.bob, tmp_path / "clone")
@@ -354,7 +354,7 @@ def test_a_removal_that_was_only_fetched_counts(team, tmp_path: Path) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("profile", [None, "production"])
-def test_a_member_s_own_removal_counts_once_it_is_fetched(team, tmp_path: Path, profile: str | None) -> None:
+def test_members_own_fetched_removal_blocks_their_writes(team, tmp_path: Path, profile: str | None) -> None:
     team.alice.restrict("production", "bob")
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)

@@ -110,7 +110,7 @@ def test_a_redirected_link_brings_no_new_key(member: Make, real: Path, link: Pat
     _require_rejection(alice, link)
 
 
-def test_another_checkout_s_record_does_not_count(member: Make, real: Path) -> None:
+def test_team_recorded_for_one_checkout_does_not_block_another_checkout(member: Make, real: Path) -> None:
     alice = member(real)
     alice.init("alice")
     other = real.with_name("other")

@@ -137,7 +137,7 @@ def test_a_device_is_used_once_for_each_file(alice, bob, key_file, device) -> No
     assert (bob.get(LIVE), device.runs) == ("made-up-live-2", 4)
 
 
-def test_a_profile_that_is_open_is_followed_without_the_device(alice, bob, key_file, device) -> None:
+def test_changes_to_an_unlocked_profile_are_recorded_on_other_reads(alice, bob, key_file, device) -> None:
     key_file.write_text(device.identity)
     alice.add("bob", device.public)
     alice.restrict("production", "bob")
@@ -159,7 +159,9 @@ def test_a_key_without_a_device_is_tried_first(alice, bob, key_file, device) -> 
 
 
 @pytest.mark.parametrize("error", [LockedError("the PIN is needed"), UnavailableError("the plugin crashed")])
-def test_a_device_s_error_counts_only_if_no_other_key_works(alice, bob, key_file, device, error, monkeypatch) -> None:
+def test_hardware_key_error_is_raised_only_if_no_other_key_works(
+    alice, bob, key_file, device, error, monkeypatch
+) -> None:
     key_file.write_text(device.identity + generate_key()[0])
     alice.add("bob", device.public)
     device.error = error
@@ -206,7 +208,7 @@ def test_damaged_keys_are_not_mistaken_for_a_removal(alice) -> None:
     assert alice.get(TOKEN) == "made-up"
 
 
-def test_a_member_whose_line_of_keys_is_cut_is_told_of_damage(alice, member) -> None:
+def test_truncated_keys_line_raises_corrupt_error_for_its_member(alice, member) -> None:
     bob = member()
     base = alice.commit()
     alice.add("bob", bob.key)

@@ -177,7 +177,7 @@ def test_an_interrupted_restriction_is_remembered(alice, clone) -> None:
 
 
 @pytest.mark.external
-def test_a_profile_that_only_another_branch_has_takes_no_value(alice) -> None:
+def test_set_fails_if_the_profile_file_exists_only_on_another_branch(alice) -> None:
     def git(line: str) -> None:
         identity = ("-c", "user.name=dev", "-c", "user.email=dev@example.com")
         subprocess.run(["git", *identity, *line.split()], cwd=alice.place, check=True, capture_output=True, timeout=60)

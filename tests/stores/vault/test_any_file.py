@@ -148,7 +148,7 @@ class Household:
 @pytest.mark.timeout(7200)  # the full count; each time, several commands run
 @pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
 @pytest.mark.parametrize("mode", ["key-file", "passphrase", "sealed"])
-def test_any_file_may_be_damaged(
+def test_damage_to_any_file_is_recoverable_by_following_the_hints(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest, mode: str
 ) -> None:
     if mode == "passphrase":

@@ -254,7 +254,7 @@ def test_a_missing_database_is_damage(pristine: Path) -> None:
 
 
 @pytest.mark.parametrize("find", [header, key_file])
-def test_a_missing_header_or_key_comes_back(pristine: Path, find: Callable[[Path], Path]) -> None:
+def test_missing_header_or_key_file_is_restored_with_a_warning(pristine: Path, find: Callable[[Path], Path]) -> None:
     path = find(pristine)
     before = path.read_bytes()
     path.unlink()
@@ -314,7 +314,7 @@ def test_a_rekey_of_a_damaged_vault_changes_nothing(pristine: Path) -> None:
     store.close()
 
 
-def test_one_damaged_value_costs_only_itself(pristine: Path, tmp_path: Path) -> None:
+def test_one_damaged_value_leaves_the_others_readable(pristine: Path, tmp_path: Path) -> None:
     """The row is damaged inside the encrypted database, as by a program that has the key."""
     store = VaultStore(pristine)
     run(store.access.write(_damage("entry-1"), terms()))

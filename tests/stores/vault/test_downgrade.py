@@ -112,7 +112,7 @@ def test_a_vault_of_another_mode_or_key_is_refused(
     assert [one.state for one in run(vault.examine(terms()))].count("problem") == 1
 
 
-def test_the_first_write_makes_the_vault_that_the_settings_say(
+def test_first_write_creates_the_vault_in_the_configured_mode(
     vault: VaultStore, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(PASSPHRASE_FILE, _private(tmp_path / "phrase", PHRASE.encode()))
@@ -150,7 +150,7 @@ def test_a_vault_that_never_matched_the_settings_still_opens(
 
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.BestPracticeWarning")
-def test_whoever_changes_the_mode_himself_is_not_refused_afterwards(
+def test_vault_still_opens_after_the_user_rekeys_to_another_mode(
     open_vault: Callable[..., VaultStore], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(PASSPHRASE_FILE, _private(tmp_path / "phrase", PHRASE.encode()))
@@ -217,7 +217,7 @@ def test_no_line_of_the_header_can_be_changed(
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_header_that_was_changed_while_the_kernel_keeps_the_key(
+def test_tampered_header_is_rejected_even_if_the_kernel_caches_the_key(
     open_vault: Callable[..., VaultStore], home: Path
 ) -> None:
     vault = open_vault(passphrase=ask(PHRASE))
@@ -257,7 +257,7 @@ def test_a_header_that_asks_for_too_much_work_is_refused_at_once(
 
 
 @pytest.mark.long
-def test_the_command_says_what_a_swapped_vault_is(command: CommandLine, tmp_path: Path) -> None:
+def test_set_reports_that_the_vault_may_have_been_replaced(command: CommandLine, tmp_path: Path) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     command.env[PASSPHRASE_FILE] = _private(tmp_path / "phrase", PHRASE.encode())
     assert command("vault", "init").status == 0
@@ -307,7 +307,7 @@ def test_a_pipe_in_the_place_of_a_file_is_refused_at_once(
     assert "chmod" not in done.err
 
 
-def test_nobody_is_told_to_change_the_mode_of_a_device(command: CommandLine) -> None:
+def test_device_as_key_file_fails_without_a_chmod_hint(command: CommandLine) -> None:
     command.env[KEY_FILE] = "/dev/zero"
     done = command("--store", "vault", "set", "token", stdin=b"made-up")
     assert done.status == 17

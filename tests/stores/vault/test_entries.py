@@ -95,7 +95,7 @@ def test_previous_versions_are_those_of_the_named_entries(opened: OpenVault, ent
 
 
 @pytest.mark.parametrize("method", ["get_many", "get_one_by_one"])
-def test_a_damaged_value_costs_only_its_own_entry(opened: OpenVault, method: str) -> None:
+def test_damaged_value_leaves_the_other_entries_readable(opened: OpenVault, method: str) -> None:
     read = getattr(opened.entries, method)
     damage_version(opened, ONE, 1)
     for names in (None, ["one", "absent", "two"]):

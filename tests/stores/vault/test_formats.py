@@ -62,7 +62,7 @@ def test_a_cut_header_is_never_read(header: VaultHeader, data: st.DataObject) ->
 
 
 @given(st.binary())
-def test_anything_else_is_damage(data: bytes) -> None:
+def test_decode_header_rejects_arbitrary_bytes(data: bytes) -> None:
     with pytest.raises(CorruptError):
         formats.decode_header(data)
 
@@ -83,7 +83,7 @@ def test_a_new_passphrase_has_the_documented_cost() -> None:
 
 
 @pytest.mark.parametrize("cost", [(8, 1), (8 * MEMORY, PASSES), (MEMORY, 8 * PASSES)])
-def test_a_header_may_ask_for_the_most_and_the_least(cost: tuple[int, int]) -> None:
+def test_header_accepts_the_minimum_and_maximum_argon2_cost(cost: tuple[int, int]) -> None:
     header = _asking(Argon2Cost(*cost))
     assert formats.decode_header(formats.encode_header(header)) == header
 
@@ -118,7 +118,7 @@ def test_a_wrapped_key_opens_under_its_own_header_only(header: VaultHeader, othe
 
 
 @given(refs, st.integers(0, 1 << 62), st.binary())
-def test_a_value_opens_in_its_place(ref: Ref, revision: int, value: bytes) -> None:
+def test_value_decrypts_with_its_own_ref_and_revision(ref: Ref, revision: int, value: bytes) -> None:
     sealer = ValueCipher("a" * 32, key(1))
     sealed = sealer.encrypt(ref, revision, memoryview(value))
     assert value not in sealed or len(value) < 4
@@ -127,7 +127,9 @@ def test_a_value_opens_in_its_place(ref: Ref, revision: int, value: bytes) -> No
 
 
 @given(refs, refs, st.integers(0, 9), st.integers(0, 9))
-def test_a_value_opens_in_no_other_place(ref: Ref, other: Ref, revision: int, later: int) -> None:
+def test_value_does_not_decrypt_with_another_ref_revision_vault_or_key(
+    ref: Ref, other: Ref, revision: int, later: int
+) -> None:
     sealer = ValueCipher("a" * 32, key(1))
     sealed = sealer.encrypt(ref, revision, memoryview(b"made-up"))
     if (ref, revision) != (other, later):
@@ -144,7 +146,7 @@ def test_each_encryption_has_a_new_nonce() -> None:
     assert len({row[:12] for row in rows}) == 100
 
 
-def test_names_do_not_run_into_each_other() -> None:
+def test_ciphertext_is_bound_to_the_split_between_service_and_name() -> None:
     sealer = ValueCipher("a" * 32, key(1))
     sealed = sealer.encrypt(Ref("ab", "c"), 1, memoryview(b"made-up"))
     with pytest.raises(CorruptError):

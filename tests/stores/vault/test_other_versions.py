@@ -52,7 +52,7 @@ def test_a_rekey_does_not_destroy_a_sync_conflict_copy(home: Path, name: str) ->
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_another_version_does_not_keep_a_lost_header_from_coming_back(home: Path, name: str) -> None:
+def test_missing_header_is_restored_despite_a_sync_conflict_copy(home: Path, name: str) -> None:
     _written_on_two_machines(home, name)
     (home / "vault.header").unlink()
     store = VaultStore(home)
@@ -101,7 +101,7 @@ def test_a_rekey_removes_a_database_that_has_no_header(home: Path, *, is_open: b
 
 
 @pytest.mark.long
-def test_the_page_shows_how_to_bring_the_entries_together(command: CommandLine, tmp_path: Path) -> None:
+def test_documented_steps_merge_a_sync_conflict_copy(command: CommandLine, tmp_path: Path) -> None:
     """The steps under *In a synchronized folder*."""
     home, apart = Path(command.env["FACTORYWAGER_HOME"]), tmp_path / "apart"
     other = _written_on_two_machines(home, NAMES[0])

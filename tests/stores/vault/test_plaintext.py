@@ -53,7 +53,7 @@ def test_no_file_shows_a_name_or_a_value(home: Path) -> None:
     assert looked >= {".db", ".db-journal", ".header", ".key"}
 
 
-def test_the_search_would_find_them(home: Path) -> None:
+def test_plaintext_search_finds_a_planted_name_and_value(home: Path) -> None:
     vault = VaultStore(home)
     run(vault.set(Ref(SERVICE, NAME), Secret(VALUE), terms(), Options()))
     (home / "leak").write_text(f"a {NAME} and a {VALUE}")
@@ -61,7 +61,7 @@ def test_the_search_would_find_them(home: Path) -> None:
     vault.close()
 
 
-def test_what_is_deleted_is_gone_from_the_pages(home: Path) -> None:
+def test_secure_delete_is_enabled_and_deleting_shrinks_the_database(home: Path) -> None:
     """Read with the key: what a rekeyed or stolen file would give away."""
     vault = VaultStore(home)
     run(vault.set(Ref(SERVICE, NAME), Secret(VALUE * 1000), terms(), Options()))

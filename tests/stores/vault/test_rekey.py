@@ -161,7 +161,7 @@ def test_a_rekey_rejects_the_key_file_of_an_earlier_mode(
     assert _header(home).key_file == key_file(home).name
 
 
-def test_the_names_of_the_vaults_own_files_are_refused(vault: VaultStore, home: Path) -> None:
+def test_rekey_rejects_a_key_file_named_like_the_vaults_own_files(vault: VaultStore, home: Path) -> None:
     put(vault, "entry", "made-up")
     for name in ("vault-mine.key", "vault.header"):
         with pytest.raises(ArgumentValueError, match="own files"):
@@ -308,7 +308,7 @@ def test_a_backup_from_before_a_rekey_opens_with_its_old_key(
 # --- the command ------------------------------------------------------------------------------
 
 
-def test_the_command_refuses_and_says_what_to_do(command: CommandLine, tmp_path: Path) -> None:
+def test_rekey_command_requires_new_key_file_for_an_external_key(command: CommandLine, tmp_path: Path) -> None:
     old, new = tmp_path / "old.key", tmp_path / "new.key"
     command.env[KEY_FILE] = str(old)
     assert command("--store", "vault", "set", "token", stdin=b"made-up").status == 0
@@ -385,7 +385,7 @@ def test_a_short_passphrase_is_warned_of(command: CommandLine, tmp_path: Path) -
     assert (done.status, "this passphrase is short" in done.err) == (0, False)
 
 
-def test_so_is_that_of_a_vault_that_the_first_set_makes(command: CommandLine, tmp_path: Path) -> None:
+def test_first_set_warns_of_a_short_passphrase(command: CommandLine, tmp_path: Path) -> None:
     short = _private(tmp_path / "short", b"x\n")
     done = command("--store", "vault", "set", "a", stdin=b"made-up", env={PASSPHRASE_FILE: str(short)})
     assert (done.status, "this passphrase is short" in done.err) == (0, True), done.err

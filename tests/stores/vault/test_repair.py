@@ -93,7 +93,7 @@ def check(home: Home) -> RepairResult:
 
 
 @pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED, pytest.param(Mode.PASSPHRASE, marks=pytest.mark.long)])
-def test_a_file_that_is_cut_short(home: Path, mode: Mode) -> None:
+def test_repair_saves_the_intact_entries_of_a_truncated_database(home: Path, mode: Mode) -> None:
     broken = Home(home, mode)
     broken.damage(broken.whole[: -PAGE_SIZE - 100])
     saved = check(broken)
@@ -104,7 +104,7 @@ def test_a_file_that_is_cut_short(home: Path, mode: Mode) -> None:
 
 
 @pytest.mark.parametrize("size", [0, 100, PAGE_SIZE, PAGE_SIZE + 1454, 2 * PAGE_SIZE, 3 * PAGE_SIZE + 7, 5 * PAGE_SIZE])
-def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
+def test_repair_leaves_a_working_vault_if_only_a_few_pages_remain(home: Path, size: int) -> None:
     """The second page says what the others are."""
     store = VaultStore(home)
     put(store, "entry-001", VALUES["entry-001"])
@@ -119,7 +119,7 @@ def test_a_file_of_which_little_is_left(home: Path, size: int) -> None:
 
 
 @pytest.mark.long
-def test_a_file_that_is_cut_anywhere(broken: Home) -> None:
+def test_repair_works_on_a_database_truncated_at_any_offset(broken: Home) -> None:
     for size in range(0, len(broken.whole), stride(PAGE_SIZE // 2)):
         broken.damage(broken.whole[:size])
         check(broken)
@@ -127,19 +127,19 @@ def test_a_file_that_is_cut_anywhere(broken: Home) -> None:
         broken = Home(broken.path, Mode.KEY_FILE)
 
 
-def test_a_page_that_cannot_be_read_costs_its_own_rows(broken: Home) -> None:
+def test_repair_loses_only_the_rows_of_an_unreadable_page(broken: Home) -> None:
     broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     assert 60 < check(broken).entries < len(VALUES)
 
 
-def test_without_the_page_of_names_the_last_values_are_the_present_ones(broken: Home) -> None:
+def test_repair_recovers_all_entries_if_the_entries_page_is_lost(broken: Home) -> None:
     broken.damage(broken.without(ENTRIES_PAGE))
     saved = check(broken)
     assert (saved.entries, saved.lost) == (len(VALUES), [])
 
 
-def test_without_the_map_of_pages_no_value_is_taken_for_the_last_one(broken: Home) -> None:
-    """It says whether a page of values is among the lost ones."""
+def test_repair_does_not_guess_the_current_version_if_the_page_map_is_lost(broken: Home) -> None:
+    """The page map says whether a page of values is among the lost pages."""
     content = bytearray(broken.without(ENTRIES_PAGE))
     for at in (PAGE_SIZE + 2000, PAGE_SIZE + 3000):
         content[at] ^= 1
@@ -170,7 +170,7 @@ def test_an_earlier_value_does_not_take_the_place_of_a_lost_one(broken: Home) ->
     store.close()
 
 
-def test_of_several_entries_those_on_whole_pages_are_read(broken: Home) -> None:
+def test_get_many_returns_the_entries_on_intact_pages(broken: Home) -> None:
     broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     store = broken.open()
     found = run(store.get_many(SERVICE, None, terms()))
@@ -244,7 +244,7 @@ def _cut(path: Path, size: int = PAGE_SIZE) -> None:
     os.truncate(path, path.stat().st_size - size)
 
 
-def test_the_advice_leads_from_the_damage_to_a_vault_that_works(command: CommandLine) -> None:
+def test_following_the_hints_turns_a_damaged_vault_into_a_working_one(command: CommandLine) -> None:
     for name in ("one", "two"):
         _done(command, f"set {name}", b"made-up")
     _cut(database(_home(command)))

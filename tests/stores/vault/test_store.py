@@ -31,7 +31,7 @@ def numbers(vault: VaultStore) -> list[int]:
     return [version.number for version in run(vault.versions(ENTRY, terms()))]
 
 
-def test_it_has_every_ability(vault: VaultStore) -> None:
+def test_vault_implements_the_optional_store_capabilities(vault: VaultStore) -> None:
     for one in ("Lists", "ReadsMany", "WritesMany", "Probes", "Creates", "CreatesMany", "KeepsExpiry"):
         assert isinstance(vault, getattr(ability, one)), one
     for one in ("Watches", "KeepsVersions", "Diagnoses"):
@@ -87,7 +87,7 @@ def test_restoring_from_no_vault_makes_none(vault: VaultStore, home: Path) -> No
     assert not home.exists()
 
 
-def test_deleting_takes_the_versions_along(vault: VaultStore, home: Path) -> None:
+def test_delete_removes_all_versions(vault: VaultStore, home: Path) -> None:
     put(vault, "entry", "made-up-1")
     put(vault, "entry", "made-up-2")
     assert run(vault.delete(ENTRY, terms())) is True
@@ -98,7 +98,7 @@ def test_deleting_takes_the_versions_along(vault: VaultStore, home: Path) -> Non
         assert opened.engine.fetch_value("select count(*) from versions") == 0
 
 
-def test_several_are_written_as_one_change(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_set_many_is_atomic(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     put(vault, "b", "made-up-old")
     monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 100)
     values = {"a": Secret("made-up"), "b": Secret("made-up-new"), "c": Secret("x" * 101)}

@@ -238,7 +238,9 @@ def test_a_rekey_elsewhere_is_followed(open_vault: Callable[..., VaultStore], ho
 
 
 @pytest.mark.parametrize("mode", [Mode.KEY_FILE, Mode.SEALED])
-def test_a_vault_that_gets_a_new_key_while_it_is_opened(open_vault: Callable[..., VaultStore], mode: Mode) -> None:
+def test_read_succeeds_if_a_rekey_removes_the_key_during_open(
+    open_vault: Callable[..., VaultStore], mode: Mode
+) -> None:
     """The key that the header has named is gone when it is looked for."""
     keeper = ProcessMemory()
     one, other = open_vault(os_store=keeper), open_vault(os_store=keeper)
@@ -255,7 +257,7 @@ def test_a_vault_that_gets_a_new_key_while_it_is_opened(open_vault: Callable[...
     assert read(one, "entry") == "made-up"
 
 
-def test_a_vault_whose_files_are_removed_while_it_is_opened(
+def test_read_succeeds_if_a_rekey_removes_the_database_during_open(
     open_vault: Callable[..., VaultStore], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     one, other = open_vault(), open_vault()
@@ -271,7 +273,7 @@ def test_a_vault_whose_files_are_removed_while_it_is_opened(
     assert read(one, "entry") == "made-up"
 
 
-def test_a_rekey_that_another_one_follows_at_once(open_vault: Callable[..., VaultStore]) -> None:
+def test_rekey_succeeds_if_another_rekey_follows_immediately(open_vault: Callable[..., VaultStore]) -> None:
     """Its key is the vault's no more when it opens the vault with it."""
     one, other = open_vault(), open_vault()
     put(other, "entry", "made-up")
@@ -337,7 +339,7 @@ def test_two_rekeys_at_once_leave_one_vault(open_vault: Callable[..., VaultStore
     assert problems(store) == []
 
 
-def test_a_database_that_another_program_puts_in_the_place_is_used_at_once(vault: VaultStore, home: Path) -> None:
+def test_database_replaced_by_another_program_is_used_immediately(vault: VaultStore, home: Path) -> None:
     """As rsync, restic and Syncthing replace a file: under its name, while this process has the former one open."""
     put(vault, "entry", "made-up-old")
     copy = shutil.copy2(database(home), home.with_name("copy"))

@@ -66,7 +66,7 @@ def test_each_engine_error_maps_to_its_error_class(kind: type[apsw.Error], meani
         (errno.ENOTDIR, PlatformError),
     ],
 )
-def test_a_number_means_the_same_from_the_engine_and_from_the_system(number: int, meaning: type[StoreError]) -> None:
+def test_errno_maps_to_the_same_error_from_sqlite_and_from_the_os(number: int, meaning: type[StoreError]) -> None:
     assert type(translate(OSError(number, "x"), "/somewhere")) is meaning
     if meaning is not NotFoundError:  # the engine opens no file that was not there a moment before
         assert type(translate(apsw.IOError("x"), "/somewhere", number)) is meaning
