@@ -1,4 +1,4 @@
-"""Advice: what is told to be configuration, and what is left alone although it looks like it."""
+"""Advice on values that look like configuration, and none on credentials that resemble it."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_a_reverse_domain_is_fine(service: str) -> None:
         ("KiB", "Once upon a time there was a program. " * 300),
     ],
 )
-def test_configuration_is_told_apart(kind: str, value: str) -> None:
+def test_value_that_looks_like_configuration_gets_advice(kind: str, value: str) -> None:
     (sentence,) = _advice("com.example", value)
     assert kind in sentence
     assert value not in sentence
@@ -65,7 +65,7 @@ def test_configuration_is_told_apart(kind: str, value: str) -> None:
         " ",
     ],
 )
-def test_credentials_are_left_alone(value: str) -> None:
+def test_credentials_get_no_configuration_advice(value: str) -> None:
     assert _advice("com.example", value) == []
 
 

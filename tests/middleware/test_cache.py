@@ -30,7 +30,7 @@ def test_a_value_is_read_once(secrets: Caller, store: Watched) -> None:
     assert store.reads == 1
 
 
-def test_every_form_gives_the_value(secrets: Caller, store: Watched, open_secrets) -> None:
+def test_every_call_form_returns_the_cached_value(secrets: Caller, store: Watched, open_secrets) -> None:
     bound = open_secrets(store, service=SERVICE, cache=60)
     for _ in range(2):
         assert secrets.get({"service": SERVICE, "name": "token"}) == "one"
@@ -77,7 +77,7 @@ def test_an_invalid_max_age_is_rejected(seconds: float) -> None:
         Secrets("memory", cache=seconds)
 
 
-def test_the_first_bulk_read_fills_it_whole(secrets: Caller, store: Watched) -> None:
+def test_get_many_caches_all_values_with_one_read(secrets: Caller, store: Watched) -> None:
     names = [f"name{number}" for number in range(50)]
     for name in names:
         store.put(name, f"value of {name}")
@@ -108,13 +108,13 @@ def test_concurrent_first_reads_subscribe_once(secrets: Caller, store: Watched) 
     assert store.subscriptions == 1
 
 
-def test_absence_is_not_kept(secrets: Caller, store: Watched) -> None:
+def test_missing_entry_is_not_cached(secrets: Caller, store: Watched) -> None:
     assert secrets.get(SERVICE, "later") is None
     store.put("later", "here")
     assert secrets.get(SERVICE, "later") == "here"
 
 
-def test_what_others_change_is_seen_at_once(secrets: Caller, store: Watched) -> None:
+def test_external_changes_are_seen_immediately(secrets: Caller, store: Watched) -> None:
     for turn in range(10):
         store.put("token", f"turn {turn}")
         for _ in range(2):
@@ -139,7 +139,7 @@ def test_own_changes_are_seen_at_once(secrets: Caller) -> None:
         assert secrets.get(SERVICE, "token") == expected
 
 
-def test_a_store_that_is_closed_takes_its_values_along(secrets: Caller, store: Watched) -> None:
+def test_closing_the_store_invalidates_the_cache(secrets: Caller, store: Watched) -> None:
     assert secrets.get(SERVICE, "token") == "one"
     store.close()
     assert secrets.get(SERVICE, "token") is None
@@ -171,7 +171,7 @@ def test_each_value_expires_separately(secrets: Caller, store: Watched, clock: C
     assert store.reads == 3
 
 
-def test_clear_and_close_end_every_value(secrets: Caller, store: Watched) -> None:
+def test_clear_and_close_drop_cached_values(secrets: Caller, store: Watched) -> None:
     secrets.get(SERVICE, "token")
     secrets.wrapped.clear()
     assert secrets.get(SERVICE, "token") == "one"
@@ -181,25 +181,25 @@ def test_clear_and_close_end_every_value(secrets: Caller, store: Watched) -> Non
     assert (store.reads, store.subscriptions) == (3, 2)
 
 
-def test_clear_without_a_cache_is_nothing() -> None:
+def test_clear_without_a_cache_is_a_no_op() -> None:
     Secrets("memory").clear()
 
 
-def test_what_is_being_read_when_it_is_cleared_is_not_kept(secrets: Caller, store: Watched) -> None:
+def test_value_read_during_clear_is_not_cached(secrets: Caller, store: Watched) -> None:
     store.after = secrets.wrapped.clear
     assert secrets.get(SERVICE, "token") == "one"
     store.after = None
     assert _cache(secrets).lookup((SERVICE, "token")) is None
 
 
-def test_what_changes_while_it_is_being_read_is_not_kept(secrets: Caller, store: Watched) -> None:
+def test_value_that_changes_during_the_read_is_not_cached(secrets: Caller, store: Watched) -> None:
     store.after = lambda: store.put("token", "two")
     assert secrets.get(SERVICE, "token") == "one"
     store.after = None
     assert secrets.get(SERVICE, "token") == "two"
 
 
-def test_a_value_too_large_for_it_is_read_each_time_and_disturbs_nothing(secrets: Caller, store: Watched) -> None:
+def test_oversized_value_is_not_cached_and_evicts_nothing(secrets: Caller, store: Watched) -> None:
     store.put("large", "x" * (module._ARENA_BYTES + 1))
     secrets.get(SERVICE, "token")
     for _ in range(2):
@@ -209,7 +209,7 @@ def test_a_value_too_large_for_it_is_read_each_time_and_disturbs_nothing(secrets
     assert store.reads == 3
 
 
-def test_a_value_as_large_as_the_cache(secrets: Caller, store: Watched) -> None:
+def test_value_exactly_as_large_as_the_cache_is_cached(secrets: Caller, store: Watched) -> None:
     store.put("large", "x" * module._ARENA_BYTES)
     for _ in range(2):
         assert secrets.get(SERVICE, "large") == "x" * module._ARENA_BYTES
@@ -226,7 +226,7 @@ def test_a_full_cache_still_returns_the_right_values(secrets: Caller, store: Wat
     assert secrets.get(SERVICE, "second") == "b" * half
 
 
-def test_what_is_not_text_fails_each_time(secrets: Caller, store: Watched) -> None:
+def test_non_utf8_value_fails_every_get_but_can_be_leased(secrets: Caller, store: Watched) -> None:
     store.put("binary", b"\xff\xfe")
     for _ in range(3):
         with pytest.raises(CorruptError):
@@ -235,7 +235,7 @@ def test_what_is_not_text_fails_each_time(secrets: Caller, store: Watched) -> No
             assert bytes(view) == b"\xff\xfe"
 
 
-def test_a_lease_reads_the_store_and_keeps_what_it_found(secrets: Caller, store: Watched) -> None:
+def test_lease_bypasses_the_cache_and_leaves_the_value_cached(secrets: Caller, store: Watched) -> None:
     secrets.get(SERVICE, "token")
     with secrets.lease(SERVICE, "token") as view:
         assert bytes(view) == b"one"
@@ -244,7 +244,7 @@ def test_a_lease_reads_the_store_and_keeps_what_it_found(secrets: Caller, store:
     assert store.reads == 2
 
 
-def test_the_awaitable_of_a_kept_value_is_one_like_any_other(store: Watched) -> None:
+def test_cached_async_get_works_with_create_task_and_wait_for(store: Watched) -> None:
     async def main() -> list[str | None]:
         secrets = AsyncSecrets(store, cache=60)
         await secrets.get(SERVICE, "token")
@@ -254,7 +254,7 @@ def test_the_awaitable_of_a_kept_value_is_one_like_any_other(store: Watched) -> 
     assert asyncio.run(main()) == ["one", "one"]
 
 
-def test_a_subscription_that_ended_is_replaced_and_hides_nothing(secrets: Caller, store: Watched) -> None:
+def test_dead_change_subscription_is_replaced_without_a_stale_read(secrets: Caller, store: Watched) -> None:
     class Dead:
         stamp = None
         closed = False
@@ -293,7 +293,7 @@ def _kept(cache: Cache) -> bytes:
     return bytes(cache._arena._view)
 
 
-def test_what_is_too_old_is_wiped_where_nobody_looks_any_more(store: Watched) -> None:
+def test_expired_value_is_wiped_without_another_read(store: Watched) -> None:
     from harness.process import eventually
 
     secrets = Secrets(store, cache=0.05)
@@ -338,7 +338,7 @@ def test_every_way_of_losing_a_value_wipes_it(store: Watched, clock: Clock) -> N
 # --- threads and forks --------------------------------------------------------------------------------
 
 
-def test_many_from_the_cache_are_what_many_from_the_store_are(secrets: Caller, store: Watched) -> None:
+def test_cached_get_many_returns_the_same_type_as_an_uncached_one(secrets: Caller, store: Watched) -> None:
     fresh, kept = (secrets.get_many(SERVICE, ["token"]) for _ in range(2))
     assert store.reads == 1
     assert type(kept) is type(fresh)

@@ -87,8 +87,8 @@ def test_no_thread_is_given_another_entrys_value_for_long(impatient: None) -> No
         _hammer(often(20_000))
 
 
-def test_a_place_that_is_used_again_while_it_is_read_gives_nothing(store: Watched) -> None:
-    """The race of the hammer, made certain: the value is replaced between its finding and its reading."""
+def test_lookup_misses_if_the_slot_is_reused_during_the_read(store: Watched) -> None:
+    """The stress test's race, made deterministic: the value is replaced between its lookup and its read."""
     secrets = Secrets(store, cache=60)
     secrets.get(SERVICE, "token")
     cache = secrets.operations.cache
@@ -109,7 +109,7 @@ def test_a_place_that_is_used_again_while_it_is_read_gives_nothing(store: Watche
         assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_forked_child_has_nothing_and_the_parent_keeps_everything(store: Watched) -> None:
+def test_fork_empties_the_cache_in_the_child_only(store: Watched) -> None:
     secrets = Secrets(store, cache=60)
     secrets.get(SERVICE, "token")
     cache = secrets.operations.cache
@@ -134,7 +134,7 @@ def test_a_forked_child_has_nothing_and_the_parent_keeps_everything(store: Watch
 
 @pytest.mark.long
 @pytest.mark.unmeasured
-def test_forks_while_threads_use_it(store: Watched, impatient: None) -> None:
+def test_child_does_not_deadlock_if_forked_while_threads_use_the_cache(store: Watched, impatient: None) -> None:
     """A lock that another thread holds at the moment of the fork must not be the child's."""
     secrets = Secrets(store, cache=60)
     over = threading.Event()
@@ -218,7 +218,7 @@ def test_reads_that_overlap_an_invalidated_read_are_not_cached() -> None:
     cache.close()
 
 
-def test_many_kept_values_cost_one_reading_of_the_stamp() -> None:
+def test_lookup_all_reads_the_change_stamp_once() -> None:
     stamps = ByHand()
     store, cache = Following(stamps), Cache(60)
     moment = blocking.run(cache.take_snapshot(store, Terms(Deadline(5), False)))

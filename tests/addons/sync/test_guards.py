@@ -74,7 +74,7 @@ def test_unreadable_and_rotating_secrets_are_held_back(machine):
     assert merging.hold_back([compare(OLD, THEIRS)], machine.pairing, SyncConsent(), (), ["a"], 1)[0].held
 
 
-def test_a_choice_settles_only_a_conflict_and_a_deletion_stays_one():
+def test_resolve_conflict_affects_only_conflicts_and_propagates_deletions():
     assert merging.resolve_conflict(compare(OLD, THEIRS), SyncConsent(here=["a"])).action == "pull"
     assert merging.resolve_conflict(compare(ABSENT, THEIRS), SyncConsent(here=["a"])).action == "delete-there"
     assert merging.resolve_conflict(compare(OURS, ABSENT), SyncConsent(there=["a"])).action == "delete-here"
@@ -139,7 +139,7 @@ def test_equal_values_and_deletions_are_remembered(machine, other):
         (REMOTE + '[sync.second]\nstore = "memory"', "", 2),
     ],
 )
-def test_nothing_is_pushed(secrets, manifest, options, status):
+def test_sync_pushes_nothing_in_a_dry_run_or_if_options_or_manifest_forbid_it(secrets, manifest, options, status):
     declare(manifest)
     assert (fw(f"store sync {options}").status, secrets.get("remote", "ours")) == (status, None)
 
@@ -180,7 +180,7 @@ def test_the_library_raises_the_failure_of_a_store(secrets):
         Sync(Secrets("vault", service="shop"), other=Secrets("memory")).apply()
 
 
-def test_another_branch_holds_back_a_deletion_and_a_rotation_any_change(machine, other, monkeypatch):
+def test_sync_defers_deletions_declared_on_a_branch_and_rotating_secrets(machine, other, monkeypatch):
     fill(machine.store, {"a": "1", "b": "1", "c": "1"})
     machine.apply()
     fill(machine.store, {"a": None, "b": None, "c": "2"})
@@ -205,7 +205,7 @@ def test_an_entry_outside_the_prefix_is_not_pulled(tmp_path):
 
 
 @pytest.mark.external
-def test_a_transfer_rejects_what_it_would_misread(secrets):
+def test_team_push_rejects_ambiguous_options_and_names(secrets):
     declare("")
     fw("team init alice")
     assert [fw(f"team push OURS {option}").status for option in ("--service other", "--store team")] == [2, 2]
@@ -216,7 +216,7 @@ def test_a_transfer_rejects_what_it_would_misread(secrets):
     assert "more than one name" in fw("team push OURS --force").err
 
 
-def test_a_value_that_was_synced_twice_does_not_date_a_copy():
+def test_value_synced_more_than_once_does_not_identify_a_common_state():
     first, second = ({"a": SyncedState(text, text, text)} for text in ("old", "ours"))
     assert history.find_common_state([first, second], first, {"a": OLD}, {"a": THEIRS}, history.RunsSeen(None, 2)) == {}
 
@@ -231,7 +231,7 @@ def test_only_a_pull_by_name_restores_a_deleted_copy():
     ("is_override", "is_outdated", "push", "pull"),
     [(False, False, "conflict", "conflict"), (True, False, "update", "behind"), (False, True, "behind", "update")],
 )
-def test_a_value_that_has_replaced_the_other_settles_only_a_conflict(is_override, is_outdated, push, pull):
+def test_override_and_outdated_flags_affect_only_conflicts(is_override, is_outdated, push, pull):
     known = {"is_override": is_override, "is_outdated": is_outdated}
     assert Transfer(is_push=True).judge_change(compare(OURS, THEIRS), **known) == push
     assert Transfer(is_push=False).judge_change(compare(OURS, THEIRS), **known) == pull

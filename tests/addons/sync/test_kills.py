@@ -30,7 +30,7 @@ _SHOWN = (5, 9, 11, 12, 13, _LAST + 1)
 @pytest.mark.parametrize(
     "step", [pytest.param(step, marks=[] if step in _SHOWN else pytest.mark.long) for step in range(1, _LAST + 2)]
 )
-def test_killed_before_every_step(machine: Machine, other: VaultStore, step: int) -> None:
+def test_sync_killed_at_any_step_is_completed_by_the_next_sync(machine: Machine, other: VaultStore, step: int) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1"})
     machine.apply()
     fill(machine.store, {"a": "2"})
@@ -41,7 +41,7 @@ def test_killed_before_every_step(machine: Machine, other: VaultStore, step: int
     assert machine.actions() == {}
 
 
-def test_undoing_after_a_run_that_was_killed_in_vain_leaves_the_one_before(machine: Machine, other: VaultStore) -> None:
+def test_undo_of_a_sync_killed_before_any_change_keeps_the_previous_sync(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"a": "1"})
     machine.apply()
     fill(machine.store, {"a": "2"})
@@ -79,7 +79,7 @@ def test_nothing_is_read_if_nothing_has_changed(
     assert SERVICE in read
 
 
-def test_an_entry_that_somebody_else_looks_after_is_left_alone(tmp_path: Path, company: OpenBaoStore) -> None:
+def test_entry_with_another_owner_is_changed_only_with_adopt(tmp_path: Path, company: OpenBaoStore) -> None:
     machine = Machine(tmp_path / "home", company)
     fill(company, {"theirs": "1", "gone": "1"})
     fill(machine.store, {"ours": "1"})
@@ -102,17 +102,21 @@ def _forget(server: Development) -> Callable[[str], object]:
 
 
 @pytest.mark.long
-def test_two_machines_and_a_server(tmp_path: Path, company: OpenBaoStore, server: Development) -> None:
+def test_two_machines_converge_through_a_server(tmp_path: Path, company: OpenBaoStore, server: Development) -> None:
     rounds(tmp_path, company, 3, _forget(server))
 
 
 @pytest.mark.long
-def test_two_machines_and_a_server_for_long(tmp_path: Path, company: OpenBaoStore, server: Development) -> None:
+def test_two_machines_converge_through_a_server_in_a_long_run(
+    tmp_path: Path, company: OpenBaoStore, server: Development
+) -> None:
     count = often(400)
     assert rounds(tmp_path, company, count, _forget(server)) >= count * 150 // 400
 
 
-def test_a_store_that_goes_away_halfway(machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sync_resumes_after_the_store_becomes_unavailable_halfway(
+    machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     entries = {f"k{at}": str(at) for at in range(40)}  # more than are brought at once
     fill(machine.store, entries)
     change, left = SyncSide.change, [35]

@@ -75,7 +75,9 @@ def test_sync_updates_the_existing_key(command: CommandLine, live: LiveSecret) -
 
 
 @pytest.mark.parametrize("as_source", [False, True])
-def test_the_secret_serves_a_project(command: CommandLine, live: LiveSecret, as_source: bool) -> None:
+def test_project_reads_and_writes_a_secret_keyed_by_variable_names(
+    command: CommandLine, live: LiveSecret, as_source: bool
+) -> None:
     if as_source:
         fw = VariableProject(
             command, "shop", '[sources.pod]\nkind = "k8s"\nservice = "live"\n[defaults]\nchain = ["pod"]\n'
@@ -105,7 +107,9 @@ def test_a_dotenv_file_adds_no_second_key(command: CommandLine, live: LiveSecret
     assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
 
 
-def test_an_earlier_pull_is_found(command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_key_pulled_under_its_stored_name_is_still_matched(
+    command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
+) -> None:
     fw = VariableProject(command, "live", _SYNC)
     _sync_by_stored_names(command, monkeypatch)
     assert (fw.read_variables(), fw.list_changes()) == ("old None", {})

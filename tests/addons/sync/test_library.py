@@ -14,7 +14,7 @@ from factorywager.stores.vault.store import VaultStore
 from .machines import SERVICE, fill, held
 
 
-def test_in_a_program(tmp_path: Path, other: VaultStore) -> None:
+def test_blocking_sync_plans_applies_and_undoes(tmp_path: Path, other: VaultStore) -> None:
     mine = VaultStore(tmp_path / "home")
     fill(mine, {"a": "1", "old": "2"})
     with blocking.Secrets(mine, service=SERVICE) as here, blocking.Secrets(other) as there:
@@ -32,7 +32,7 @@ def test_in_a_program(tmp_path: Path, other: VaultStore) -> None:
         assert held(other) == {"a": "1", "b": "3", "old": "2"}
 
 
-def test_in_asyncio(tmp_path: Path, other: VaultStore) -> None:
+def test_async_sync_applies_changes(tmp_path: Path, other: VaultStore) -> None:
     async def work() -> list[tuple[str, str, bool]]:
         sync = Sync(AsyncSecrets(VaultStore(tmp_path / "home"), service=SERVICE), other=AsyncSecrets(other))
         return [(each.name, each.action, each.done) for each in (await sync.apply()).changes]
@@ -41,7 +41,7 @@ def test_in_asyncio(tmp_path: Path, other: VaultStore) -> None:
     assert asyncio.run(work()) == [("a", "pull", True)]
 
 
-def test_what_it_does_not_take(other: VaultStore) -> None:
+def test_sync_rejects_invalid_arguments(other: VaultStore) -> None:
     secrets = blocking.Secrets(other, service=SERVICE)
     with pytest.raises(ArgumentError, match="cannot sync a service with itself"):
         blocking.Sync(secrets, other=secrets)

@@ -19,7 +19,7 @@ from factorywager.stores.vault.store import VaultStore
 from .machines import ALL, SERVICE, Machine, fill, held
 
 
-def test_first_contact_overwrites_nothing(machine: Machine, other: VaultStore) -> None:
+def test_first_sync_overwrites_nothing(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"same": "1", "here": "2", "both": "ours"})
     fill(other, {"same": "1", "there": "3", "both": "theirs"})
     assert machine.actions() == {"here": "push", "there": "pull", "both": "conflict"}
@@ -38,7 +38,7 @@ def test_a_conflict_is_settled_by_name(machine: Machine, other: VaultStore, wins
     assert (machine.entries(), held(other)) == ({"one": value, "two": "ours"}, {"one": value, "two": "theirs"})
 
 
-def test_a_conflict_that_nobody_has_is_a_slip(machine: Machine, other: VaultStore) -> None:
+def test_conflict_options_reject_unknown_or_repeated_names(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"one": "ours"})
     fill(other, {"one": "theirs"})
     with pytest.raises(ArgumentValueError, match="no secret named 'on' in either store") as caught:
@@ -60,7 +60,7 @@ def test_changes_go_both_ways(machine: Machine, other: VaultStore) -> None:
     assert machine.actions() == {}
 
 
-def test_deletions_need_consent_and_many_need_their_number(machine: Machine, other: VaultStore) -> None:
+def test_deletions_need_prune_and_bulk_deletions_need_their_count(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {f"n{at}": "1" for at in range(6)})
     machine.apply()
     fill(other, {f"n{at}": None for at in range(4)})
@@ -82,7 +82,9 @@ def test_a_store_that_was_emptied_empties_no_other(machine: Machine, other: Vaul
 
 
 @pytest.mark.parametrize(("said", "kept"), [({"pushes": False}, "push"), ({"pulls": False}, "pull")])
-def test_a_pairing_of_one_direction(tmp_path: Path, other: VaultStore, said: dict[str, bool], kept: str) -> None:
+def test_one_way_remote_syncs_only_in_its_direction(
+    tmp_path: Path, other: VaultStore, said: dict[str, bool], kept: str
+) -> None:
     machine = Machine(tmp_path / "home", other, **said)
     fill(machine.store, {"here": "1"})
     fill(other, {"there": "1"})
@@ -94,7 +96,7 @@ def test_a_pairing_of_one_direction(tmp_path: Path, other: VaultStore, said: dic
     assert sorted(held(other)) == (["there"] if kept == "push" else ["here", "there"])
 
 
-def test_a_prefix_names_what_the_pairing_is_about(tmp_path: Path, other: VaultStore) -> None:
+def test_remote_prefix_selects_and_maps_the_synced_names(tmp_path: Path, other: VaultStore) -> None:
     machine = Machine(tmp_path / "home", other, prefix="shop-")
     fill(machine.store, {"a": "1"})
     fill(other, {"shop-b": "1", "others": "1"})
@@ -124,8 +126,8 @@ class Server(VaultStore):
         return self.home
 
 
-def test_another_store_of_the_same_name_is_a_first_contact(tmp_path: Path) -> None:
-    """The project's file names another server than before."""
+def test_changed_server_for_a_remote_is_treated_as_a_first_sync(tmp_path: Path) -> None:
+    """The manifest specifies a different server than before."""
     before, after = Server(tmp_path / "before"), Server(tmp_path / "after")
     machine = Machine(tmp_path / "home", before)
     fill(machine.store, {"a": "1", "b": "1", "c": "1"})
@@ -156,7 +158,7 @@ def test_a_run_is_undone_except_for_what_was_changed_since(machine: Machine, oth
         machine.undo()
 
 
-def test_what_cannot_be_undone_keeps_nothing_else_from_going_on(
+def test_failed_undo_does_not_block_later_syncs(
     machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fill(machine.store, {"a": "1", "b": "1"})
@@ -179,7 +181,7 @@ def test_what_cannot_be_undone_keeps_nothing_else_from_going_on(
     assert held(other) == {"a": "2", "b": "2", "new": "1"}
 
 
-def test_purging_an_entry_takes_what_a_run_has_kept_of_it(machine: Machine, other: VaultStore) -> None:
+def test_purge_removes_the_entry_from_sync_undo_data(machine: Machine, other: VaultStore) -> None:
     for name in ("a", "b"):
         fill(machine.store, {name: f"made-up-{name}"})
         machine.apply()
@@ -190,7 +192,7 @@ def test_purging_an_entry_takes_what_a_run_has_kept_of_it(machine: Machine, othe
     assert [item.name for journal in run(machine.syncs.runs()) for item in journal.items] == ["b", "b"]
 
 
-def test_a_change_between_plan_and_effect_is_left_alone(
+def test_remote_change_between_plan_and_apply_is_not_overwritten(
     machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fill(machine.store, {"a": "1", "b": "1"})

@@ -71,7 +71,7 @@ def copies(tmp_path: Path) -> Copies:
 
 
 @pytest.mark.parametrize("what", ["vault", "home"])
-def test_last_weeks_values_replace_and_delete_nothing(copies: Copies, what: str) -> None:
+def test_restored_old_store_does_not_overwrite_or_delete_remote_values(copies: Copies, what: str) -> None:
     fill(copies.machine.store, {"a": "1", "gone": "1"})
     copies.machine.apply()
     copies.copy("last week")
@@ -85,7 +85,7 @@ def test_last_weeks_values_replace_and_delete_nothing(copies: Copies, what: str)
     assert copies.machine.plan().older is None
 
 
-def test_what_was_changed_after_the_restore_is_a_change(copies: Copies) -> None:
+def test_changes_made_after_a_restore_are_synced_as_changes(copies: Copies) -> None:
     fill(copies.machine.store, {"a": "1", "b": "1", "c": "1"})
     copies.machine.apply()
     copies.copy("last week")
@@ -99,7 +99,7 @@ def test_what_was_changed_after_the_restore_is_a_change(copies: Copies) -> None:
     assert (copies.machine.entries()["b"], held(copies.other)["b"]) == ("3", "2")
 
 
-def test_a_change_that_was_never_in_step_is_not_pushed_from_a_copy(copies: Copies) -> None:
+def test_never_synced_value_in_a_restored_store_is_a_conflict(copies: Copies) -> None:
     fill(copies.machine.store, {"a": "1"})
     copies.machine.apply()
     fill(copies.machine.store, {"a": "2"})
@@ -111,7 +111,7 @@ def test_a_change_that_was_never_in_step_is_not_pushed_from_a_copy(copies: Copie
 
 
 @pytest.mark.parametrize("whats", [("other",), ("vault", "other")])
-def test_the_other_store_may_be_the_older_copy_too(copies: Copies, whats: tuple[str, ...]) -> None:
+def test_restored_remote_is_detected_as_older_and_updated(copies: Copies, whats: tuple[str, ...]) -> None:
     fill(copies.machine.store, {"a": "1"})
     copies.machine.apply()
     copies.copy("first")
@@ -127,7 +127,7 @@ def test_the_other_store_may_be_the_older_copy_too(copies: Copies, whats: tuple[
 
 
 @pytest.mark.external
-def test_a_keyring_s_file_goes_back_with_its_mark(keyring: GnomeKeyring, other: VaultStore, tmp_path: Path) -> None:
+def test_restored_keyring_file_is_detected_as_older(keyring: GnomeKeyring, other: VaultStore, tmp_path: Path) -> None:
     keyring.start()
     machine = Machine(tmp_path / "home", other, SecretServiceStore())
     fill(machine.store, {"a": "1"})
@@ -145,7 +145,7 @@ def test_a_keyring_s_file_goes_back_with_its_mark(keyring: GnomeKeyring, other: 
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_the_user_reads_which_store_is_older(command: CommandLine) -> None:
+def test_sync_plan_reports_which_store_was_restored(command: CommandLine) -> None:
     """The vault, and a team's file after `git checkout` of an earlier commit, which may be meant."""
 
     def do(*words: str, value: str = "") -> Done:
@@ -179,7 +179,7 @@ def test_the_user_reads_which_store_is_older(command: CommandLine) -> None:
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_what_a_backup_brings_back_replaces_nothing_newer(command: CommandLine) -> None:
+def test_values_restored_from_a_backup_do_not_overwrite_newer_remote_values(command: CommandLine) -> None:
     def do(*words: str, value: str = "") -> Done:
         done = command(*words, stdin=value.encode())
         assert done.status in (0, 22), done.err
@@ -291,7 +291,7 @@ def history(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.long
-def test_random_histories(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sync_invariants_hold_for_random_change_and_restore_histories(monkeypatch: pytest.MonkeyPatch) -> None:
     memory = "/dev/shm" if Path("/dev/shm").is_dir() else None  # the histories wait for nothing but the disk
     for _ in range(often(500)):
         with tempfile.TemporaryDirectory(dir=memory) as place, monkeypatch.context() as meanwhile:

@@ -22,7 +22,7 @@ from harness.servers.openbao import Development
 from .machines import ALL, SERVICE, Machine, fill, held
 
 
-def test_the_newer_value_wins_by_name(machine: Machine, other: VaultStore) -> None:
+def test_newer_option_resolves_only_the_listed_conflicts(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"ours": "old", "theirs": "old", "left": "old"})
     fill(other, {"ours": "older", "theirs": "new", "left": "new"})
     fill(machine.store, {"ours": "new"})
@@ -31,7 +31,7 @@ def test_the_newer_value_wins_by_name(machine: Machine, other: VaultStore) -> No
     assert machine.actions() == {"left": "conflict"}
 
 
-def test_nothing_is_newer_than_what_has_no_date(machine: Machine, other: VaultStore) -> None:
+def test_newer_option_cannot_resolve_a_conflict_with_a_deletion(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"a": "1"})
     machine.apply()
     fill(machine.store, {"a": None})
@@ -39,7 +39,7 @@ def test_nothing_is_newer_than_what_has_no_date(machine: Machine, other: VaultSt
     assert "cannot tell which side is newer" in machine.actions(SyncConsent(newer=["a"]))["a"]
 
 
-def test_a_rename_is_shown_as_one(machine: Machine, other: VaultStore) -> None:
+def test_plan_shows_a_delete_and_add_of_one_value_as_a_rename(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"old": "1", "gone": "2", "there": "3"})
     machine.apply()
     fill(machine.store, {"old": None, "new": "1", "gone": None})
@@ -87,7 +87,7 @@ def reader(server: Development, company: OpenBaoStore, monkeypatch: pytest.Monke
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_what_a_token_may_not_do_is_said_beforehand(
+def test_plan_reports_changes_that_the_token_lacks_permission_for(
     tmp_path: Path, reader: OpenBaoStore, company: OpenBaoStore
 ) -> None:
     fill(company, {"a": "1", "b": "1"})
@@ -106,7 +106,7 @@ def test_what_a_token_may_not_do_is_said_beforehand(
 
 
 @pytest.mark.external
-def test_an_empty_value_there_deletes_nothing_here(
+def test_empty_remote_value_does_not_delete_the_local_secret(
     machine: Machine, server: Development, company: OpenBaoStore
 ) -> None:
     """No store of ours has one, and to set one is to delete; a server's own page may make one."""
@@ -121,7 +121,7 @@ def test_an_empty_value_there_deletes_nothing_here(
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_saved_plan_is_done_as_it_was_seen(command: CommandLine) -> None:
+def test_saved_plan_is_applied_only_with_its_original_options(command: CommandLine) -> None:
     team.pair(command)
     for line in (["allow"], ["set", "--service", "p", "old"], ["sync", "apply"], ["delete", "--service", "p", "old"]):
         assert command(*line, stdin=b"made-up").status == 0

@@ -17,7 +17,7 @@ PAGE = Path(__file__).parents[3] / "docs/guides/sync.md"
 
 
 @pytest.mark.long
-def test_the_page_s_commands(company: OpenBaoStore, command: CommandLine) -> None:
+def test_documented_commands_work(company: OpenBaoStore, command: CommandLine) -> None:
     text = PAGE.read_text().partition("## Work offline")[0]  # tests/stores/openbao follows that section
     (declared,) = re.findall(r"^```toml\n(.*?)^```", text, re.M | re.S)
     (command.directory / "factorywager.toml").write_text(declared)

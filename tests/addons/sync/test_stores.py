@@ -1,4 +1,4 @@
-"""One series with every kind of store that several people share; all that are services elsewhere are doubles."""
+"""The same sync tests for every kind of shared store. Hosted services are mocks."""
 
 from __future__ import annotations
 
@@ -170,9 +170,7 @@ def test_nothing_is_read_if_nothing_has_changed(
     assert (read == []) is isinstance(shared, Revises)
 
 
-def test_a_list_that_is_behind_deletes_nothing(
-    machine: Machine, shared: Store, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_stale_remote_listing_deletes_nothing(machine: Machine, shared: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each store lists what there was before the first push, as AWS may for minutes, and Google for hours."""
     fill(shared, {"changed": "1"})
     machine.apply()
@@ -204,7 +202,7 @@ not_slow = pytest.mark.parametrize("place", _MOST, indirect=True, ids=lambda mak
 
 
 @not_slow
-def test_a_change_between_plan_and_effect_is_left_alone(machine: Machine, shared: Store) -> None:
+def test_remote_change_between_plan_and_apply_is_not_overwritten(machine: Machine, shared: Store) -> None:
     fill(machine.store, {"a": "1", "b": "1"})
     machine.apply()
     fill(machine.store, {"a": "2", "b": "2", "c": "2"})
@@ -237,6 +235,6 @@ def test_a_killed_run_is_continued(machine: Machine, shared: Store) -> None:
 
 @pytest.mark.long
 @not_slow
-def test_two_machines(tmp_path: Path, shared: Store) -> None:
+def test_two_machines_converge_through_a_shared_store(tmp_path: Path, shared: Store) -> None:
     """As with a real OpenBao in test_kills.py."""
     rounds(tmp_path, shared, often(400) // 8)

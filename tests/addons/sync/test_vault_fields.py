@@ -77,7 +77,7 @@ def test_sync_changes_single_fields(server: Development, command: CommandLine, w
     assert server.api("LIST", f"secret/metadata/{web}")[0] == 404
 
 
-def test_the_secret_serves_a_project(server: Development, command: CommandLine, web: str) -> None:
+def test_project_reads_and_writes_the_fields_of_one_secret(server: Development, command: CommandLine, web: str) -> None:
     fw = VariableProject(command, web)
     command.env["FACTORYWAGER_STORE"] = "openbao"
     fw("set", "DB_PASSWORD", value="new")
@@ -93,12 +93,12 @@ def test_the_secret_serves_a_project(server: Development, command: CommandLine, 
     assert _read(server, web) == {"API_TOKEN": "c"}
 
 
-def test_the_secret_is_a_source(command: CommandLine, web: str) -> None:
+def test_multi_field_secret_works_as_a_manifest_source(command: CommandLine, web: str) -> None:
     more = f'[sources.bao]\nkind = "openbao"\npath = "secret/{web}"\n[defaults]\nchain = ["bao"]\n'
     assert VariableProject(command, "shop", more).read_variables() == "a b"
 
 
-def test_fields_that_are_not_strings(server: Development, web: str) -> None:
+def test_non_string_fields_are_read_as_text_and_keep_their_type_on_write(server: Development, web: str) -> None:
     fields = {"PORT": 5432, "DEBUG": True, "HOSTS": ["a", "b"], "ZIP": 1}
     server.api("POST", f"secret/data/{web}", {"data": fields})
     secrets = Secrets("openbao", service=web)
@@ -131,14 +131,16 @@ def test_a_secret_at_its_own_path_stays_there(server: Development, command: Comm
     assert _read(server, web) == {"DB_PASSWORD": "a", "API_TOKEN": "b"}
 
 
-def test_a_single_value_is_no_service(server: Development, web: str) -> None:
+def test_secret_with_a_value_field_is_not_treated_as_a_service(server: Development, web: str) -> None:
     server.cli("kv", "put", f"secret/{web}", "value=one", "note=two")
     Secrets("openbao", service=web).set("token", "x")
     assert _read(server, web) == {"value": "one", "note": "two"}
     assert Secrets("openbao").get_many(web) == {"token": "x"}
 
 
-def test_a_policy_for_the_paths_below_is_enough(server: Development, command: CommandLine, web: str) -> None:
+def test_project_works_with_a_policy_for_only_its_per_secret_paths(
+    server: Development, command: CommandLine, web: str
+) -> None:
     _limit_token(server, command, f"secret/data/{web}-2/db-password", f"secret/data/{web}-2/api-token")
     fw = VariableProject(command, f"{web}-2")
     command.env["FACTORYWAGER_STORE"] = "openbao"
@@ -146,7 +148,7 @@ def test_a_policy_for_the_paths_below_is_enough(server: Development, command: Co
     assert fw.read_variables() == "x None"
 
 
-def test_kv_version_1(server: Development, web: str) -> None:
+def test_fields_can_be_read_written_and_deleted_on_kv_v1(server: Development, web: str) -> None:
     server.cli("secrets", "enable", f"-path={web}", "-version=1", "kv")
     server.cli("kv", "put", f"{web}/app", "DB_PASSWORD=a", "API_TOKEN=b")
     assert Secrets(f"openbao:///{web}", service="app").get("API_TOKEN") == "b"

@@ -1,4 +1,4 @@
-"""`sync watch`: a change there is here soon after, and one here is there if that is wanted."""
+"""`sync watch` pulls remote changes soon after they happen, and optionally pushes local ones."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def _reported(process: Process, text: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("pushes", [pytest.param(False, marks=pytest.mark.smoke), True])
-def test_changes_are_carried_over_as_they_come(command: CommandLine, pushes: bool) -> None:
+def test_watch_pulls_changes_and_pushes_only_with_the_push_option(command: CommandLine, pushes: bool) -> None:
     team.pair(command)
     assert command("allow").status == 0
     assert command("set", "ours", "--service", "p", stdin=b"made-up").status == 0
@@ -47,8 +47,8 @@ def test_changes_are_carried_over_as_they_come(command: CommandLine, pushes: boo
     assert not [line for line in process.errors if "Traceback" in line]
 
 
-def test_a_store_that_goes_away_is_listened_to_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A daemon that was started anew; else changes here would wait for the next look there."""
+def test_watch_resubscribes_after_the_local_store_was_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
+    """As after a daemon restart. Otherwise, local changes would wait for the next poll of the remote."""
     answers = [UnavailableError("the daemon has ended"), ArgumentValueError("the test ends")]
 
     def watch(service: None) -> Flow[None]:

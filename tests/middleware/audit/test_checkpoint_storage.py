@@ -65,7 +65,7 @@ def authority(tmp_path: Path) -> Iterator[WebServer]:
     server.stop()
 
 
-def test_a_stamp_is_one_that_openssl_accepts(authority: WebServer, tmp_path: Path) -> None:
+def test_checkpoint_timestamp_verifies_with_openssl(authority: WebServer, tmp_path: Path) -> None:
     assert main(["audit", "checkpoint", "--output", "note", "--stamp", authority.url]) == 0
     words = f"ts -verify -data note -in note.tsr -CAfile {tmp_path}/authority/tsa.pem"
     checked = subprocess.run([require("openssl")[0], *words.split()], capture_output=True, text=True, timeout=60)
@@ -73,7 +73,7 @@ def test_a_stamp_is_one_that_openssl_accepts(authority: WebServer, tmp_path: Pat
     assert main(["audit", "verify", "--checkpoint", "note"]) == 0
 
 
-def test_an_authority_that_gives_none(capfd: pytest.CaptureFixture[str]) -> None:
+def test_checkpoint_fails_if_the_timestamp_authority_rejects_the_request(capfd: pytest.CaptureFixture[str]) -> None:
     refused = b"\x30\x05\x30\x03\x02\x01\x02"
     head = b"HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\n"
     server = WebServer(lambda connection: connection.sendall(head + refused))

@@ -49,7 +49,7 @@ GO_NOTE = (
 
 
 @pytest.mark.parametrize("size", range(9))
-def test_the_roots_of_certificate_transparency(size: int) -> None:
+def test_merkle_roots_match_certificate_transparency_test_vectors(size: int) -> None:
     tree = MerkleTree()
     tree.add(map(bytes.fromhex, LEAVES[:size]))
     assert tree.root.hex() == ROOTS[size]
@@ -92,7 +92,7 @@ def test_a_log_is_compared_with_an_earlier_checkpoint() -> None:
 
 
 @pytest.mark.posix("to delete an open file")
-def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
+def test_log_rewritten_with_the_key_does_not_match_the_checkpoint() -> None:
     """Whoever has the key can write a log that is whole; the kernel, too, remembers the new one."""
     directory = turned_on()
     write(20)
@@ -182,7 +182,7 @@ def test_a_prune_that_was_killed_is_finished_by_the_next(monkeypatch: pytest.Mon
     compare(checkpoint(directory), directory)
 
 
-def test_a_file_that_stays_is_not_said_to_be_removed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_prune_and_compress_fail_if_a_segment_cannot_be_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(60)
@@ -219,7 +219,7 @@ def test_a_log_can_be_read_while_it_is_pruned_and_compressed(monkeypatch: pytest
     assert [*latest]
 
 
-def test_one_record_with_a_wrong_time_makes_no_file_old(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wrong_timestamps_do_not_make_a_recent_segment_prunable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     with monkeypatch.context() as clock:

@@ -99,7 +99,7 @@ def test_cef_escapes_what_would_begin_another_field() -> None:
 
 
 @pytest.mark.parametrize("name", ["数据库" * 900, 'a"]\\' * 900, "🔑" * 900, "x" * 9000])
-def test_a_syslog_message_has_2048_bytes_and_what_matters(name: str) -> None:
+def test_syslog_message_is_truncated_to_2048_bytes_and_keeps_key_fields(name: str) -> None:
     sent = event("ERR_SECRETS_LOCKED", name)
     sent.record.members["of"]["service"] = name[:1000]
     message = FORMATTERS["syslog"](sent, "Büro PC").removesuffix(b"\n")
@@ -118,7 +118,7 @@ EXPECTED = {
 
 
 @pytest.mark.parametrize("op", ["get", "list", "set", "create_many", "delete"])
-def test_ecs_expects_the_type_for_every_category(op: str) -> None:
+def test_ecs_event_type_is_valid_for_each_of_its_categories(op: str) -> None:
     sent = event()
     said = json.loads(FORMATTERS["ecs"](sent._replace(record=sent.record._replace(op=op)), "laptop"))["event"]
     assert set(said["type"]) <= set.intersection(*(EXPECTED[each] for each in said["category"]))
@@ -145,7 +145,7 @@ def test_a_cursor_goes_on_where_the_last_run_ended(command: CommandLine) -> None
     assert "not a cursor" in command("audit", "export", "ecs", "--cursor", "cursor").err
 
 
-def test_an_export_says_what_it_cannot_give(
+def test_export_reports_pruned_records_and_a_rolled_back_log(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)

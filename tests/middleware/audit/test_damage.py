@@ -44,7 +44,7 @@ def checked(content: bytes, limit: int = 1000) -> list[tuple[int, int, int, int]
     ]
 
 
-def test_keys_far_away_are_those_that_are_reached_step_by_step() -> None:
+def test_advance_to_derives_the_same_keys_as_repeated_next_step() -> None:
     step = start = first_step(SEED)
     for number in range(100):
         assert advance_to(start, number) == step
@@ -123,13 +123,13 @@ def test_records_after_the_damage_are_still_good() -> None:
     assert [tuple(damage) for damage in found.damaged_ranges] == [(21, 1, 20, 1)]
 
 
-def test_lines_that_claim_any_number_cost_little() -> None:
+def test_verify_rejects_huge_record_numbers_without_deriving_their_keys() -> None:
     absurd = [b'{"n":%d,"t":1,"op":"get","code":"%032d"}' % (10**12, 0)] * 1000
     assert checked(b"\n".join(absurd) + b"\n", limit=100)[0] == (1, 1000, 0, 0)
 
 
 @pytest.mark.parametrize("kept", [0, 1, 5, 30])
-def test_a_log_whose_end_is_cut_off(kept: int) -> None:
+def test_verify_detects_a_truncated_log(kept: int) -> None:
     directory = turned_on()
     write(40)
     total = state().step.number
@@ -141,7 +141,7 @@ def test_a_log_whose_end_is_cut_off(kept: int) -> None:
 
 
 @pytest.mark.external  # many containers have no kernel keyring
-def test_a_whole_copy_from_before_in_its_place() -> None:
+def test_verify_detects_a_log_directory_replaced_by_an_older_copy() -> None:
     directory = turned_on()
     write(10)
     shutil.copytree(directory, directory.with_name("before"))
@@ -155,7 +155,7 @@ def test_a_whole_copy_from_before_in_its_place() -> None:
 
 
 @pytest.mark.external  # many containers have no kernel keyring
-def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
+def test_verify_detects_an_in_place_rollback_under_a_running_writer() -> None:
     directory = turned_on()
     log = AuditLog(switching.get_log_directory())
     write(10, log)
@@ -170,7 +170,7 @@ def test_an_old_copy_in_the_same_files_while_somebody_writes() -> None:
 
 
 @pytest.mark.external  # many containers have no kernel keyring
-def test_an_old_copy_that_has_gone_on_since() -> None:
+def test_verify_detects_a_rollback_after_more_records_were_written() -> None:
     """The next writer notices, before the kernel remembers its records instead."""
     directory = turned_on()
     write(10)
@@ -184,7 +184,7 @@ def test_an_old_copy_that_has_gone_on_since() -> None:
     assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
 
 
-def test_a_log_that_was_removed_whole_is_missed(capfd: pytest.CaptureFixture[str]) -> None:
+def test_verify_reports_a_deleted_log(capfd: pytest.CaptureFixture[str]) -> None:
     assert main(["audit", "verify"]) == 3  # there has never been one
     shutil.rmtree(turned_on())
     assert main(["audit", "verify"]) == 14
@@ -212,7 +212,7 @@ def test_a_known_fault_is_recorded_and_only_a_new_one_is_reported(
     assert main(["audit", "verify"]) == 14
 
 
-def test_nobody_accepts_his_own_change_without_the_key() -> None:
+def test_forged_acceptance_record_does_not_hide_tampering() -> None:
     directory = turned_on()
     write(10)
     content = lines(directory)
@@ -230,7 +230,7 @@ def test_nobody_accepts_his_own_change_without_the_key() -> None:
     assert fault in verdict().faults
 
 
-def test_a_copy_that_has_grown_past_what_the_store_remembers(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_store_anchor_detects_a_rollback_after_more_records_were_written(monkeypatch: pytest.MonkeyPatch) -> None:
     """Where the kernel remembers nothing, as after a start of the machine."""
     monkeypatch.setattr(anchors, "read_from_kernel", lambda log: None)
     monkeypatch.setattr(anchors, "_INTERVAL_RECORDS", 20)

@@ -36,7 +36,7 @@ def told() -> list[tuple[str, Any, str]]:
     ]
 
 
-def test_every_verb_that_a_store_hears() -> None:
+def test_every_store_operation_is_logged() -> None:
     """The same operations pass a link that remembers: the log has exactly those."""
     turned_on()
     heard = Recorder()
@@ -124,7 +124,7 @@ def test_asyncio_records_and_a_canceled_read_is_recorded_too(monkeypatch: pytest
     assert verdict().faults == []
 
 
-def test_off_holds_at_once_and_on_within_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_audit_off_applies_immediately_and_audit_on_within_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
     turned_on()
     vault = operations()
     run(vault.set(TOKEN, Secret("made-up")))
@@ -140,7 +140,9 @@ def test_off_holds_at_once_and_on_within_seconds(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.parametrize("by_program", [False, True])
-def test_nobody_gets_a_value_without_a_record(monkeypatch: pytest.MonkeyPatch, by_program: bool) -> None:
+def test_required_audit_fails_operations_that_cannot_be_logged(
+    monkeypatch: pytest.MonkeyPatch, by_program: bool
+) -> None:
     run(operations().set(TOKEN, Secret("made-up")))
     turned_on(*([] if by_program else [REQUIRED]))
     vault = operations(audit=by_program)
@@ -157,12 +159,12 @@ def test_nobody_gets_a_value_without_a_record(monkeypatch: pytest.MonkeyPatch, b
     assert run(vault.get(TOKEN)).reveal() == "made-up"
 
 
-def test_a_program_can_demand_a_log_that_is_not_there() -> None:
+def test_audit_true_raises_if_logging_is_not_enabled() -> None:
     with pytest.raises(UnrecordedError, match="audit logging is not enabled"):
         run(operations(audit=True).get(TOKEN))
 
 
-def test_a_change_is_done_though_the_store_cannot_remember_the_log(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_set_succeeds_if_anchoring_the_log_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """A process that was stopped (Ctrl-Z) may hold the log's lock."""
 
     def stopped(log: AuditLog) -> Flow[None]:

@@ -30,7 +30,7 @@ def event(seconds: int, program: str = "app", name: str = "token", end: str = "o
     )
 
 
-def test_what_is_new_is_remarkable_once() -> None:
+def test_review_flags_each_unusual_event_only_the_first_time() -> None:
     usual = [event(NOON - at * 24 * HOUR) for at in range(300, 0, -1)]
     later = [
         event(NOON),
@@ -49,11 +49,11 @@ def test_what_is_new_is_remarkable_once() -> None:
     ]
 
 
-def test_a_changed_record_is_remarkable() -> None:
+def test_review_flags_a_tampered_record() -> None:
     assert [each.reason for each in find_unusual_events([(event(NOON), False)], 0)] == [UnusualReason.DAMAGED]
 
 
-def test_a_record_counts_for_every_clause_that_wants_it() -> None:
+def test_report_counts_a_record_under_every_matching_clause() -> None:
     read, failed, written = (
         count_by_clause([event(NOON)]),
         count_by_clause([event(NOON, end="failed")]),
@@ -81,7 +81,7 @@ def _interrupted() -> None:
     raise KeyboardInterrupt
 
 
-def test_a_program_with_another_clock_hides_nothing(
+def test_record_with_a_faked_time_is_still_shown_and_flagged(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """As with faketime(1), by which any user gives a program any time."""
@@ -114,7 +114,7 @@ def test_reads_that_a_cache_answered_are_found_by_their_service(capfd: pytest.Ca
     assert json.loads(capfd.readouterr().out) == []
 
 
-def test_documents_that_would_be_empty(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_off_always_prints_json_and_checkpoint_rejects_json(capfd: pytest.CaptureFixture[str]) -> None:
     turned_on()
     for _ in range(2):
         assert main(["audit", "off", "--json"]) == 0
@@ -122,7 +122,7 @@ def test_documents_that_would_be_empty(capfd: pytest.CaptureFixture[str]) -> Non
     assert main(["audit", "checkpoint", "--json"]) == 2  # a redirected one would hold nothing
 
 
-def test_only_the_audit_commands_own_reads_of_the_key_are_not_remarkable(command: CommandLine) -> None:
+def test_review_flags_audit_key_reads_except_by_audit_commands(command: CommandLine) -> None:
     def list_key_reads() -> list[str]:
         remarks = json.loads(command("audit", "review", "--json").out)
         return [each["program"] for each in remarks if (each["service"], each["operation"]) == (AUDIT_SERVICE, "get")]

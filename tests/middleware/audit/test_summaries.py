@@ -139,14 +139,14 @@ def test_the_window_moves_with_the_clock(history: History) -> None:
     assert not history.decoded
 
 
-def test_records_of_a_wrong_clock_are_counted_alike(history: History) -> None:
+def test_summaries_match_a_full_read_despite_wrong_timestamps(history: History) -> None:
     for days in (-4000, 4000, -100, -1):
         history.clock = history.now + days * DAY
         history.append(12)
         history.compare()
 
 
-def test_the_window_begins_where_the_clock_says() -> None:
+def test_find_window_matches_a_linear_scan_with_time_cutoff() -> None:
     draw, now = random.Random(50), int(time.time())
     choices = [0, *((now + days * 86_400) * 10**6 for days in (-9, -7, -5, -3, -1, 2, 4))]
     for _ in range(2000):
@@ -158,7 +158,7 @@ def test_the_window_begins_where_the_clock_says() -> None:
         assert find_window(times, since) == max(earlier, default=(0, 0))
 
 
-def test_a_process_that_is_described_late_or_twice(history: History) -> None:
+def test_summaries_use_the_latest_description_of_a_process(history: History) -> None:
     history.append(30)  # the rest is in one segment
     history.write(draft_record("get", {"who": "late"}, {"service": SERVICE, "names": ["z"]}))
     history.compare()
@@ -198,7 +198,7 @@ def test_a_deleted_segment_takes_its_summary_with_it(history: History) -> None:
     assert not [*history.directory.glob(f"{gone.stem}.*")]
 
 
-def test_a_truncated_or_restored_log(history: History) -> None:
+def test_summaries_match_a_full_read_of_a_truncated_or_restored_log(history: History) -> None:
     backup = {path: path.read_bytes() for path in [*history.list_files(), history.directory / "state"]}
     history.append(5)
     history.compare()
@@ -282,7 +282,9 @@ def test_summaries_of_another_version_are_rebuilt(history: History, monkeypatch:
     assert history.compare() == 0
 
 
-def test_a_full_disk_only_costs_time(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_summaries_are_correct_if_a_full_disk_prevents_caching(
+    history: History, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail(*_: object) -> None:
         raise StorageFullError("a mock of a full disk")
 
@@ -321,7 +323,9 @@ def test_malformed_records_cause_no_traceback(monkeypatch: pytest.MonkeyPatch) -
     assert history.summarize(history.now, history.now - 90 * DAY) == expected
 
 
-def test_writers_and_readers_at_once(history: History, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_summaries_stay_correct_with_concurrent_writers_and_readers(
+    history: History, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("factorywager.middleware.audit.log._LOCK_TIMEOUT", 60)
 
     def write() -> None:

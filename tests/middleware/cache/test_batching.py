@@ -110,12 +110,12 @@ def hurried(name: str):
 
 
 @pytest.mark.long
-def test_one_known_entry_is_one_call(known: Caller, wire: Wire) -> None:
+def test_get_of_a_known_item_makes_one_dbus_call(known: Caller, wire: Wire) -> None:
     assert known.get(SERVICE, "name7") == "name7"
     assert wire.calls == ["GetSecret"]
 
 
-def test_many_known_entries_are_one_call(known: Caller, wire: Wire) -> None:
+def test_get_many_of_known_items_makes_one_dbus_call(known: Caller, wire: Wire) -> None:
     assert known.get_many(SERVICE, NAMES) == {name: name for name in NAMES}
     assert wire.calls == ["GetSecrets"]
 
@@ -271,7 +271,7 @@ def test_a_read_after_a_write_gives_what_was_written(known: Caller) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("order", [1, -1])
-def test_readers_with_different_deadlines(known: Caller, keyring: GnomeKeyring, wire: Wire, order: int) -> None:
+def test_batched_readers_time_out_independently(known: Caller, keyring: GnomeKeyring, wire: Wire, order: int) -> None:
     """Each gives up at its own; what is left of the batch is answered when the daemon goes on."""
     gave_up = []
 
@@ -303,7 +303,9 @@ def test_readers_with_different_deadlines(known: Caller, keyring: GnomeKeyring, 
 
 
 @pytest.mark.long
-def test_canceling_some_of_those_who_share_a_call(store: SecretServiceStore, keyring: GnomeKeyring, wire: Wire) -> None:
+def test_canceling_some_batched_reads_does_not_affect_the_others(
+    store: SecretServiceStore, keyring: GnomeKeyring, wire: Wire
+) -> None:
     async def main(canceled_when: str) -> None:
         secrets = AsyncSecrets(store, interactive=False, timeout=60)
         await secrets.get_many(SERVICE, NAMES)
@@ -332,8 +334,8 @@ def test_canceling_some_of_those_who_share_a_call(store: SecretServiceStore, key
         asyncio.run(main(when))
 
 
-def test_the_first_of_a_batch_is_canceled(store: SecretServiceStore) -> None:
-    """Whoever arranged for the call may go; the others are served all the same."""
+def test_canceling_the_first_read_of_a_batch_does_not_affect_the_others(store: SecretServiceStore) -> None:
+    """The task that scheduled the call may be canceled; the others still get their values."""
 
     async def main() -> None:
         secrets = AsyncSecrets(store, interactive=False, timeout=60)
@@ -355,7 +357,9 @@ def test_the_first_of_a_batch_is_canceled(store: SecretServiceStore) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("warm", [True, False], ids=["known", "unknown"])
-def test_a_thousand_reads_at_once(store: SecretServiceStore, open_secrets, wire: Wire, warm: bool) -> None:
+def test_a_thousand_concurrent_reads_stay_within_the_pending_call_limit(
+    store: SecretServiceStore, open_secrets, wire: Wire, warm: bool
+) -> None:
     """The bus refuses a connection's 129th unanswered call; nobody is to notice."""
     secrets = open_secrets(store, interactive=False, timeout=60)
     if warm:
@@ -379,7 +383,9 @@ def test_a_thousand_reads_at_once(store: SecretServiceStore, open_secrets, wire:
 
 
 @pytest.mark.long
-def test_more_entries_than_one_call_may_hold(store: SecretServiceStore, raw: RawService, open_secrets, wire) -> None:
+def test_large_batch_is_split_into_several_calls(
+    store: SecretServiceStore, raw: RawService, open_secrets, wire
+) -> None:
     names = [f"more{number}" for number in range(300)]
     for name in names:
         raw.create(bun_attributes(SERVICE, name), name.encode())
@@ -397,7 +403,7 @@ def test_more_entries_than_one_call_may_hold(store: SecretServiceStore, raw: Raw
 
 
 @pytest.mark.long
-def test_a_batch_that_mixes_what_is_there_with_what_is_gone_or_locked(
+def test_deleted_item_in_a_batch_does_not_fail_the_other_reads(
     known: Caller, raw: RawService, keyring: GnomeKeyring
 ) -> None:
     """What the daemon leaves out of its answer fails nobody else."""

@@ -51,7 +51,7 @@ def _sees(secrets: Caller, value: str | None, name: str = "token") -> None:
     assert secrets.get_many(SERVICE, [name]) == ({} if value is None else {name: value})
 
 
-def test_a_kept_value_costs_no_call(cached: Caller, raw: RawService, calls: list[int]) -> None:
+def test_cached_read_makes_no_dbus_call(cached: Caller, raw: RawService, calls: list[int]) -> None:
     names = [f"name{number}" for number in range(50)]
     for name in names:
         raw.create(bun_attributes(SERVICE, name), name.encode())
@@ -62,13 +62,13 @@ def test_a_kept_value_costs_no_call(cached: Caller, raw: RawService, calls: list
     assert calls == []
 
 
-def test_what_another_program_replaces(cached: Caller, raw: RawService) -> None:
+def test_cache_sees_a_value_replaced_by_another_program(cached: Caller, raw: RawService) -> None:
     for turn in range(20):
         raw.create(ENTRY, f"turn {turn}".encode(), replace=True)
         _sees(cached, f"turn {turn}")
 
 
-def test_what_another_program_deletes_and_makes_anew(cached: Caller, raw: RawService) -> None:
+def test_cache_sees_an_item_deleted_and_recreated_by_another_program(cached: Caller, raw: RawService) -> None:
     for turn in range(10):
         item = raw.create(ENTRY, f"turn {turn}".encode())
         _sees(cached, f"turn {turn}")
@@ -76,7 +76,7 @@ def test_what_another_program_deletes_and_makes_anew(cached: Caller, raw: RawSer
         _sees(cached, None)
 
 
-def test_what_another_program_renames(cached: Caller, raw: RawService) -> None:
+def test_cache_sees_an_item_renamed_by_another_program(cached: Caller, raw: RawService) -> None:
     item = raw.create(ENTRY, b"one")
     _sees(cached, "one")
     raw.set_attributes(item, bun_attributes(SERVICE, "renamed"))
@@ -84,8 +84,8 @@ def test_what_another_program_renames(cached: Caller, raw: RawService) -> None:
     _sees(cached, "one", "renamed")
 
 
-def test_what_goes_with_its_collection(cached: Caller, raw: RawService) -> None:
-    """GNOME Keyring tells of the collection, and of none of its items."""
+def test_cache_drops_the_values_of_a_deleted_collection(cached: Caller, raw: RawService) -> None:
+    """GNOME Keyring sends a signal for the collection, but none for its items."""
     other = raw.create_collection("Other", "pw")
     raw.create(ENTRY, b"one", collection=other)
     _sees(cached, "one")
@@ -93,7 +93,7 @@ def test_what_goes_with_its_collection(cached: Caller, raw: RawService) -> None:
     _sees(cached, None)
 
 
-def test_a_locked_keyring_is_not_hidden(cached: Caller, raw: RawService, keyring: GnomeKeyring) -> None:
+def test_cached_reads_fail_once_the_keyring_is_locked(cached: Caller, raw: RawService, keyring: GnomeKeyring) -> None:
     raw.create(ENTRY, b"one")
     for _ in range(3):
         _sees(cached, "one")
@@ -132,7 +132,7 @@ def test_own_writes_are_seen_at_once(cached: Caller) -> None:
         assert cached.get(SERVICE, "token") is None
 
 
-def test_two_caches_in_one_process(cached: Caller, open_secrets: Callable[..., Caller]) -> None:
+def test_two_caches_in_one_process_see_each_others_writes(cached: Caller, open_secrets: Callable[..., Caller]) -> None:
     other = open_secrets("secret-service", interactive=False, cache=60)
     for turn in range(10):
         cached.set(SERVICE, "token", f"turn {turn}")
@@ -195,7 +195,7 @@ def _listeners() -> set[threading.Thread]:
 
 
 @pytest.mark.long
-def test_changes_under_many_readers(cached: Caller, raw: RawService) -> None:
+def test_concurrent_cached_readers_never_go_back_to_an_older_value(cached: Caller, raw: RawService) -> None:
     """Readers that refill the cache without pause must not keep alive what was replaced."""
     raw.create(ENTRY, b"0")
     over = threading.Event()

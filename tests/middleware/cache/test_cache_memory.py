@@ -96,7 +96,7 @@ def child(request: pytest.FixtureRequest, pages: str, tmp_path) -> Iterator[Chil
 
 
 @pytest.mark.parametrize("end", ["secrets.clear()", "secrets.close()", f"secrets.set({SERVICE!r}, 'other', 'x')"])
-def test_one_copy_at_most_while_it_is_kept_and_none_after(child: Child, end: str) -> None:
+def test_memory_has_at_most_one_copy_while_cached_and_none_afterwards(child: Child, end: str) -> None:
     child.start(
         f"""
         secrets = Secrets(cache=60)
@@ -112,7 +112,7 @@ def test_one_copy_at_most_while_it_is_kept_and_none_after(child: Child, end: str
     assert child.reach("ended") == []
 
 
-def test_reading_it_again_and_again_makes_no_more(child: Child) -> None:
+def test_repeated_reads_add_no_copies_to_memory(child: Child) -> None:
     child.start(
         """
         secrets = Secrets(cache=60)
@@ -127,7 +127,7 @@ def test_reading_it_again_and_again_makes_no_more(child: Child) -> None:
     assert len(child.reach("kept")) == child.while_kept
 
 
-def test_none_is_left_when_its_time_is_up_though_nobody_looks(child: Child) -> None:
+def test_expired_value_is_wiped_from_memory_without_another_read(child: Child) -> None:
     child.start(
         """
         secrets = Secrets(cache=0.2)
@@ -141,7 +141,7 @@ def test_none_is_left_when_its_time_is_up_though_nobody_looks(child: Child) -> N
     eventually(lambda: occurrences(pid, child.needle) == [], "the value is wiped")
 
 
-def test_none_is_left_after_another_program_changed_the_store(child: Child) -> None:
+def test_cached_value_is_wiped_after_another_program_changes_the_store(child: Child) -> None:
     child.start(
         """
         secrets = Secrets(cache=60)
@@ -161,7 +161,7 @@ def test_none_is_left_after_another_program_changed_the_store(child: Child) -> N
         others.delete(SERVICE, "other")
 
 
-def test_a_forked_child_has_none(child: Child) -> None:
+def test_forked_child_has_no_copy_of_a_cached_value(child: Child) -> None:
     child.start(
         """
         import os

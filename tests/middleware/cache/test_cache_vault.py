@@ -94,7 +94,7 @@ def _gives(secrets: Caller, value: str | None) -> None:
     assert _look(secrets) == value
 
 
-def test_another_processes_changes(cached: Caller, other: Other) -> None:
+def test_cache_sees_another_process_write_and_delete(cached: Caller, other: Other) -> None:
     _gives(cached, "one")
     for turn in range(20):
         other.do(f"secrets.set('token', 'turn {turn}')")
@@ -103,14 +103,14 @@ def test_another_processes_changes(cached: Caller, other: Other) -> None:
     _gives(cached, None)
 
 
-def test_another_processes_rekey(cached: Caller, other: Other) -> None:
+def test_cache_sees_writes_after_a_rekey_by_another_process(cached: Caller, other: Other) -> None:
     _gives(cached, "one")
     for turn in range(3):
         other.do(f"rekey(); secrets.set('token', 'turn {turn}')")
         _gives(cached, f"turn {turn}")
 
 
-def test_a_rekey_that_is_first_noticed_by_the_read_of_another_entry(
+def test_cache_is_invalidated_if_another_read_notices_the_rekey_first(
     cached: Caller, other: Other, open_secrets, store: VaultStore
 ) -> None:
     """The connection to the new database must not be taken for the old one's."""
@@ -121,7 +121,7 @@ def test_a_rekey_that_is_first_noticed_by_the_read_of_another_entry(
     _gives(cached, "two")
 
 
-def test_a_vault_closed_and_opened_again_by_another_facade(
+def test_cache_is_invalidated_if_another_client_reopens_the_vault(
     cached: Caller, other: Other, open_secrets, store: VaultStore
 ) -> None:
     plain = open_secrets(store)
@@ -132,7 +132,7 @@ def test_a_vault_closed_and_opened_again_by_another_facade(
     _gives(cached, "two")
 
 
-def test_own_and_neighbours_changes(cached: Caller, open_secrets, store: VaultStore) -> None:
+def test_cache_sees_writes_of_all_clients_in_the_process(cached: Caller, open_secrets, store: VaultStore) -> None:
     plain = open_secrets(store)
     for turn in range(10):
         cached.set(SERVICE, "token", f"turn {turn}")
@@ -143,7 +143,7 @@ def test_own_and_neighbours_changes(cached: Caller, open_secrets, store: VaultSt
         _gives(cached, None)
 
 
-def test_a_vault_that_is_made_later(home: Path, open_secrets: Callable[..., Caller]) -> None:
+def test_cache_sees_a_vault_created_after_the_first_read(home: Path, open_secrets: Callable[..., Caller]) -> None:
     store = VaultStore(home)
     secrets = open_secrets(store, cache=60)
     _gives(secrets, None)
@@ -171,8 +171,8 @@ def test_a_busy_vault_does_not_evict_cached_values(cached: Caller, store: VaultS
     assert _look(cached) == "one"
 
 
-def test_a_writer_that_is_stopped_at_any_moment_holds_up_no_look(cached: Caller, other: Other) -> None:
-    """A look is made on the event loop's own thread, too."""
+def test_cache_lookup_is_not_blocked_by_a_suspended_writer(cached: Caller, other: Other) -> None:
+    """Lookups also run on the event loop's thread."""
     _gives(cached, "one")
     other.process.write(b"for turn in range(2000): secrets.set('busy', str(turn))\n")
     for _ in range(50):

@@ -70,7 +70,7 @@ async def held_up(work: Awaitable[object], release: Callable[[], object]) -> Non
 @pytest.mark.long
 @pytest.mark.parametrize("known", [False, True], ids=["unknown items", "known items"])
 @pytest.mark.parametrize("work", [first_reads, streams, bulk_and_writes])
-def test_a_stopped_keyring_holds_up_nobody_else(keyring: GnomeKeyring, work: Work, known: bool) -> None:
+def test_frozen_keyring_does_not_block_the_event_loop(keyring: GnomeKeyring, work: Work, known: bool) -> None:
     keyring.start()
 
     async def main() -> None:
@@ -87,7 +87,7 @@ def test_a_stopped_keyring_holds_up_nobody_else(keyring: GnomeKeyring, work: Wor
     asyncio.run(main())
 
 
-def test_another_writer_of_the_vault_holds_up_nobody_else(tmp_path: Path) -> None:
+def test_waiting_for_the_vault_write_lock_does_not_block_the_event_loop(tmp_path: Path) -> None:
     other = VaultStore(tmp_path / "vault")
 
     async def main() -> None:

@@ -1,4 +1,4 @@
-"""What is kept beside GNOME Keyring of what it held: by whom, where, for how long, and what happens if it cannot be.
+"""The history archive for GNOME Keyring: who writes it, where, for how long, and what happens if that fails.
 
 That every store has versions is in the conformance suite (tests/stores/conformance).
 """
@@ -88,7 +88,7 @@ def test_programs_keep_a_history_if_they_or_their_user_ask_for_it(
     assert _values(secrets) == ["three", "four"]
 
 
-def test_the_command_line_keeps_one_unless_it_is_told_not_to(
+def test_cli_keeps_history_unless_it_is_disabled(
     secrets: Secrets, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     def command(*line: str) -> bytes:
@@ -109,7 +109,7 @@ def test_the_command_line_keeps_one_unless_it_is_told_not_to(
     assert [(row[0], row[-1] == "*") for row in rows] == [("1", False), ("2", False), ("3", True)]
 
 
-def test_copies_of_what_was_replaced_are_found(secrets: Secrets, store: SecretServiceStore, tmp_path: Path) -> None:
+def test_scan_finds_previous_versions_of_a_secret(secrets: Secrets, store: SecretServiceStore, tmp_path: Path) -> None:
     for value in ("made-up-one", "made-up-two", "made-up-three"):
         secrets.set("token", value)
     (tmp_path / "notes").write_text("made-up-one made-up-three")
@@ -125,13 +125,13 @@ def test_ten_values_are_kept_with_the_present_one(secrets: Secrets) -> None:
     assert [version.number for version in secrets.versions("token")] == list(range(4, 14))
 
 
-def test_several_are_kept_as_one_change(secrets: Secrets) -> None:
+def test_set_many_keeps_the_previous_version_of_each_entry(secrets: Secrets) -> None:
     secrets.set_many({"token": "one", "other": "uno"})
     secrets.set_many({"token": "two", "other": "dos", "third": "new"})
     assert [_values(secrets, name) for name in ("token", "other", "third")] == [["one", "two"], ["uno", "dos"], ["new"]]
 
 
-def test_what_another_program_replaced_or_deleted_can_be_restored(secrets: Secrets, store: SecretServiceStore) -> None:
+def test_value_written_by_another_program_can_be_restored(secrets: Secrets, store: SecretServiceStore) -> None:
     other = Secrets(store, service=SERVICE, interactive=False)
     other.set("token", "theirs")
     secrets.set("token", "ours")
@@ -154,10 +154,10 @@ def test_deleting_an_entry_removes_its_history_whoever_deletes_it(secrets: Secre
         assert secrets.versions("token") == []
 
 
-def test_a_value_that_was_kept_and_then_not_replaced_counts_once(
+def test_interrupted_set_does_not_duplicate_a_version(
     secrets: Secrets, store: SecretServiceStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As after a kill between the two."""
+    """As after a kill between archiving the old value and writing the new one."""
     secrets.set("token", "one")
     with monkeypatch.context() as patched:
         patched.setattr(SecretServiceStore, "set", _killed)
@@ -172,7 +172,7 @@ def _killed(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def test_our_own_bookkeeping_has_no_history(secrets: Secrets, home: Path) -> None:
+def test_internal_entries_have_no_history(secrets: Secrets, home: Path) -> None:
     internal = secrets.operations.internally("a test")
     for value in ("one", "two"):
         run(internal.set(Ref(SCAN_SERVICE, "made-up"), Secret(value)))
@@ -255,7 +255,7 @@ def test_a_date_that_cannot_be_kept_is_an_error(secrets: Secrets, home: Path) ->
     secrets.set("token", "one")  # has no date
 
 
-def test_former_values_that_stay_are_not_said_to_be_purged(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_purge_fails_if_previous_versions_cannot_be_removed(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
     for value in ("value one", "value two"):
         secrets.set("token", value)
 
@@ -271,7 +271,7 @@ def test_former_values_that_stay_are_not_said_to_be_purged(secrets: Secrets, mon
     assert _values(secrets) == []
 
 
-def test_nothing_opens_the_files_without_the_store(secrets: Secrets, home: Path) -> None:
+def test_history_files_are_private_and_unreadable_without_the_keyring(secrets: Secrets, home: Path) -> None:
     for value in ("needle-one-7Qb2", "needle-two-7Qb2"):
         secrets.set("token", value)
     secrets.operations.close()

@@ -49,7 +49,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_parts_are_compared(case: str) -> None:
+def test_compare_reports_an_outcome_for_each_part_of_the_values(case: str) -> None:
     one, other, outcomes = CASES[case]
     prints = Fingerprints()
     values = Secret(one), Secret(other)

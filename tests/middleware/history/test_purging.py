@@ -82,7 +82,7 @@ def _rotated(name: str) -> dict[str, object]:
     }
 
 
-def test_versions_and_records_go_and_those_of_other_entries_stay(secrets: Secrets, begin: Begin) -> None:
+def test_purge_removes_versions_and_undo_data_of_only_that_entry(secrets: Secrets, begin: Begin) -> None:
     for value in ("made-up-one", "made-up-two"):
         secrets.set("token", value)
     secrets.set("other", "another")
@@ -101,7 +101,7 @@ def test_versions_and_records_go_and_those_of_other_entries_stay(secrets: Secret
         run(purge(secrets.operations, TOKEN))
 
 
-def test_what_was_interrupted_is_done_by_the_next_call(secrets: Secrets, begin: Begin) -> None:
+def test_purge_removes_the_undo_data_of_an_already_deleted_entry(secrets: Secrets, begin: Begin) -> None:
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("token"), "made-up-zero")
     secrets.delete("token")  # and no more
@@ -109,8 +109,8 @@ def test_what_was_interrupted_is_done_by_the_next_call(secrets: Secrets, begin: 
     assert _journals(secrets, "rotations") == 0
 
 
-def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secrets, begin: Begin) -> None:
-    """The next call must find by the values what has kept them."""
+def test_purge_changes_nothing_if_it_times_out_waiting_for_a_lock(secrets: Secrets, begin: Begin) -> None:
+    """The next call needs the values to find the records that contain them."""
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
     known = ROTATIONS
@@ -127,7 +127,7 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     assert (secrets.get("token"), _journals(secrets, "rotations")) == (None, 0)
 
 
-def test_a_value_that_another_program_stores_at_once_is_no_former_one(
+def test_purge_keeps_a_value_stored_concurrently_after_the_delete(
     secrets: Secrets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     secrets.set("token", "made-up-one")
@@ -143,7 +143,7 @@ def test_a_value_that_another_program_stores_at_once_is_no_former_one(
     assert secrets.get("token") == "made-up-two"
 
 
-def test_a_run_that_is_not_finished_keeps_what_it_needs(secrets: Secrets, begin: Begin) -> None:
+def test_purge_fails_during_an_unfinished_rotation(secrets: Secrets, begin: Begin) -> None:
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("token"), "made-up-zero", Stage.ACTING)
     with pytest.raises(ConflictError, match=r"an unfinished rotation"):

@@ -175,7 +175,7 @@ def run_until_killed(fw: Fw, store: Store, step: int, *arguments: str) -> bool:
 
 @pytest.mark.long
 @pytest.mark.parametrize("store", [pytest.param("vault", marks=pytest.mark.smoke), "no-history"], indirect=True)
-def test_interrupted_at_each_write_it_finishes_later(fw: Fw, store: Store) -> None:
+def test_protect_interrupted_at_any_write_can_be_rerun(fw: Fw, store: Store) -> None:
     arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
     for step in range(40):
         import_project(fw, store)
@@ -216,7 +216,7 @@ def test_sigkill_before_a_write_loses_nothing(fw: Fw, store: Store, step: int) -
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_the_sheet_sets_a_new_passphrase_and_the_old_ways_end(fw: Fw, store: Store) -> None:
+def test_rekey_with_the_recovery_sheet_revokes_the_old_unlock_methods(fw: Fw, store: Store) -> None:
     put(store, KEY, VALUE, EXPIRES)
     Path("identity").write_text(f"{PrivateKey(os.urandom(32))}\n")
     status, _, sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase", "--add-key", "identity")
@@ -259,7 +259,9 @@ def test_a_lost_key_is_not_replaced_silently(fw: Fw, store: Store) -> None:
     assert read_stored(store, SERVICE, "other") == OLD
 
 
-def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_protect_rejects_invalid_requests_and_changes_nothing(
+    fw: Fw, store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
     put(store, KEY, VALUE)
     put(store, Ref(SERVICE, "link"), f"fw://{KEY}")
     name = f"fw://{KEY}"
@@ -284,7 +286,7 @@ def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch:
 
 
 @pytest.mark.long
-def test_project_selects_its_secrets(fw: Fw, store: Store) -> None:
+def test_protect_project_selects_only_the_projects_secrets(fw: Fw, store: Store) -> None:
     import_project(fw, store)
     put(store, Ref("com.example.other", "token"), "made-up")
     create_key(store)
@@ -322,7 +324,7 @@ def test_age_alone_recovers_a_value(fw: Fw, store: Store) -> None:
 
 
 @pytest.mark.long
-def test_set_up_recovery_and_undo_at_a_terminal(command: CommandLine) -> None:
+def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> None:
     for value in (OLD, VALUE):
         assert command("set", "token", stdin=value.encode()).status == 0
 

@@ -148,7 +148,7 @@ def test_watch_restarts_without_another_prompt(shop: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_env_file_serves_after_one_prompt_that_can_be_interrupted(shop: CommandLine) -> None:
+def test_env_file_prompts_once_and_the_prompt_can_be_interrupted(shop: CommandLine) -> None:
     terminal = start(shop, *FW, "env-file", "served")
     terminal.expect("Passphrase")
     terminal.type("\x03")
@@ -163,7 +163,7 @@ def test_env_file_serves_after_one_prompt_that_can_be_interrupted(shop: CommandL
 
 
 @pytest.mark.long
-def test_hook_skips_protected_secrets_and_says_so_once(shop: CommandLine) -> None:
+def test_hook_skips_protected_secrets_and_reports_it_once(shop: CommandLine) -> None:
     assert shop("allow").status == 0
     update = 'eval "$(fw hook bash --update 2>> notes)"'
     done = shop.shell(

@@ -80,7 +80,7 @@ def add_key(directory: Path, text: str | None = None) -> tuple[KeyFile, str]:
     ],
     ids=["yubikey", "tpm", "se", "fido2-hmac"],
 )
-def test_identity_files_in_the_layout_of_each_plugin(name: str, comments: str) -> None:
+def test_read_identities_parses_each_plugins_file_layout(name: str, comments: str) -> None:
     public, line = encode_bech32(f"age1{name}", bytes(33)), encode_bech32(f"age-plugin-{name}-", bytes(400)).upper()
     found = read_identities(f"{comments.format(public)}{line}\n{line}\n".encode(), "key", list, pytest.fail)
     assert found == [PluginIdentity(name, line, public), PluginIdentity(name, line, "")]

@@ -140,7 +140,7 @@ def test_a_replaced_key_is_never_used_whatever_its_date() -> None:
     assert records.find() == records.find(replaced.key_id) == current
 
 
-def test_a_damaged_record_costs_only_its_own_key() -> None:
+def test_damaged_key_record_leaves_the_other_keys_usable() -> None:
     record = make_record(FIRST)
     records = read_back(record, broken="{")
     assert (records.find(), records.damaged) == (record, ["broken"])

@@ -75,7 +75,7 @@ def test_a_background_job_fails_instead_of_prompting(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("no_terminal")
 @pytest.mark.parametrize(("allowed", "reason"), [(True, "without a terminal"), (False, "prompts are disabled")])
-def test_nobody_to_ask_is_a_locked_error(allowed: bool, reason: str) -> None:
+def test_ask_secret_raises_locked_error_if_it_cannot_prompt(allowed: bool, reason: str) -> None:
     with pytest.raises(LockedError, match=reason):
         UserPrompter("", allowed=allowed).ask_secret("Passphrase")
 

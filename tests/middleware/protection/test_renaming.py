@@ -9,7 +9,7 @@ from rules.user import User
 pytestmark = pytest.mark.external
 
 
-def test_it_says_why_a_protected_version_is_lost(tmp_path):
+def test_rename_explains_why_a_protected_version_would_be_lost(tmp_path):
     user = User(tmp_path)
     user.do("set token", "made-up-1")
     user.prepare_protection()

@@ -182,7 +182,9 @@ def test_npm_gets_a_protected_token_only_for_the_registry(shop: Shop) -> None:
     assert "_authToken=made-up-publishing-token" in done.screen
 
 
-def test_which_npm_commands_use_a_registry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_uses_registry_tells_registry_commands_from_local_npm_commands(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "node_modules/.bin").mkdir(parents=True)
     (tmp_path / "node_modules/.bin/vite").touch()
     monkeypatch.chdir(tmp_path)

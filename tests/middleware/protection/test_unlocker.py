@@ -171,7 +171,7 @@ def test_a_canceled_bulk_read_wipes_what_it_has_read(store: Keyring) -> None:
 @pytest.mark.parametrize(
     ("stored", "error"), [("fw-protected:1:damaged", CorruptError), ("fw-protected:2:newer", UnavailableError)]
 )
-def test_one_unreadable_value_does_not_cost_the_others(store: Keyring, stored: str, error: type) -> None:
+def test_unreadable_protected_value_leaves_the_others_readable(store: Keyring, stored: str, error: type) -> None:
     store.put(ONE, Secret(stored))
     values = run(Operations(store, unlocker=User().unlocker).get_readable("shop"))
     assert {name: value.reveal() for name, value in values.items()} == {"plain": "plain", "two": "two"}
@@ -210,7 +210,9 @@ def test_a_value_of_a_newer_version_is_not_overwritten(store: Keyring) -> None:
     assert run(store.get(ONE, TERMS)).reveal() == "fw-protected:2:newer"
 
 
-def test_the_time_at_the_prompt_does_not_count(store: Keyring, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_time_at_the_prompt_does_not_count_towards_the_deadline(
+    store: Keyring, monkeypatch: pytest.MonkeyPatch
+) -> None:
     now = [time.monotonic()]
     monkeypatch.setattr(time, "monotonic", lambda: now[0])
     monkeypatch.setattr("factorywager.flow.request._pauses", [])  # this pause ends in the future
