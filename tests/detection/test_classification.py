@@ -25,7 +25,7 @@ HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 @settings(max_examples=2)  # of each of some 200 kinds, others in each run: making one takes up to 0.1 s
 @given(data=st.data())
 @pytest.mark.external
-def test_every_shape_is_known_by_a_mark(token: TokenKind, data: st.DataObject) -> None:
+def test_every_token_pattern_is_detected_and_contains_its_marker(token: TokenKind, data: st.DataObject) -> None:
     # A DNSSEC header must be followed by the key's next line, which is no part of the match.
     context = "\nAlgorithm: 13" if token.name == "DNSSEC private key" else ""
     pattern = token.pattern.partition("(?=")[0] if context else token.pattern
@@ -52,7 +52,7 @@ def test_a_setting_about_a_secret_is_no_secret(name: str, value: str) -> None:
     assert find_suspicion(name, value) is None
 
 
-def test_names_are_distinct_and_revocations_are_sentences() -> None:
+def test_token_names_are_unique_and_revoke_hints_are_sentences() -> None:
     assert len({token.name for token in TOKENS}) == len(TOKENS)
     for token in TOKENS:
         assert re.fullmatch(r"[A-Z].*\.", token.revoke_hint)
@@ -234,7 +234,7 @@ def test_secrets_are_proposed(key: str, value: str, reason: str) -> None:
         ("TITLE", "a-title-of-many-words-with-dashes-in-it"),
     ],
 )
-def test_configuration_is_left(key: str, value: str) -> None:
+def test_configuration_values_are_not_flagged_as_secrets(key: str, value: str) -> None:
     assert find_suspicion(key, value) is None
 
 
@@ -314,7 +314,7 @@ ELSEWHERE = (
 
 
 @pytest.mark.parametrize("value", ELSEWHERE)
-def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
+def test_value_that_only_points_to_a_secret_is_not_imported(value: str) -> None:
     for secret in (None, True):
         judgement = judge_value("API_TOKEN", value, secret=secret)
         assert judgement.must_stay
@@ -339,7 +339,7 @@ def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
         "-----BEGIN PRIVATE KEY-----\nmade up\n-----END PRIVATE KEY-----",
     ],
 )
-def test_a_secret_is_no_instruction(value: str) -> None:
+def test_secret_resembling_a_reference_is_still_flagged(value: str) -> None:
     assert describe_indirect_value(value) is None
     assert judge_value("API_TOKEN", value).suspicion is not None
 
@@ -364,19 +364,19 @@ def test_a_command_that_only_refers_to_a_secret_stays(value: str) -> None:
     assert judge_value("healthcheck.test[1]", "mysql -p'hunter-21' -e \"$QUERY\"").suspicion is not None
 
 
-def test_what_the_format_knows_counts_before_the_name() -> None:
+def test_secret_flag_from_the_file_format_overrides_the_key_name() -> None:
     assert judge_value("https://me@git.example.com", "changeme", secret=True).suspicion is not None
     assert judge_value("users.me.user.client-certificate-data", "bWFkZQ==", secret=False).suspicion is None
 
 
 @pytest.mark.parametrize("value", ["password", "secret", "postgres://app:password@db/app", "1234"])
-def test_an_example_holds_no_secret_but_the_same_value_may_be_one(value: str) -> None:
+def test_weak_value_is_a_placeholder_only_in_an_example_file(value: str) -> None:
     assert judge_value("PASSWORD", value, example=True).exclusion_reason == "a placeholder"
     assert judge_value("PASSWORD", value).suspicion is not None
 
 
 @given(st.text(), st.text(max_size=2000))
-def test_anything_may_be_asked(key: str, value: str) -> None:
+def test_find_suspicion_accepts_arbitrary_keys_and_values(key: str, value: str) -> None:
     suspicion = find_suspicion(key, value)
     assert suspicion is None or (suspicion.reason and len(suspicion.reason) < 40)
 

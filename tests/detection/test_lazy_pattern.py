@@ -39,19 +39,19 @@ PATTERNS = {
 @pytest.mark.parametrize("expression", PATTERNS)
 @settings(max_examples=5)
 @given(data=st.data())
-def test_every_match_has_the_marks(expression: str, data: st.DataObject) -> None:
+def test_prefilter_markers_miss_no_regex_match(expression: str, data: st.DataObject) -> None:
     text = data.draw(st.from_regex(re.compile(expression), fullmatch=True))
     found = LazyPattern(expression, *PATTERNS[expression].marks).search(text)
     assert found is not None
 
 
-def test_a_mark_counts_in_either_case_if_the_expression_ignores_it() -> None:
+def test_markers_are_case_insensitive_if_the_regex_is() -> None:
     for text in ("my SECRET=1", "my \N{LATIN SMALL LETTER LONG S}ecret=1"):
         assert LazyPattern("(?i)secret=", "secret").search(text) is not None
     assert LazyPattern("secret=", "secret").search("my SECRET=1") is None
 
 
-def test_each_mark_is_needed_and_one_of_several() -> None:
+def test_match_requires_one_alternative_of_every_marker() -> None:
     pattern = LazyPattern("[ab]=c", ("a", "b"), "=")
     assert pattern.fullmatch("a c") is None
     assert pattern.sub("", "= c") == "= c"

@@ -78,7 +78,7 @@ def test_a_flow_may_catch_what_a_request_raises(run) -> None:
     assert run(flow()) == "caught"
 
 
-def test_what_a_flow_does_not_catch_reaches_the_caller_and_it_is_closed(run) -> None:
+def test_uncaught_error_closes_the_flow_and_reaches_the_caller(run) -> None:
     closed = []
 
     def flow() -> Flow[None]:
@@ -162,7 +162,7 @@ def test_more_calls_than_workers_all_finish() -> None:
     assert asyncio.run(main()) == list(range(100))
 
 
-def test_workers_serve_a_forked_child() -> None:
+def test_worker_threads_work_in_a_forked_child() -> None:
     """Threads do not survive a fork; the child must get its own."""
 
     async def answer() -> int:
@@ -216,7 +216,7 @@ def test_no_deadline_never_passes() -> None:
     assert not Deadline(None).passed
 
 
-def test_its_error_says_what_was_waited_for_and_how_long() -> None:
+def test_deadline_error_states_the_action_and_the_timeout() -> None:
     error = Deadline(1.5).error("the prompt was not answered")
     assert str(error) == "the prompt was not answered within 1.5 s"
     assert error.hint
@@ -254,7 +254,7 @@ class _Room:
                 self.inside -= 1
 
 
-def test_threads_and_two_loops_enter_one_at_a_time() -> None:
+def test_lock_is_exclusive_across_threads_and_event_loops() -> None:
     gate, room = Lock("the room"), _Room()
 
     def thread() -> None:

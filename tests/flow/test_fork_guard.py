@@ -87,7 +87,7 @@ def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path
     assert value.reveal() == "two"
 
 
-def test_an_engine_is_closed_where_it_is_collected_and_never_in_a_child(tmp_path: Path) -> None:
+def test_vault_connection_is_closed_on_collection_but_never_in_a_child(tmp_path: Path) -> None:
     store = VaultStore(tmp_path)
     run(store.set(Ref("s", "n"), Secret("one"), _terms(), Options()))
     connection = store.access._opened.engine._connection
@@ -213,7 +213,7 @@ def test_a_stuck_guarded_section_delays_a_fork_for_a_limited_time(monkeypatch: p
     assert own.forked_in_section
 
 
-def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unfinished_fork_blocks_guarded_sections_only_until_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.flow.fork_guard._FORK_TIMEOUT", 0.01)
     own = ForkGuard()
     own._forking_threads[-1] = True  # another thread's, which never takes it away

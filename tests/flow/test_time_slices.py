@@ -36,7 +36,7 @@ class _Count:
 
 
 @pytest.mark.parametrize("upto", [0, 1, 100_000])
-def test_it_returns_what_the_steps_return(upto: int, run: Callable[[Flow[Any]], Any]) -> None:
+def test_run_in_slices_returns_the_result_of_the_steps(upto: int, run: Callable[[Flow[Any]], Any]) -> None:
     count = _Count(upto)
     assert run(run_in_slices(count.steps(), lambda: None)) == upto
     assert count.closed == 1
@@ -49,7 +49,7 @@ def test_an_error_of_a_step_is_raised_and_the_steps_are_closed(run: Callable[[Fl
     assert count.closed == 1
 
 
-def test_an_error_of_the_callback_ends_it(run: Callable[[Flow[Any]], Any]) -> None:
+def test_callback_error_is_raised_and_closes_the_steps(run: Callable[[Flow[Any]], Any]) -> None:
     count = _Count(1_000_000_000)
 
     def fail() -> None:

@@ -115,7 +115,7 @@ def repository(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "\ufeff/f",
     ],
 )
-def test_each_kind_of_rule_means_what_git_reads_in_it(line: str, repository: Path) -> None:
+def test_each_kind_of_rule_matches_the_same_paths_as_git(line: str, repository: Path) -> None:
     paths = ["f", "d/f", "a/f", "a/d/f", "a/b/d/c/f", "af", "abf", "!f", "#f", "f ", "f\t", "f\\", "*", "x*", "g.f"]
     paths += ["]", "[", "ü", "a/d/x", "]f", "d/g"]
     text = line.encode()
@@ -129,12 +129,12 @@ _PATH = st.lists(st.text("abf[]-!", min_size=1, max_size=3), min_size=1, max_siz
 @pytest.mark.long
 @settings(max_examples=300, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.lists(_PART, min_size=1, max_size=4), st.lists(_PATH, min_size=8, max_size=16, unique=True))
-def test_rules_mean_what_git_reads_in_them(repository: Path, lines: list[str], paths: list[str]) -> None:
+def test_random_rules_match_the_same_paths_as_git(repository: Path, lines: list[str], paths: list[str]) -> None:
     text = "\n".join(lines).encode()
     assert [_ours(text, path) for path in paths] == _gits(repository, text, paths)
 
 
-def test_bytes_that_are_not_text_are_bytes(repository: Path) -> None:
+def test_non_utf8_rules_and_paths_match_as_in_git(repository: Path) -> None:
     paths = ["\udcff", "a\udcff", "ü", "a"]
     for text in (b"\xff", b"*\xff", b"?", b"[\xff]", b"[!a]"):
         assert [_ours(text, path) for path in paths] == _gits(repository, text, paths)
@@ -143,7 +143,7 @@ def test_bytes_that_are_not_text_are_bytes(repository: Path) -> None:
 @pytest.mark.parametrize(
     "rule", ["*a" * 60 + "b", "**/a/" * 60 + "b", "*" * 5000 + "b", "[a-z]*" * 200 + "B", "*?" * 100 + "/" + "*a" * 99]
 )
-def test_no_rule_takes_for_ever(rule: str) -> None:
+def test_pathological_rules_cause_no_catastrophic_backtracking(rule: str) -> None:
     """With expressions that try their stars again, each of these takes longer than the universe has."""
     rules = IgnoreRules(rule.encode())
     for path in ("a" * 255, "/".join("a" * 1000), "/".join(["a" * 255] * 15)):

@@ -23,7 +23,7 @@ OLD, NEW = "made-up-4711", "made-up-4712"
         ('{{"api_key": "{}"}}', "Authorization: Bearer {}"),
     ],
 )
-def test_the_same_secret_in_another_form(old: str, text: str) -> None:
+def test_password_is_found_and_replaced_in_another_format(old: str, text: str) -> None:
     first, last = old.format(OLD), old.format(NEW)
     assert contains_secret(text.format(OLD), list_contained_secrets(first))
     assert apply_secret_change(text.format(OLD), first, last) == text.format(NEW)
@@ -32,7 +32,7 @@ def test_the_same_secret_in_another_form(old: str, text: str) -> None:
 @pytest.mark.parametrize(
     "text", ["postgresql://root:{}@db/shop", '{{"username": "root", "password": "{}"}}', "made-up"]
 )
-def test_the_password_of_another_user(text: str) -> None:
+def test_same_password_of_another_user_is_not_replaced(text: str) -> None:
     first, last = f"postgresql://app:{OLD}@db/shop", f"postgresql://app:{NEW}@db/shop"
     assert not contains_secret(text.format(OLD), list_contained_secrets(first))
     assert apply_secret_change(text.format(OLD), first, last) is None
@@ -55,7 +55,7 @@ def test_the_password_of_another_user(text: str) -> None:
         ("DB_HOST=db:5432\nDB_USER=app\nDB_PASSWORD={}\n", "db:5432"),
     ],
 )
-def test_a_host_name_with_a_port(text: str, hosts: str) -> None:
+def test_find_logins_extracts_hosts_with_their_ports(text: str, hosts: str) -> None:
     (access,) = find_logins(text.format(OLD))
     assert (access.hosts, access.login.password) == (tuple(hosts.split()), OLD)
 
@@ -65,7 +65,7 @@ def test_a_password_that_begins_with_a_digit_keeps_its_quotes() -> None:
     assert apply_secret_change(text.format(OLD), OLD, "7720madeup") == text.format("7720madeup")
 
 
-def test_a_user_who_takes_turns() -> None:
+def test_secret_change_also_updates_an_alternating_user_name() -> None:
     text = '{"main": "postgres://a:x-4711@db/shop", "user": "a", "password": "x-4711", "admin_password": "x-4711"}'
     after = apply_secret_change(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")
     assert after is not None

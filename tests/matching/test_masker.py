@@ -117,13 +117,13 @@ def near(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.usefixtures("near")
-def test_random_texts_split_at_random_with_random_pauses() -> None:
+def test_masking_is_independent_of_chunking_and_pauses() -> None:
     _holds_for(150)
 
 
 @pytest.mark.long
 @pytest.mark.usefixtures("near")
-def test_ten_thousand_random_texts() -> None:
+def test_masking_is_independent_of_chunking_and_pauses_in_a_long_run() -> None:
     _holds_for(often(10_000))
 
 
@@ -172,7 +172,7 @@ def test_a_prompt_is_shown_although_a_value_begins_with_its_last_letter() -> Non
     assert b"".join([*masker.feed(b"0123456789"), *masker.end()]) == b"[masked:A]"  # it was a value after all
 
 
-def test_what_anyone_may_see_of_a_value_is_shown_at_a_pause_and_no_more() -> None:
+def test_pause_flushes_the_public_prefix_and_at_most_three_secret_bytes() -> None:
     masker = _masker(list_masked_forms({"URL": b"postgres://app:made-up-password@db"}))
     assert masker.feed(b"postgres://app:mad") == []
     assert b"".join(masker.pause()) == b"postgres://app:mad"
@@ -189,7 +189,7 @@ def test_encodings_are_hidden() -> None:
     assert masker.masked_counts == {"V": 3}
 
 
-def test_what_python_prints_of_a_value_is_hidden() -> None:
+def test_python_reprs_of_a_value_are_masked() -> None:
     value = "schön \"'\n"
     masker = _masker(list_masked_forms({"V": value.encode()}))
     for form in (str(value.encode()), repr(value), ascii(value)):
@@ -230,7 +230,7 @@ def test_a_text_that_python_prints_in_several_lines_is_hidden() -> None:
 
 
 @pytest.mark.long
-def test_what_every_program_writes_is_hidden() -> None:
+def test_encodings_produced_by_real_programs_are_masked() -> None:
     values = [text for text in ODD_TEXTS if len(text) > 7 and "\0" not in text and text.isprintable()]
     values += ["q83+EjRWeJCrze8/NFZ4kKvN7xI0Vg==", "pg://u:hunter%4022@h/db?x=1", "pa$$w0rd'\"<x>!{}"]
     written = encoded(values)
@@ -248,7 +248,7 @@ def test_what_every_program_writes_is_hidden() -> None:
 @pytest.mark.parametrize(
     "make", [MaskEngine, partial(LazyEngineFinder, threshold=40)], ids=["at once", "after some bytes"]
 )
-def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
+def test_scan_engine_masks_the_same_as_the_default_finder(make: MakeFinder) -> None:
     chance = random.Random(random.random())
     for _ in range(20):
         texts = _values(chance)
@@ -263,7 +263,7 @@ def test_masking_continues_if_the_engine_fails(monkeypatch: pytest.MonkeyPatch) 
     assert _through(masker, [b"<abc-4711-xyz>\n"] * 3, [False] * 3) == b"<[masked:KEY]>\n" * 3
 
 
-def test_texts_that_the_engine_has_for_its_speed_are_not_found() -> None:
+def test_mask_engine_does_not_report_its_filler_patterns() -> None:
     found = MaskEngine([SearchPattern(b"made-up")])
     assert found(b"made-up" + b"".join(_make_filler(number).text for number in range(300))) == [(0, 7)]
 

@@ -114,7 +114,7 @@ def unpacked(text: str) -> str:
         f"users:\n- user:\n    client-key-data: {base64(KEY)}\n",
     ],
 )
-def test_the_body_of_a_key_wherever_it_stands(text: str) -> None:
+def test_private_key_body_is_found_in_any_surrounding_format(text: str) -> None:
     assert [part.text for part in find_secret_parts(text)] == [BODY]
 
 
@@ -133,7 +133,7 @@ def test_the_body_of_a_key_wherever_it_stands(text: str) -> None:
         (r"host=db password='a b\'c\\'", "a b'c\\"),
     ],
 )
-def test_what_the_form_makes_of_a_secret(text: str, secret: str) -> None:
+def test_secret_part_is_identified_by_the_format_of_the_value(text: str, secret: str) -> None:
     assert [part.text for part in find_secret_parts(text)] == [secret]
 
 
@@ -161,12 +161,12 @@ def test_what_the_form_makes_of_a_secret(text: str, secret: str) -> None:
         ),
     ],
 )
-def test_a_text_without_parts(text: str) -> None:
+def test_find_secret_parts_returns_nothing_for_text_without_embedded_secrets(text: str) -> None:
     assert find_secret_parts(text) == []
     assert find_secret_parts(text).is_complete
 
 
-def test_only_what_holds_a_secret_shows_it() -> None:
+def test_secret_part_repr_and_name_do_not_reveal_secrets() -> None:
     (part,) = find_secret_parts(FORMS["AWS's document for a database"])
     assert (repr(part), part.name) == ("SecretPart('password')", "password")
     text = FORMS["AWS's document for a database"].encode()
@@ -176,12 +176,12 @@ def test_only_what_holds_a_secret_shows_it() -> None:
 
 
 @pytest.mark.parametrize("text", ['{"password": "' + "x" * MAX_TEXT_LENGTH + '"}', "password=x\n" * MAX_SEPARATORS])
-def test_a_text_that_is_too_large_says_so(text: str) -> None:
+def test_oversized_text_gives_an_incomplete_result(text: str) -> None:
     found = find_secret_parts(text)
     assert (found, found.is_complete) == ([], False)
 
 
-def test_a_place_that_cannot_hold_a_secret() -> None:
+def test_replace_rejects_a_value_that_the_format_cannot_hold() -> None:
     (part,) = find_secret_parts(FORMS["Redis for .NET"])
     with pytest.raises(ArgumentValueError, match="cannot write a value"):
         part.replace("a,b")
@@ -262,7 +262,7 @@ PASSWORDS = st.text(st.characters(exclude_categories=["C", "Z"]), min_size=8, ma
 @pytest.mark.parametrize("writer", WRITERS)
 @settings(max_examples=often(1000))
 @given(data=st.data())
-def test_its_own_reader_sees_the_new_secret_and_nothing_else(writer: str, data: st.DataObject) -> None:
+def test_replace_changes_only_the_secret_for_the_formats_real_parser(writer: str, data: st.DataObject) -> None:
     write, read = WRITERS[writer]
     plain = st.text("abcdefXYZ0123456789!%+-_.", min_size=8, max_size=30)
     old, new = data.draw(plain.filter(str.isalnum) if writer in SIMPLE else PASSWORDS), data.draw(PASSWORDS)

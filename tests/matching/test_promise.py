@@ -63,7 +63,7 @@ def _table(text: str, head: str, rows: dict[str, str]) -> str:
     return before + found + lines + (end or "\n") + after
 
 
-def test_the_page_has_these_kinds_and_parts(request: pytest.FixtureRequest) -> None:
+def test_scanning_reference_lists_the_tested_kinds_and_parts(request: pytest.FixtureRequest) -> None:
     text = PAGE.read_text()
     made = _table(text, "| kind | how the value is written |", {f"`{kind}`": what for kind, what in KINDS.items()})
     examples = {what: f"`{text.strip()}`".replace("\n", "` `") for what, text in PARTS.items()}
@@ -74,7 +74,7 @@ def test_the_page_has_these_kinds_and_parts(request: pytest.FixtureRequest) -> N
         assert made == text, "docs/reference/scanning.md differs from this file; --write-pages writes it"
 
 
-def test_every_kind_is_promised() -> None:
+def test_every_implemented_encoding_is_documented() -> None:
     key = b64encode(b"\x30\x82" + bytes(range(200)))
     content = b"\n".join(key[at : at + 64] for at in range(0, len(key), 64))
     known = {
@@ -84,5 +84,5 @@ def test_every_kind_is_promised() -> None:
 
 
 @pytest.mark.parametrize("text", PARTS.values(), ids=PARTS)
-def test_every_part_is_found(text: str) -> None:
+def test_every_documented_secret_part_is_found(text: str) -> None:
     assert [part.text for part in find_secret_parts(text)] == ["example-4711"]

@@ -41,7 +41,7 @@ def test_values_round_trip(make) -> None:
     assert [where.reader(place)() for place in places] == texts
 
 
-def test_it_fills_to_the_last_byte_and_no_further(make) -> None:
+def test_arena_fills_to_its_exact_capacity(make) -> None:
     where = make(4096)
     assert _put(where, b"x" * 4000) is not None
     assert _put(where, b"y" * 97) is None
@@ -54,7 +54,7 @@ def test_it_fills_to_the_last_byte_and_no_further(make) -> None:
     assert where.reader(whole)() == "z" * 4096
 
 
-def test_what_is_wiped_or_cleared_is_zero(make) -> None:
+def test_wipe_and_clear_zero_the_memory(make) -> None:
     where = make(4096)
     one, two = _put(where, b"needle"), _put(where, b"other")
     where.wipe(one)
@@ -95,7 +95,7 @@ def test_a_forked_child_cannot_read_or_wipe_the_parents_values(make) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("kind", ["hidden", "locked"])
-def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
+def test_arena_is_zeroed_at_exit_and_on_garbage_collection(kind: str) -> None:
     """At exit seen by a function that was registered before any arena, and so runs after all of theirs."""
     out = run_python(
         f"""

@@ -129,7 +129,7 @@ def test_a_uv_project_adds_the_extra_to_its_lock(place: Path, monkeypatch: pytes
     assert installation.format_extra_hint("team").startswith("run: uv add ")
 
 
-def test_a_python_of_the_system_is_left_alone(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hint_for_an_externally_managed_python_does_not_use_pip(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_is_externally_managed", lambda: True)
     assert installation.format_extra_hint("team") == "install pyrage with your system's package manager"
     _came(place, url="https://example.com/a.whl", archive_info={})

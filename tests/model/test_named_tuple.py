@@ -83,7 +83,7 @@ def _agree(act: Callable[[Any], Any]) -> None:
         lambda kind: inspect.signature(kind).parameters.keys(),
     ],
 )
-def test_it_behaves_like_typing_namedtuple(act: Callable[[Any], Any]) -> None:
+def test_named_tuple_behaves_like_typing_namedtuple(act: Callable[[Any], Any]) -> None:
     _agree(act)
 
 
@@ -134,7 +134,7 @@ def test_a_wrong_call_names_the_fields() -> None:
             Ours(*values, **named)  # type: ignore[arg-type]
 
 
-def test_a_constructor_of_its_own_has_its_own_signature() -> None:
+def test_subclass_with_a_custom_new_has_its_own_signature() -> None:
     class Made(Ours):
         __slots__ = ()
 

@@ -44,7 +44,7 @@ def test_the_user_s_services_are_not_reserved(service: str) -> None:
     assert not reserved.is_reserved(service)
 
 
-def test_reserved_names_stand_in_one_file() -> None:
+def test_reserved_service_names_are_defined_only_in_ref_py() -> None:
     root = Path(factorywager.__file__).parent
     literal = re.compile(r"[\"']com\.factorywager\.(?!cli\b)\w")
     assert [path.name for path in root.rglob("*.py") if literal.search(path.read_text("utf-8"))] == ["ref.py"]

@@ -116,7 +116,7 @@ def test_equality_compares_values_and_only_with_secrets() -> None:
 
 @pytest.mark.parametrize("value", ["", "a", "用户", VALUE * 1000])
 @pytest.mark.parametrize("form", [str, str.encode, lambda text: bytearray(text.encode())])
-def test_it_reveals_what_it_was_given(value: str, form) -> None:
+def test_reveal_returns_the_original_value(value: str, form) -> None:
     secret = Secret(form(value))
     assert secret.reveal() == value
     assert secret.empty is (value == "")
@@ -234,7 +234,7 @@ def test_a_forked_child_sees_nothing() -> None:
     assert secret.reveal() == VALUE
 
 
-def test_it_works_where_nothing_may_be_locked() -> None:
+def test_locked_buffer_works_if_rlimit_memlock_is_zero() -> None:
     """In a child whose RLIMIT_MEMLOCK is zero and who may not exceed it."""
     import subprocess
     import sys

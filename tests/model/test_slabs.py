@@ -60,7 +60,7 @@ def _bytes(slab: Slab, offset: int) -> bytes:
 
 @pytest.mark.long
 @pytest.mark.parametrize("size", SIZES)
-def test_a_slot_is_zero_has_room_and_is_wiped(fresh: None, size: int) -> None:
+def test_slots_start_zeroed_and_are_wiped_without_affecting_neighbors(fresh: None, size: int) -> None:
     buffers = [_written(bytes([number + 1]) * size) for number in range(5)]
     for number, buffer in enumerate(buffers):
         assert bytes(buffer.view) == bytes([number + 1]) * size
@@ -150,12 +150,12 @@ def test_an_uninitialized_buffer_is_finalized_without_an_error() -> None:
 
 
 @pytest.mark.long
-def test_slots_against_a_model(fresh: None) -> None:
+def test_slot_allocator_matches_a_reference_model(fresh: None) -> None:
     run_state_machine_as_test(SlotMachine, settings=settings(max_examples=40, stateful_step_count=40, deadline=None))
 
 
 @pytest.mark.long
-def test_slots_against_a_model_for_long(fresh: None) -> None:
+def test_slot_allocator_matches_a_reference_model_in_a_long_run(fresh: None) -> None:
     more = settings(max_examples=often(3_000), stateful_step_count=100, deadline=None)
     run_state_machine_as_test(SlotMachine, settings=more)
 
@@ -165,7 +165,7 @@ def test_slots_against_a_model_for_long(fresh: None) -> None:
 
 @pytest.mark.long
 @needs_linux
-def test_two_hundred_thousand_live_at_once_and_are_given_back() -> None:
+def test_many_live_secrets_use_few_mappings_and_release_them() -> None:
     """The kernel's limit is 65,530 mappings (vm.max_map_count)."""
     out = run_python(
         """
@@ -208,7 +208,7 @@ def test_a_hundred_thousand_large_buffers_get_distinct_slots(size: int) -> None:
 
 
 @needs_linux
-def test_what_can_be_locked_is_locked_when_the_limit_is_near() -> None:
+def test_buffers_are_locked_up_to_rlimit_memlock_and_unlocked_beyond_it() -> None:
     """As when each had a page of its own: pages are locked up to the limit, and the rest serves unlocked."""
     out = run_python(
         """
@@ -233,7 +233,7 @@ def test_what_can_be_locked_is_locked_when_the_limit_is_near() -> None:
 
 
 @pytest.mark.long
-def test_a_slab_that_nobody_uses_is_returned_and_one_stays_at_hand(fresh: None) -> None:
+def test_unused_slabs_are_unmapped_except_for_one_spare(fresh: None) -> None:
     buffers = [LockedBuffer(64) for _ in range(20_000)]
     mappings = {id(buffer._slab.map) for buffer in buffers}
     assert len(mappings) < 30
@@ -323,7 +323,7 @@ def test_a_slot_is_not_reused_while_a_view_of_it_exists(fresh: None, keep) -> No
 
 
 @pytest.mark.long
-def test_what_is_written_through_a_kept_view_is_not_in_the_next_slot(fresh: None) -> None:
+def test_write_through_a_stale_view_does_not_reach_a_reused_slot(fresh: None) -> None:
     buffer = _written(b"needle")
     slot, kept = _slot(buffer), buffer.view[:]
     buffer.wipe()
@@ -439,7 +439,7 @@ def test_a_wipe_by_threads_at_once_gives_a_slot_back_once(fresh: None, impatient
 @pytest.mark.long
 @pytest.mark.unmeasured
 @needs_linux
-def test_a_signal_handler_takes_and_gives_slots_in_the_middle_of_anything(fresh: None) -> None:
+def test_signal_handler_can_allocate_and_free_slots_at_any_point(fresh: None) -> None:
     """As finalizers do, which the collector runs wherever it is started."""
     seen = []
 
@@ -463,7 +463,7 @@ def test_a_signal_handler_takes_and_gives_slots_in_the_middle_of_anything(fresh:
 
 
 @pytest.mark.long
-def test_secrets_in_cycles_are_collected_in_the_middle_of_taking(fresh: None) -> None:
+def test_garbage_collection_during_allocation_loses_no_slot(fresh: None) -> None:
     class Holder:
         def __init__(self) -> None:
             self.own = self

@@ -72,7 +72,7 @@ def _watched(secrets: kit.Caller) -> None:
     secrets.settle(begin())
 
 
-def test_every_method_of_the_facades_is_tried() -> None:
+def test_the_test_cases_cover_every_public_method() -> None:
     verbs = {name for name, value in vars(SecretsBase).items() if isinstance(value, facade_verb)}
     assert set(CALLS) == {*verbs, "lease", "watch"}
     public = {name for name in dir(Secrets) if not name.startswith("_")}
@@ -120,7 +120,7 @@ def test_every_helper_class_call_passes_the_middleware_once(
     kit.close_caller(secrets)
 
 
-def test_a_whole_service_is_heard_of_with_the_names_that_were_read(full: FullStore) -> None:
+def test_get_many_event_lists_the_names_read_from_a_whole_service(full: FullStore) -> None:
     full.put("a")
     full.put("b")
     events: list[Event] = []
@@ -218,7 +218,7 @@ def test_reads_from_the_cache_are_counted_exactly_and_by_name(full: FullStore) -
     assert cache.take_counts() == {Ref(SERVICE, "c"): 1}
 
 
-def test_counts_outlive_the_values_they_are_of(full: FullStore) -> None:
+def test_cache_hit_counts_survive_clear(full: FullStore) -> None:
     full.put("token")
     secrets = Secrets(full, cache=60)
     for _ in range(3):
@@ -276,7 +276,7 @@ def test_a_version_is_a_whole_number_above_zero(number: object) -> None:
             call(*TOKEN, number=number)
 
 
-def test_what_is_restored_is_what_is_read_next(facade: str, tmp_path) -> None:
+def test_get_returns_the_restored_version_despite_the_cache(facade: str, tmp_path) -> None:
     from factorywager.stores.vault.store import VaultStore
 
     events: list[Event] = []

@@ -23,7 +23,7 @@ SERVICE = "com.example.shop"
 NAMES = [f"name-{number}" for number in range(10)]  # too many for `list_named`
 
 
-def test_a_few_entries_have_the_dates_of_the_whole_listing(keyring, monkeypatch):
+def test_list_named_returns_the_same_dates_as_a_full_listing(keyring, monkeypatch):
     monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", keyring.start().bus.address)
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     with closing(Operations(open_store())) as operations:

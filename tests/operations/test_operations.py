@@ -276,7 +276,7 @@ def test_observers_see_a_canceled_task_as_canceled(full: FullStore) -> None:
     assert [type(result) for result in recorder.results] == [asyncio.CancelledError]
 
 
-def test_a_link_that_is_canceled_afterwards_is_canceled(full: FullStore) -> None:
+def test_interrupt_in_middleware_after_the_store_call_reaches_the_caller(full: FullStore) -> None:
     """A cancellation comes from the caller, so that it is not a failure to be hidden."""
 
     def interrupted(operation, context, onward) -> Flow[Any]:
@@ -305,7 +305,7 @@ def test_a_timeout_names_the_entry_and_reaches_observers(facade: str) -> None:
 @pytest.mark.parametrize(
     ("verb", "done"), [("set", "stored"), ("set_many", "stored"), ("get_or_create", "stored"), ("delete", "deleted")]
 )
-def test_a_write_without_an_answer_may_have_been_made(facade: str, verb: str, done: str) -> None:
+def test_write_timeout_says_the_change_may_have_been_made(facade: str, verb: str, done: str) -> None:
     class Mute(MemoryStore):
         def _unanswered(self, *arguments: Any) -> Flow[Any]:
             yield from ()
@@ -321,7 +321,7 @@ def test_a_write_without_an_answer_may_have_been_made(facade: str, verb: str, do
     assert "fw list --store memory --service" in str(caught.value.hint)
 
 
-def test_a_write_that_another_process_has_kept_from_beginning_was_not_made(tmp_path: Path) -> None:
+def test_lock_timeout_does_not_say_the_write_may_have_been_made(tmp_path: Path) -> None:
     store, other = VaultStore(tmp_path), VaultStore(tmp_path)
     for each in (store, other):
         blocking.run(Operations(each).set(TOKEN, _made()))

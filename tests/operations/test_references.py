@@ -42,7 +42,7 @@ def test_an_invalid_reference_is_rejected_and_not_echoed(text: str) -> None:
 
 
 @given(_NAME, _NAME)
-def test_what_is_written_holds_no_reserved_character(service: str, name: str) -> None:
+def test_format_reference_escapes_reserved_characters(service: str, name: str) -> None:
     """So every file that `migrate --replace` has written is still read."""
     text = references.format_reference(Ref(service, name))
     assert not set("?#@") & set(text)
@@ -131,7 +131,7 @@ def test_versions_and_fields_are_read(tmp_path: Path) -> None:
     store.close()
 
 
-def test_a_provider_is_asked_and_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reference_with_a_provider_is_read_from_that_store(monkeypatch: pytest.MonkeyPatch) -> None:
     here, vault = Operations(MemoryStore()), Secrets("vault")
     vault.set("com.example.refs", "token", "of the vault")
     vault.close()
@@ -144,7 +144,7 @@ def test_a_provider_is_asked_and_closed(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 @pytest.mark.parametrize("service", ["com.factorywager.vault", "com.factorywager.bench.1"])
-def test_no_value_leads_to_what_is_the_programs_own(service: str) -> None:
+def test_reference_to_a_reserved_service_is_denied(service: str) -> None:
     """A file from elsewhere must not make a command hand out a vault's key."""
     store = Operations(MemoryStore())
     run(store.internally("test").set(Ref(service, "key"), Secret("made-up")))
@@ -213,7 +213,7 @@ def test_circular_references_do_not_hang(length: int) -> None:
         run(follow(secrets.operations, Secret("fw://com.example.refs/n0")))
 
 
-def test_the_hint_for_a_missing_entry_is_typed_as_it_stands() -> None:
+def test_list_hint_quotes_the_service_for_the_shell() -> None:
     assert format_list_hint("vault", Ref("a service", "x")).startswith(
         "run `fw list --store vault --service 'a service'`"
     )

@@ -1,4 +1,4 @@
-"""Records of earlier versions are converted and those of later ones refused, in every room that has a ledger."""
+"""Every kind of journal converts records of earlier versions and rejects those of later ones."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_items_of_an_earlier_form_are_converted() -> None:
     assert caught.value.hint == "upgrade factorywager"
 
 
-def test_a_run_is_written_in_the_latest_form_when_it_gets_on() -> None:
+def test_old_format_journal_is_readable_in_the_latest_format_after_an_update() -> None:
     ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one")], {}, NOW))
     ledger.close()
@@ -106,7 +106,7 @@ def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[J
 
 
 @pytest.mark.parametrize("room", ROOMS, ids=lambda room: room.name)
-def test_every_room_refuses_the_items_of_a_later_version(room: JournalKind[Any]) -> None:
+def test_every_journal_codec_rejects_items_of_a_newer_version(room: JournalKind[Any]) -> None:
     form = room.codec.item_format
     later = room.codec._replace(item_format=form._replace(number=form.number + 1), encode=lambda item: item)
     said = f"^{form.what}: written by a newer version of factorywager"

@@ -64,7 +64,7 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
     assert (new / ".npmrc").read_text() == _NPMRC
 
 
-def test_a_run_is_found_although_nobody_knows_where_the_home_was(own_environment: None) -> None:
+def test_journal_is_readable_if_its_recorded_home_path_is_damaged(own_environment: None) -> None:
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
     ledger = run(JournalReader.from_operations(operations, INTEGRATIONS).open_writer())
     journal = run(ledger.begin([IntegrationRecord("npm", "/made-up", False)], {}, 1_800_000_000))

@@ -17,7 +17,7 @@ def test_the_fields_agree_with_the_system_calls() -> None:
     assert (status.parent, status.group, status.session) == (os.getppid(), os.getpgid(0), os.getsid(0))
 
 
-def test_a_name_may_look_like_further_fields(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_process_name_with_spaces_and_parentheses_is_parsed(monkeypatch: pytest.MonkeyPatch) -> None:
     line = b"7 (a) Z 1 (b\xff) S " + b" ".join(b"%d" % number for number in range(4, 53)) + b"\n"
     monkeypatch.setattr(proc_stat, "read_regular_file", lambda *_: line)
     assert read_proc_stat(7) == ProcStat("a) Z 1 (b\N{REPLACEMENT CHARACTER}", "S", 4, 5, 6, 20, 22, 7)

@@ -41,7 +41,7 @@ def test_unlocking_fails_after_the_login_has_ended(command: CommandLine) -> None
 
 
 @needs_keyrings
-def test_a_full_quota_of_keys_is_named(command: CommandLine) -> None:
+def test_run_reports_an_exhausted_kernel_key_quota(command: CommandLine) -> None:
     require("strace")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "com.example.shop"\n')
     tracer = "strace -o /dev/null -e trace=keyctl -e inject=keyctl:error=EDQUOT:when=1..2"

@@ -53,7 +53,7 @@ def read_policy(url: str, **environment: str) -> TlsPolicy:
         ("amqps://queue/?cacertfile=ca.pem&verify=verify_peer&heartbeat=30", TlsMode.VERIFY_FULL, "ca.pem"),
     ],
 )
-def test_the_policy_of_a_url(url: str, mode: TlsMode, ca: str | None) -> None:
+def test_tls_mode_and_ca_are_read_from_the_url(url: str, mode: TlsMode, ca: str | None) -> None:
     assert read_policy(url)[:2] == (mode, ca)
 
 
@@ -79,7 +79,7 @@ def test_a_default_cannot_weaken_a_url() -> None:
         "redis://cache/0?sslmode=prefer",
     ],
 )
-def test_what_cannot_be_enforced_is_an_error_without_its_value(url: str) -> None:
+def test_unenforceable_tls_option_is_rejected_without_echoing_its_value(url: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         read_policy(url)
     assert "made-up-secret" not in f"{caught.value} {caught.value.hint}"
@@ -93,6 +93,6 @@ def test_what_cannot_be_enforced_is_an_error_without_its_value(url: str) -> None
         ("PGUSER=a\nPGPASSWORD=b\nPGSSLMODE=require\nREDIS_TLS=1\nSSL_CERT_FILE=x", {"sslmode": "require"}),
     ],
 )
-def test_the_tls_options_of_an_entry(text: str, options: dict[str, str]) -> None:
+def test_find_logins_extracts_the_tls_options(text: str, options: dict[str, str]) -> None:
     (access,) = find_logins(text)
     assert dict(access.tls_options) == options

@@ -30,7 +30,9 @@ def _cli(*words: str) -> int:
     return main(words)
 
 
-def test_every_way_in_is_one_store(isolated_secrets: IsolatedSecrets, capfd: pytest.CaptureFixture[str]) -> None:
+def test_every_api_and_store_name_uses_the_same_isolated_store(
+    isolated_secrets: IsolatedSecrets, capfd: pytest.CaptureFixture[str]
+) -> None:
     imported_before.set(SERVICE, "one", "1")
     asyncio.run(aio.secrets.set(SERVICE, "two", "2"))
     asyncio.run(factorywager.secrets.set(SERVICE, "three", "3"))
@@ -55,12 +57,14 @@ def test_every_way_in_is_one_store(isolated_secrets: IsolatedSecrets, capfd: pyt
     assert isolated_secrets.attempts == []
 
 
-def test_doctor_touches_nothing_either(isolated_secrets: IsolatedSecrets) -> None:
+def test_doctor_does_not_access_the_real_keyring(isolated_secrets: IsolatedSecrets) -> None:
     _cli("doctor", "--quiet")
     assert isolated_secrets.attempts == []
 
 
-def test_what_was_chosen_before_serves_again_afterwards(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_existing_client_returns_to_its_real_store_after_isolation(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "own"))
     own = Secrets(cache=60, interactive=False)
@@ -76,7 +80,9 @@ def test_what_was_chosen_before_serves_again_afterwards(tmp_path: Path, monkeypa
     assert os.environ["FACTORYWAGER_HOME"] == str(tmp_path / "own")
 
 
-def test_what_a_test_has_made_uses_its_own_store_afterwards(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_client_created_during_isolation_uses_the_real_store_afterwards(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with isolated():
         made = Secrets("vault")  # as a module's function that makes it once
         made.set(SERVICE, "token", "made-up-1")
@@ -86,7 +92,7 @@ def test_what_a_test_has_made_uses_its_own_store_afterwards(tmp_path: Path, monk
 
 
 @pytest.mark.long
-def test_a_child_has_a_vault_of_its_own(isolated_secrets: IsolatedSecrets) -> None:
+def test_subprocess_uses_a_separate_isolated_vault(isolated_secrets: IsolatedSecrets) -> None:
     isolated_secrets.secrets.set(SERVICE, "token", "of the parent")
     command = [sys.executable, "-m", "factorywager"]
 
@@ -107,7 +113,7 @@ def test_a_child_has_a_vault_of_its_own(isolated_secrets: IsolatedSecrets) -> No
 
 
 @pytest.mark.long
-def test_a_store_made_by_hand_is_refused_and_fails_the_test(pytester: pytest.Pytester) -> None:
+def test_directly_constructed_keyring_store_is_blocked_and_fails_the_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
         from factorywager import Secrets, AsyncSecrets
@@ -130,7 +136,7 @@ def test_a_store_made_by_hand_is_refused_and_fails_the_test(pytester: pytest.Pyt
     result.stdout.fnmatch_lines(["*tried to access the session bus*"])
 
 
-def test_the_guide_s_plain_way_works_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_memory_store_variable_works_without_the_fixture(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the fixture: the environment counts when a ready-made object is first used, not when it is imported."""
     from factorywager.stores.memory import get_process_store
 
@@ -171,7 +177,7 @@ def test_the_inner_store_of_two_is_empty_and_the_outer_one_comes_back(isolated_s
 
 
 @pytest.mark.parametrize("value", ["one", "two"])
-def test_what_load_sets_ends_with_the_test(
+def test_variables_set_by_load_do_not_leak_into_the_next_test(
     isolated_secrets: IsolatedSecrets, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, value: str
 ) -> None:
     (tmp_path / "factorywager.toml").write_text(f'[project]\nname = "{SERVICE}"\n[secrets.TOKEN_OF_A_TEST]\n')
@@ -182,7 +188,7 @@ def test_what_load_sets_ends_with_the_test(
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")
-def test_a_forked_child_has_the_children_s_vault(isolated_secrets: IsolatedSecrets) -> None:
+def test_forked_child_uses_the_isolated_vault_for_subprocesses(isolated_secrets: IsolatedSecrets) -> None:
     Secrets().set(SERVICE, "token", "of the parent")
 
     def child() -> None:
@@ -201,13 +207,13 @@ def _example(mark: str) -> str:
 
 
 @pytest.mark.long
-def test_the_guide_s_example(pytester: pytest.Pytester) -> None:
+def test_documented_pytest_example_passes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(_example("isolated"))
     pytester.runpytest_subprocess("-q", "-p", "no:xdist").assert_outcomes(passed=1)
 
 
 @pytest.mark.long
-def test_the_guide_s_examples_without_pytest(pytester: pytest.Pytester) -> None:
+def test_documented_unittest_and_django_examples_pass(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         test_tool=f"import sys; sys.modules['pytest'] = None\n{_example('unittest')}",
         runner=_example("runner"),
@@ -249,7 +255,7 @@ def test_the_guide_s_examples_without_pytest(pytester: pytest.Pytester) -> None:
 
 
 @pytest.mark.external
-def test_a_command_does_not_claim_to_have_stored_what_ends_with_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_commands_fail_on_the_memory_store(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
     command = [sys.executable, "-m", "factorywager"]
     for words in (["set", "x"], ["store-token"], ["generate-jwt"]):

@@ -109,7 +109,7 @@ asyncio.run(main())
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("code", [BLOCKING, ASYNCIO], ids=["blocking", "asyncio"])
-def test_one_locked_copy_while_leased_and_none_before_or_after(
+def test_memory_has_one_locked_copy_during_a_lease_and_none_otherwise(
     case: Case, start: Callable[[str], Process], code: str
 ) -> None:
     child = start(code)
@@ -124,7 +124,7 @@ def test_one_locked_copy_while_leased_and_none_before_or_after(
 
 
 @pytest.mark.long
-def test_many_leases_by_threads_and_tasks_leave_none(case: Case, start: Callable[[str], Process]) -> None:
+def test_concurrent_leases_leave_no_copy_in_memory(case: Case, start: Callable[[str], Process]) -> None:
     child = start(
         """
         import asyncio, threading
@@ -150,7 +150,7 @@ def test_many_leases_by_threads_and_tasks_leave_none(case: Case, start: Callable
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_lease_that_fails_leaves_none(case: Case, start: Callable[[str], Process]) -> None:
+def test_exception_during_a_lease_leaves_no_copy_in_memory(case: Case, start: Callable[[str], Process]) -> None:
     child = start(
         """
         from factorywager.blocking import secrets
@@ -163,7 +163,7 @@ def test_a_lease_that_fails_leaves_none(case: Case, start: Callable[[str], Proce
     assert occurrences(_reach(child, "ended"), case.needle) == []
 
 
-def test_exists_list_and_watch_never_have_it(case: Case, start: Callable[[str], Process]) -> None:
+def test_exists_and_list_leave_no_copy_in_memory(case: Case, start: Callable[[str], Process]) -> None:
     child = start(
         """
         from factorywager.blocking import secrets
@@ -176,7 +176,7 @@ def test_exists_list_and_watch_never_have_it(case: Case, start: Callable[[str], 
 
 
 @pytest.mark.long
-def test_writing_from_locked_memory_leaves_none(case: Case, start: Callable[[str], Process]) -> None:
+def test_set_from_locked_memory_leaves_no_copy(case: Case, start: Callable[[str], Process]) -> None:
     """A program that got the value as bytes it may zero, and stores it."""
     child = start(
         """
@@ -197,7 +197,7 @@ def test_writing_from_locked_memory_leaves_none(case: Case, start: Callable[[str
     assert run_python(code, case.env) == f"{written}\n"
 
 
-def test_a_string_is_found_while_it_is_held(case: Case, start: Callable[[str], Process]) -> None:
+def test_memory_search_finds_a_value_returned_by_get(case: Case, start: Callable[[str], Process]) -> None:
     """The other positive control: ``get`` gives a str, which Python cannot hide."""
     child = start(
         """

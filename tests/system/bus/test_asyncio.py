@@ -68,7 +68,7 @@ def test_never_more_unanswered_calls_than_a_bus_allows() -> None:
     asyncio.run(main())
 
 
-def test_when_the_connection_ends_all_who_wait_their_turn_hear_of_it() -> None:
+def test_queued_calls_fail_when_the_connection_closes() -> None:
     async def main() -> None:
         peer = Peer()
         calls = [asyncio.ensure_future(peer.bus.call([dbus.hello()], Deadline(20))) for _ in range(300)]

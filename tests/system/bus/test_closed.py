@@ -50,7 +50,7 @@ def test_a_closed_connection_does_not_poll_a_reused_descriptor(bus: Bus, monkeyp
     assert connection._socket.fileno() == -1
 
 
-def test_a_program_that_becomes_a_daemon_has_closed_it(bus: Bus) -> None:
+def test_call_raises_unavailable_if_daemonizing_closed_the_descriptor(bus: Bus) -> None:
     """A store connects again after this error, and after no other."""
     connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     os.close(connection._socket.fileno())

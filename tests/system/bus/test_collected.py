@@ -1,4 +1,4 @@
-"""A connection that nobody closed is given back by the collector: the whole of it, and nothing of its successor."""
+"""The garbage collector fully releases an unclosed connection, without affecting the next connection."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def _errors_of_collection() -> list[str]:
 
 
 @pytest.mark.long
-def test_its_socket_is_closed_and_nobody_is_warned(make: Callable[[socket.socket], Bus]) -> None:
+def test_collected_connection_closes_its_socket_without_a_warning(make: Callable[[socket.socket], Bus]) -> None:
     theirs = _drop(make, lambda: None)
     assert _errors_of_collection() == []
     assert theirs.recv(1) == b""
@@ -84,7 +84,7 @@ def test_its_socket_is_closed_and_nobody_is_warned(make: Callable[[socket.socket
 
 
 @pytest.mark.long
-def test_the_next_connection_of_the_loop_is_heard(loop: asyncio.AbstractEventLoop) -> None:
+def test_collecting_a_connection_does_not_break_the_next_one_on_the_loop(loop: asyncio.AbstractEventLoop) -> None:
     """Its socket may get the descriptor of the one that is being collected."""
     made: list[tuple[AsyncBus, socket.socket]] = []
 
@@ -107,7 +107,7 @@ def test_the_next_connection_of_the_loop_is_heard(loop: asyncio.AbstractEventLoo
 
 
 @pytest.mark.long
-def test_a_connection_that_is_never_made_is_given_back(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
+def test_abandoned_connection_attempt_closes_its_socket(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
     """Its flow waits for the bus, and is dropped there."""
     path = os.fspath(tmp_path / "bus")
     with socket.socket(socket.AF_UNIX) as listener:

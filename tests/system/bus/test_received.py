@@ -164,20 +164,20 @@ def _damage(inputs: int, seed: int) -> None:
 
 
 @pytest.mark.long
-def test_a_hundred_thousand_damaged_replies() -> None:
+def test_corrupted_replies_parse_like_jeepney_or_raise_platform_error() -> None:
     _damage(often(100_000), random.randrange(1 << 30))
 
 
 @settings(max_examples=300)
 @given(st.binary(max_size=200))
-def test_any_bytes(data: bytes) -> None:
+def test_arbitrary_bytes_parse_like_jeepney_or_raise_platform_error(data: bytes) -> None:
     _judge(data)
 
 
 @pytest.mark.long
 @settings(max_examples=300)
 @given(secrets, st.binary(max_size=300))
-def test_a_body_that_is_not_what_its_signature_says(found: dict[str, tuple], body: bytes) -> None:
+def test_arbitrary_body_parses_like_jeepney_or_raises_platform_error(found: dict[str, tuple], body: bytes) -> None:
     """The header is right, the lengths of header and body agree, and the body is anything."""
     raw = bytearray(reply(found))
     start = IncomingMessage(bytes(raw)).body_offset
@@ -207,7 +207,7 @@ def test_a_reply_of_other_types_is_refused(signature: str) -> None:
 @pytest.mark.long
 @settings(max_examples=300)
 @given(st.binary(max_size=100), st.integers(0, 3))
-def test_whatever_comes_the_router_takes_it_or_refuses_it(data: bytes, cut: int) -> None:
+def test_router_accepts_arbitrary_bytes_or_raises_platform_error(data: bytes, cut: int) -> None:
     """Bytes that begin as a valid reply and go on as they like."""
     router = Router()
     _, exchange = router.send([dbus.hello()])
@@ -221,7 +221,7 @@ def test_whatever_comes_the_router_takes_it_or_refuses_it(data: bytes, cut: int)
 
 @pytest.mark.parametrize("field", [1, 2, 3, 4, 5, 6, 7, 8])
 @pytest.mark.parametrize("kind", list(MessageType)[1:])
-def test_header_fields_of_another_type_than_they_have(field: int, kind: MessageType) -> None:
+def test_message_with_a_mistyped_header_field_is_not_taken_as_a_reply(field: int, kind: MessageType) -> None:
     """A reply's serial that is a list of texts, and the like: no bus sends that, so a bus that does is none."""
     variant = bytes([field, 2]) + b"as\0" + b"\0" * 3 + struct.pack("<II", 6, 1) + b"x\0"
     fields = variant + b"\0" * (-len(variant) % 8)
@@ -250,7 +250,7 @@ def test_one_secret_is_read_as_jeepney_reads_it(
 
 @settings(max_examples=300)
 @given(st.binary(max_size=80))
-def test_one_secret_of_any_bytes(body: bytes) -> None:
+def test_parse_secret_matches_jeepney_or_raises_on_arbitrary_bytes(body: bytes) -> None:
     """The header is right, and the body is anything: jeepney reads the same, or it is a `PlatformError`."""
     raw = bytearray(_single(("/", b"", b"", ""), Endianness.little))
     raw[IncomingMessage(bytes(raw)).body_offset :] = body

@@ -1,4 +1,4 @@
-"""D-Bus values: they are written as jeepney writes them, and read; and what lies costs neither time nor memory."""
+"""D-Bus values are written and read as in jeepney, and malformed ones cost neither time nor memory."""
 
 from __future__ import annotations
 
@@ -109,20 +109,20 @@ def _raw(signature: bytes, body: bytes, kind: int = 2) -> bytes:
 
 
 @given(st.integers(min_value=0))
-def test_what_jeepney_writes_is_read(seed: int) -> None:
+def test_messages_serialized_by_jeepney_are_parsed(seed: int) -> None:
     raw, body = _message(random.Random(seed))
     assert IncomingMessage(raw).body == body == Message.from_buffer(raw).body
 
 
 @given(st.integers(min_value=0), st.integers(1, 2**32 - 1))
-def test_what_is_written_is_what_jeepney_writes(seed: int, serial: int) -> None:
+def test_method_calls_are_serialized_like_jeepney(seed: int, serial: int) -> None:
     signature, body = _values(random.Random(seed))
     expected = new_method_call(DBusAddress("/a/b", ":1.1", "org.example"), "M", signature, body).serialise(serial)
     assert MethodCall("/a/b", ":1.1", "org.example", "M", signature, body).serialise(serial) == expected
 
 
 @pytest.mark.parametrize("path", ["", "a", "/a/", "//", "/a//b", "/a-b", "/\xe9", "/a b", "/a\0", "/a.b", "/a\n"])
-def test_what_is_no_path_is_not_sent(path: str) -> None:
+def test_invalid_object_path_is_rejected_before_sending(path: str) -> None:
     """The bus would end the connection."""
     with pytest.raises(ValueError, match="Object path"):  # jeepney agrees
         new_method_call(DBusAddress("/", ":1.1", "org.example"), "M", "o", (path,)).serialise(1)
@@ -155,7 +155,7 @@ def _damage(inputs: int, seed: int) -> None:
 
 @pytest.mark.long
 @pytest.mark.linux("/proc")
-def test_fifty_thousand_damaged_values() -> None:
+def test_fuzzed_values_are_parsed_with_bounded_memory() -> None:
     with check_memory_growth(MOST_MEBIBYTES):
         _damage(often(50_000), random.randrange(1 << 30))
 
@@ -166,7 +166,7 @@ def test_fifty_thousand_damaged_values() -> None:
     + [letter * 300 for letter in "a(y"]
     + ["(" * 100 + "s" + ")" * 100, "a" * (MAX_DEPTH + 2) + "y"],
 )
-def test_what_is_no_signature(signature: str) -> None:
+def test_parse_type_signature_rejects_invalid_signatures(signature: str) -> None:
     with pytest.raises((ValueError, LookupError)):
         parse_type_signature(signature)
 
@@ -194,7 +194,7 @@ _HOSTILE = {
 
 
 @pytest.mark.parametrize("name", _HOSTILE)
-def test_what_is_built_to_hurt_is_refused(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_malicious_message_bodies_raise_platform_error(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(values, "MAX_VALUES", 10_000)  # a million take seconds
     with pytest.raises(PlatformError):
         _ = IncomingMessage(_raw(*_HOSTILE[name])).body
@@ -217,7 +217,7 @@ def test_attributes_are_written_as_by_the_general_writer(attributes: dict[str, s
     assert marshal_attributes(attributes) == marshal_body("a{ss}", (attributes,))
 
 
-def test_a_hundred_thousand_paths_are_due() -> None:
+def test_a_hundred_thousand_paths_fit_within_the_message_limits() -> None:
     paths = [f"/org/freedesktop/secrets/collection/login/{number}" for number in range(100_000)]
     body = marshal_paths(paths, "/")
     assert len(body) < MAX_BODY_SIZE

@@ -36,7 +36,7 @@ def test_the_next_run_deletes_the_file_of_a_killed_one(command, tmp_path, line):
     assert list(tmp_path.glob("out*")) == [tmp_path / "out"]
 
 
-def test_other_files_stay(tmp_path):
+def test_remove_leftovers_keeps_unrelated_files(tmp_path):
     others = {"out": 0o600, "out.old": 0o600, f"my{LEFTOVER}": 0o600, f"{LEFTOVER}0": 0o600, "out." + "f" * 16: 0o400}
     for name, mode in (others | {LEFTOVER: 0o600}).items():
         (tmp_path / name).touch(mode)

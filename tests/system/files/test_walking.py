@@ -10,7 +10,7 @@ import pytest
 from factorywager.system.files.walking import walk_directory
 
 
-def test_it_agrees_with_os_walk(tmp_path):
+def test_walk_directory_matches_os_walk(tmp_path):
     for name in ("a/b/file", "a/c/file", "pruned/file", "z/file"):
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).touch()
@@ -27,7 +27,7 @@ def test_it_agrees_with_os_walk(tmp_path):
 
 
 @pytest.mark.posix("paths of 3,000 characters")
-def test_it_goes_deeper_than_the_recursion_limit(tmp_path):
+def test_walk_directory_goes_deeper_than_the_recursion_limit(tmp_path):
     paths = [str(tmp_path) + "/d" * depth for depth in range(1, min(sys.getrecursionlimit(), 1500) + 10)]
     for path in paths:
         os.mkdir(path)

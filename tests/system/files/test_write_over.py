@@ -11,7 +11,9 @@ import pytest
 from factorywager.system.files.writing import write_atomically
 
 
-def test_a_bare_name_is_of_the_current_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_atomically_accepts_a_file_name_without_a_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     for data in (b"one", b"two"):
         write_atomically("name", data, 0o600)

@@ -32,7 +32,7 @@ def test_one_trailing_newline_and_the_bom_are_stripped(text: bytes, value: bytes
 
 
 @pytest.mark.parametrize("piped", [b"secret-1\r\n", MARK + b"secret-1\r\n", MARK + b"secret-1"])
-def test_a_value_that_is_piped_in(piped: bytes, command: CommandLine) -> None:
+def test_bom_and_crlf_are_stripped_from_a_piped_value(piped: bytes, command: CommandLine) -> None:
     assert command("set", "--quiet", "a", stdin=piped).status == 0
     assert command("get", "-n", "a").out == b"secret-1"
     assert command("store-token", "--quiet", stdin=piped).status == 0

@@ -114,13 +114,13 @@ def drop_framing(fields: dict[str, str]) -> dict[str, str]:
 
 
 @pytest.mark.parametrize(("responses", "valid"), [(VALID, True), (INVALID, False)], ids=["valid", "invalid"])
-def test_known_responses(responses: list[bytes], valid: bool) -> None:
+def test_client_agrees_with_h11_on_valid_and_invalid_responses(responses: list[bytes], valid: bool) -> None:
     assert [data for data in responses if (read_with_h11(data) is not None) != valid] == []
     assert [data for data in responses if read_with_client(data) != read_with_h11(data)] == []
 
 
 @pytest.mark.parametrize("count", [1_000, pytest.param(40_000, marks=pytest.mark.long)])
-def test_damaged_responses(count: int) -> None:
+def test_client_agrees_with_h11_on_fuzzed_responses(count: int) -> None:
     chance = random.Random(count)
     accepted = 0
     for _ in range(count):

@@ -14,7 +14,7 @@ from harness.servers.web_server import Authority
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
-def test_it_loads_in_a_python_without_memfd_create(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_client_certificate_loads_without_memfd_create(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     certificate, key = (Path(each).read_text() for each in Authority(tmp_path).issue("client"))
     monkeypatch.delattr(os, "memfd_create", raising=False)
     load_client_certificate(ssl.create_default_context(), certificate, key)

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.external
 _POOLED = 3
 
 
-def test_only_the_first_request_fails(serve, client: HttpClient) -> None:
+def test_only_one_request_fails_if_all_pooled_connections_are_dead(serve, client: HttpClient) -> None:
     forgotten: list[socket.socket] = []
     all_connected = threading.Barrier(_POOLED, timeout=AMPLE)
 

@@ -33,7 +33,7 @@ pytestmark = pytest.mark.external
 # --- replies ------------------------------------------------------------------------------------------
 
 
-def test_a_request_and_its_reply(serve, client: HttpClient, drive) -> None:
+def test_post_sends_headers_and_body_and_reprs_hide_them(serve, client: HttpClient, drive) -> None:
     server = serve(says(OK))
     body = bytearray(SECRET.encode())
     request = HttpRequest(
@@ -134,7 +134,7 @@ def test_a_slow_response_ends_at_the_deadline(serve, client: HttpClient, drive, 
         refused(DeadlineError, drive, get(client, server[0].url, SHORT))
 
 
-def test_a_server_that_reads_nothing(serve, client: HttpClient, drive) -> None:
+def test_request_times_out_if_the_server_does_not_read(serve, client: HttpClient, drive) -> None:
     """It accepts, by the kernel's backlog, and takes what the socket's buffers take."""
     listener = socket.create_server(("127.0.0.1", 0))
     url = f"http://127.0.0.1:{listener.getsockname()[1]}"
@@ -143,13 +143,13 @@ def test_a_server_that_reads_nothing(serve, client: HttpClient, drive) -> None:
         refused(DeadlineError, drive, HttpRequest(client, "PUT", url, Deadline(SHORT), body=body))
 
 
-def test_a_handshake_that_does_not_begin(serve, client: HttpClient, drive) -> None:
+def test_request_times_out_if_the_tls_handshake_stalls(serve, client: HttpClient, drive) -> None:
     listener = socket.create_server(("127.0.0.1", 0))
     with listener, under(SHORT + GRACE):
         refused(DeadlineError, drive, get(client, f"https://127.0.0.1:{listener.getsockname()[1]}", SHORT))
 
 
-def test_a_large_body(serve, client: HttpClient, drive) -> None:
+def test_response_larger_than_max_size_is_rejected(serve, client: HttpClient, drive) -> None:
     sent = 0
 
     def script(connection: socket.socket) -> None:
@@ -173,13 +173,13 @@ def test_a_large_body(serve, client: HttpClient, drive) -> None:
     ],
     ids=["nothing", "in the headers", "in the body", "in a chunk"],
 )
-def test_a_connection_that_ends_early(serve, client: HttpClient, drive, reply: bytes) -> None:
+def test_truncated_response_raises_unavailable_without_a_retry(serve, client: HttpClient, drive, reply: bytes) -> None:
     server = serve(once(reply))
     refused(UnavailableError, drive, get(client, server.url))
     assert server.connections == 1  # nothing was tried again
 
 
-def test_a_connection_that_is_reset(serve, client: HttpClient, drive) -> None:
+def test_connection_reset_raises_unavailable(serve, client: HttpClient, drive) -> None:
     def script(connection: socket.socket) -> None:
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n")
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -207,7 +207,7 @@ def test_a_server_that_ends_during_the_handshake_may_be_asked_again(
     assert type(of_http) is type(of_stream.value) is kind
 
 
-def test_nobody_listens(client: HttpClient, drive) -> None:
+def test_connection_refused_raises_unavailable(client: HttpClient, drive) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as holder:
         holder.bind(("127.0.0.1", 0))  # a client's port, which no server of another test can get
         holder.connect(listener.getsockname())
@@ -229,18 +229,18 @@ def test_nobody_listens(client: HttpClient, drive) -> None:
     ],
     ids=["SSH", "many fields", "a long field", "no field", "length", "two lengths", "a chunk's length", "a long chunk"],
 )
-def test_what_is_not_http(serve, client: HttpClient, drive, reply: bytes) -> None:
+def test_malformed_response_raises_platform_error(serve, client: HttpClient, drive, reply: bytes) -> None:
     refused(PlatformError, drive, get(client, serve(once(reply)).url))
 
 
 @pytest.mark.parametrize("url", ["ftp://a/", "https:///a", "http://user:pw@a/", "http://a:b/", "http://a/#b", "a"])
-def test_urls_that_cannot_be_used(client: HttpClient, url: str) -> None:
+def test_invalid_urls_are_rejected(client: HttpClient, url: str) -> None:
     with pytest.raises(ArgumentValueError):
         get(client, url)
 
 
 @pytest.mark.parametrize("header", [f"{SECRET}\r\nInjected: yes", f"{SECRET}\N{SNOWMAN}"])
-def test_a_header_that_cannot_be_sent(serve, client: HttpClient, drive, header: str) -> None:
+def test_invalid_header_value_is_rejected_before_sending(serve, client: HttpClient, drive, header: str) -> None:
     server = serve(says(OK))
     request = HttpRequest(client, "GET", server.url, Deadline(AMPLE), headers={"X-Token": header})
     refused(ArgumentValueError, drive, request)
@@ -264,7 +264,7 @@ def test_one_connection_serves_many_requests(serve, drive, tmp_path: Path, tls: 
     client.close()
 
 
-def test_a_kept_connection_that_the_server_closed(serve, client: HttpClient, drive) -> None:
+def test_idle_connection_closed_by_the_server_is_replaced(serve, client: HttpClient, drive) -> None:
     server = serve(once(OK))
     drive(get(client, server.url))
     (idle,) = client._idle

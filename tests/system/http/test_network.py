@@ -50,7 +50,9 @@ def _read(client: HttpClient, url: str) -> bytes:
         client.close()
 
 
-def test_the_environment_names_the_proxy(proxy: Proxy, authority: Authority, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_https_proxy_variable_sets_the_proxy_and_its_credentials(
+    proxy: Proxy, authority: Authority, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("HTTPS_PROXY", f"http://me:p%40ss@127.0.0.1:{proxy.port}")
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
     assert _read(HttpClient(), f"https://{HOST}/") == b"hello"
@@ -58,7 +60,7 @@ def test_the_environment_names_the_proxy(proxy: Proxy, authority: Authority, mon
 
 
 @pytest.mark.parametrize("variable", ["REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE"])
-def test_authorities_of_the_environment(
+def test_ca_bundle_variables_add_trusted_cas(
     proxy: Proxy, authority: Authority, monkeypatch: pytest.MonkeyPatch, variable: str
 ) -> None:
     monkeypatch.setenv("https_proxy", f"127.0.0.1:{proxy.port}")
@@ -69,7 +71,7 @@ def test_authorities_of_the_environment(
     assert _read(HttpClient(), f"https://{HOST}/") == b"hello"
 
 
-def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Authority, tmp_path: Path) -> None:
+def test_ca_certs_accepts_a_directory_or_pem_text(proxy: Proxy, authority: Authority, tmp_path: Path) -> None:
     directory = tmp_path / "authorities"
     directory.mkdir()
     (directory / "company.pem").write_bytes(authority.file.read_bytes())
@@ -80,7 +82,9 @@ def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Autho
 
 
 @pytest.mark.parametrize(("status", "says"), [(407, "requires credentials"), (403, "NO_PROXY")])
-def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyPatch, status: int, says: str) -> None:
+def test_proxy_rejection_error_has_the_address_but_not_the_password(
+    proxy: Proxy, monkeypatch: pytest.MonkeyPatch, status: int, says: str
+) -> None:
     proxy.status = status
     monkeypatch.setenv("HTTPS_PROXY", f"http://me:secret-of-mine@127.0.0.1:{proxy.port}")
     with pytest.raises(PlatformError, match=f"127.0.0.1:{proxy.port}.* {status}") as caught:
@@ -117,7 +121,7 @@ def test_no_proxy_accepts_addresses_and_networks(monkeypatch: pytest.MonkeyPatch
     assert find_proxy("192.0.2.8", 443, use_system_proxy=True) is not None
 
 
-def test_this_machine_is_reached_as_the_service_s_own_program_does(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_loopback_bypasses_the_proxy_unless_use_system_proxy_is_set(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     for host in ("localhost", "127.0.0.1", "::1"):
         assert find_proxy(host, 443, use_system_proxy=False) is None
@@ -125,7 +129,7 @@ def test_this_machine_is_reached_as_the_service_s_own_program_does(monkeypatch: 
 
 
 @pytest.mark.parametrize("url", ["socks5://127.0.0.1:1080", "https://proxy:3128"])
-def test_a_proxy_of_another_kind_is_refused(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
+def test_socks_and_https_proxy_urls_are_not_supported(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
     monkeypatch.setenv("HTTPS_PROXY", url)
     with pytest.raises(ArgumentValueError, match="HTTPS_PROXY"):
         find_proxy(HOST, 443, use_system_proxy=True)

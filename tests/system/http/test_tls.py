@@ -1,4 +1,4 @@
-"""`HttpRequest` over TLS, and through a proxy, with an authority of the tests' own."""
+"""`HttpRequest` over TLS and through a proxy, with a test CA."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
 pytestmark = pytest.mark.external
 
 
-def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:
+def test_request_succeeds_with_a_custom_ca(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server())
     client = HttpClient(ca_certs=str(authority.file))
@@ -26,7 +26,7 @@ def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("way", ["unknown authority", "another host", "expired"])
-def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, way: str) -> None:
+def test_untrusted_certificate_is_rejected_before_sending(serve, drive, tmp_path: Path, way: str) -> None:
     authority = Authority(tmp_path)
     host, days = ("example.com", 1) if way == "another host" else ("127.0.0.1", -1 if way == "expired" else 1)
     server = serve(says(OK), authority.server(host, days=days))
@@ -44,11 +44,11 @@ def test_the_expected_server_name_can_be_overridden(serve, drive, tmp_path: Path
     client.close()
 
 
-def test_the_systems_authorities_do_not_know_ours(serve, client: HttpClient, drive, tmp_path: Path) -> None:
+def test_private_ca_is_not_trusted_by_default(serve, client: HttpClient, drive, tmp_path: Path) -> None:
     refused(PlatformError, drive, get(client, serve(says(OK), Authority(tmp_path).server()).url))
 
 
-def test_a_client_certificate(serve, drive, tmp_path: Path) -> None:
+def test_client_certificate_is_sent_for_mutual_tls(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server(clients=True))
     without = HttpClient(ca_certs=str(authority.file))
@@ -65,7 +65,7 @@ def test_a_missing_or_invalid_ca_file_is_rejected(client: HttpClient, tmp_path: 
             blocking.run(flow(get(HttpClient(ca_certs=str(file)), "https://127.0.0.1:1")))
 
 
-def test_plain_http_where_tls_is_due(client: HttpClient, drive) -> None:
+def test_https_request_to_a_plain_http_server_fails(client: HttpClient, drive) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         thread = threading.Thread(target=lambda: listener.accept()[0].sendall(OK), daemon=True)
         thread.start()
@@ -73,7 +73,7 @@ def test_plain_http_where_tls_is_due(client: HttpClient, drive) -> None:
         thread.join(AMPLE)
 
 
-def test_through_a_proxy_that_is_named(serve, drive, tmp_path: Path) -> None:
+def test_proxy_tunnels_tls_without_seeing_the_request(serve, drive, tmp_path: Path) -> None:
     """The proxy learns the host, and nothing of the request."""
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server())

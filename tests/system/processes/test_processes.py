@@ -60,7 +60,7 @@ def nothing_is_left() -> Iterator[None]:
     eventually(lambda: children() <= others, "not even a zombie is left")
 
 
-def test_a_program_that_ends() -> None:
+def test_run_passes_stdin_and_returns_status_stdout_and_stderr() -> None:
     assert run("import sys; print('out'); print('first\\nsecond', file=sys.stderr); sys.exit(3)") == (
         3,
         b"out\n",
@@ -70,17 +70,17 @@ def test_a_program_that_ends() -> None:
     assert run("import sys; print(len(sys.stdin.read()))", stdin_data=b"x" * 300_000)[1] == b"300000\n"
 
 
-def test_a_program_that_a_signal_ends() -> None:
+def test_run_returns_a_negative_status_if_a_signal_kills_the_program() -> None:
     assert run("import os; os.kill(os.getpid(), 9)")[0] == -signal.SIGKILL
 
 
-def test_a_program_that_ignores_sigterm_and_never_ends() -> None:
+def test_run_times_out_even_if_the_program_ignores_sigterm() -> None:
     with pytest.raises(DeadlineError):
         run("import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN); signal.signal(1, signal.SIG_IGN)\n"
             "while True: signal.pause()", 0.5)  # fmt: skip
 
 
-def test_a_program_that_floods_stdout() -> None:
+def test_run_fails_if_stdout_exceeds_max_output() -> None:
     flood = "import os\nwhile True: os.write(1, b'x' * 65536)"
     with pytest.raises(PlatformError, match="printed more than 1,000,000 bytes"):
         run(flood, max_output=1_000_000)
@@ -93,12 +93,12 @@ def test_a_program_that_floods_stderr_waits_for_no_reader() -> None:
     assert (status, output, complaint) == (0, b"done\n", "why")
 
 
-def test_a_program_that_closes_stdout_and_lives_on() -> None:
+def test_run_times_out_if_the_program_closes_stdout_but_does_not_exit() -> None:
     with pytest.raises(DeadlineError, match="did not exit"):
         run("import os, signal; os.close(1); signal.pause()", 0.5)
 
 
-def test_a_program_whose_child_holds_its_stdout() -> None:
+def test_run_returns_even_if_a_grandchild_holds_stdout_open() -> None:
     status, output, *_ = run(
         "import os, signal\nif os.fork() == 0: signal.pause()\nos.write(1, b'said'); os._exit(0)", 10.0
     )
@@ -144,7 +144,7 @@ def test_a_daemon_s_endless_errors_are_not_read_for_ever() -> None:
     eventually(lambda: not is_alive(daemon), "its pipe is closed")
 
 
-def test_what_a_program_has_started_ends_with_it() -> None:
+def test_closing_a_child_process_kills_its_descendants() -> None:
     text = "import os, signal, sys\npid = os.fork()\nif pid: print(pid, flush=True)\nsignal.pause()"
     with ChildProcess(code(text)) as child:
         line = next(child.lines(60.0))
@@ -152,7 +152,7 @@ def test_what_a_program_has_started_ends_with_it() -> None:
     eventually(lambda: not is_alive(int(line)), "its child ends")
 
 
-def test_a_program_that_is_missing_or_cannot_be_run(tmp_path: Path) -> None:
+def test_missing_or_non_executable_program_raises_platform_error(tmp_path: Path) -> None:
     with pytest.raises(PlatformError, match="not found in PATH") as caught:
         find_program("no-such-program", ENVIRONMENT)
     assert caught.value.hint == "install no-such-program"
@@ -181,7 +181,7 @@ def test_a_program_is_never_looked_for_in_the_current_directory(
         ChildProcess(Command(["git"], {}))
 
 
-def test_nothing_is_inherited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_child_inherits_no_environment_or_descriptors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", "/nowhere")
     leak = os.open(tmp_path, os.O_RDONLY)
     os.set_inheritable(leak, True)
@@ -201,7 +201,7 @@ def test_python_is_isolated(tmp_path: Path) -> None:
     assert RunProcess(command, Deadline(20)).perform().status == 0
 
 
-def test_a_conversation() -> None:
+def test_child_process_exchanges_lines_over_pipes() -> None:
     with ChildProcess(
         code("for line in iter(input, 'end'): print(line.upper(), flush=True)"), input_source="pipe"
     ) as child:
@@ -231,7 +231,7 @@ def test_one_programs_output_is_anothers_input() -> None:
         assert list(second.lines(20.0)) == [b"100001"]
 
 
-def test_a_silent_program() -> None:
+def test_reading_from_a_silent_program_times_out() -> None:
     with ChildProcess(code("import signal; signal.pause()")) as child:
         assert child.read(memoryview(bytearray(10)), Deadline(0.1)) is None
         with pytest.raises(DeadlineError, match="produced no output"):
@@ -283,23 +283,23 @@ def test_in_asyncio_a_program_ends_with_its_task(tmp_path: Path) -> None:
     asyncio.run(main())
 
 
-def test_where_the_kernel_has_no_process_descriptors(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_child_processes_work_without_pidfd_open(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """As on macOS."""
     monkeypatch.delattr(os, "pidfd_open")
-    test_a_program_that_ends()
+    test_run_passes_stdin_and_returns_status_stdout_and_stderr()
     with ChildProcess(
         code("import os, signal\nif os.fork() == 0: signal.pause()\nos.write(1, b'said'); os._exit(0)")
     ) as child:
         read = [child.read(memoryview(bytearray(10)), Deadline(20)) for _ in range(2)]
     assert read == [4, 0]  # its child, which holds its output open, has ended with it
     test_a_child_that_left_the_group_holds_nothing_up(tmp_path)
-    test_what_a_program_has_started_ends_with_it()
-    test_a_conversation()
+    test_closing_a_child_process_kills_its_descendants()
+    test_child_process_exchanges_lines_over_pipes()
     with pytest.raises(DeadlineError):
         run("import signal; signal.pause()", 0.3)
 
 
-def test_where_there_is_no_thread_to_be_had(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_raises_if_no_thread_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(os, "pidfd_open")
     monkeypatch.setattr(threading.Thread, "start", _no_thread)
     with pytest.raises(RuntimeError, match="can't start"):
@@ -311,7 +311,7 @@ def _no_thread(thread: threading.Thread) -> None:
 
 
 @pytest.mark.parametrize("platform", ["linux", "darwin"])
-def test_more_descriptors_than_select_can_take(platform: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_works_with_descriptors_above_the_select_limit(platform: str, monkeypatch: pytest.MonkeyPatch) -> None:
     import resource
 
     before = resource.getrlimit(resource.RLIMIT_NOFILE)

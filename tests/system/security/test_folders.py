@@ -145,7 +145,7 @@ def _hold(home: Path, place: Place, name: str, arguments: Sequence[str]) -> None
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", TRAPS)
-def test_a_hostile_folder(kind: str, traps: Path, home: Path) -> None:
+def test_commands_are_safe_in_a_malicious_folder(kind: str, traps: Path, home: Path) -> None:
     place = _set_trap(kind, traps, 0, large=False)
     for name, arguments in _QUICK.items():
         _hold(home, place, name, arguments)
@@ -154,7 +154,7 @@ def test_a_hostile_folder(kind: str, traps: Path, home: Path) -> None:
 @pytest.mark.long
 @pytest.mark.timeout(_FOLDERS * len(_ALL) * _MOST_SECONDS)  # each command has a deadline of its own
 @pytest.mark.parametrize("kind", TRAPS)
-def test_many_hostile_folders(kind: str, traps: Path, home: Path) -> None:
+def test_all_commands_are_safe_in_many_large_malicious_folders(kind: str, traps: Path, home: Path) -> None:
     """7 of each of the 29 kinds are 203 folders, with ``--share 100``."""
     for seed in range(rarely(_FOLDERS)):
         (traps / str(seed)).mkdir()

@@ -108,14 +108,14 @@ def _kept(home: Path) -> list[Path]:
 
 
 @pytest.mark.long
-def test_the_program_keeps_something_of_each_kind(home: Path) -> None:
+def test_fixture_creates_vault_key_and_migration_files(home: Path) -> None:
     """The positive control: there is something to attack."""
     names = " ".join(str(path.relative_to(home)) for path in _kept(home))
     for part in ("vault.header", ".key", ".db", "migrations"):
         assert part in names, names
 
 
-def test_nothing_that_is_kept_is_open_to_others(home: Path) -> None:
+def test_stored_files_are_not_accessible_to_other_users(home: Path) -> None:
     for path in _kept(home):
         status = path.lstat()
         private = any(each.lstat().st_mode & 0o077 == 0 for each in (path, *path.parents) if each.is_relative_to(home))
@@ -142,7 +142,7 @@ _ATTACKS: dict[str, Callable[[Path], object]] = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("attack", _ATTACKS)
-def test_another_user_can_do_nothing_with_what_is_kept(home: Path, attack: str) -> None:
+def test_another_user_cannot_access_or_change_stored_files(home: Path, attack: str) -> None:
     inside = home / ".local/share/factorywager"
     paths = [path for path in _kept(home) if path.is_relative_to(inside)]
     before = {path: path.lstat() for path in paths}
@@ -166,12 +166,12 @@ def test_another_user_cannot_open_the_vault(home: Path) -> None:
     assert _as(OTHER, work) == 0
 
 
-def test_nothing_is_left_in_the_shared_folder(home: Path) -> None:
+def test_no_files_are_left_in_the_shared_folder(home: Path) -> None:
     assert [path.name for path in home.parent.iterdir()] == ["home"]
 
 
 @pytest.mark.parametrize("plant", ["directory", "link", "file", "open directory"])
-def test_what_another_user_has_put_in_the_vaults_place_is_not_used(
+def test_vault_path_planted_by_another_user_is_not_used(
     shared: Path, monkeypatch: pytest.MonkeyPatch, plant: str
 ) -> None:
     """As below /tmp, where anybody can be first."""
