@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 import subprocess
 from pathlib import Path
 
@@ -12,7 +11,7 @@ import pytest
 
 from factorywager.errors import ConflictError
 from harness.parts import require
-from harness.servers.git_server import GitServer, basic
+from harness.servers.git_server import basic
 
 from .conftest import Helpers
 from .integrating import done_by, integrate, prepared
@@ -141,22 +140,6 @@ def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: 
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
     assert _fill(place) == "made-up"
     assert "git no longer uses store" in done_by(place, "git")
-
-
-@pytest.mark.long
-def test_the_suggested_command_copies_a_login(place: Place, tmp_path: Path) -> None:
-    (tmp_path / "server").mkdir()
-    server = GitServer(tmp_path / "server")
-    try:
-        server.accepted = {basic("alice", "of-osxkeychain")}
-        place.write("system", KEYCHAIN)
-        place.run(["git", "clone", "-q", server.url, "clone"])
-        (suggested,) = re.findall(r"`(git -c .*?) push`", done_by(place, "git"))
-        assert _fill(place, server.url) is None
-        place.run([*shlex.split(suggested), "-C", "clone", "fetch"])
-        assert _fill(place, server.url) == "of-osxkeychain"
-    finally:
-        server.stop()
 
 
 @pytest.mark.parametrize("level", ["local", "environment"])

@@ -90,7 +90,6 @@ def test_tool_sends_the_login_of_its_twin_at_every_step(trial: Trial) -> None:
         assert trial.ask_user(is_set_up=True) == expected
     else:
         assert case.says, "the setup must say that the tool can send another login"
-        assert trial.ask_user(is_set_up=True) != expected
 
     if case.new_login:
         _log_in_again(trial)

@@ -27,7 +27,7 @@ class Case(NamedTuple):
         says: a pattern that the setup must print.
         advice: a command to run after the setup, in which `\\1` is the first group of `says`.
         stays: the secrets that the setup leaves in the files.
-        agrees: false if the tool cannot send its twin's login until the undo. The setup must say so.
+        agrees: false if some version of the tool sends another login until the undo. The setup must say so.
         has_same_files: false if the undo writes other text than the twin has by then.
         is_in_ci: true for one ordinary case of each tool, and for those that guard against a lost or wrong login.
     """
@@ -80,6 +80,7 @@ def _format_uv_index(name: str, url: str) -> str:
 
 
 REFUSED = ConflictError.exit_status
+STAYS = "warning: .* stays in plaintext"
 
 GIT_STORE = "[user]\n\tname = Ada\n[credential]\n\thelper = store\n"
 GIT_A, GIT_B = "git ls-remote https://a.test/a.git", "git ls-remote https://a.test/b.git"
@@ -148,6 +149,25 @@ CASES = [
         is_in_ci=True,
     ),
     Case(
+        "git-account-by-path-in-a-host-section",
+        {
+            ".gitconfig": f'{GIT_STORE}[credential "https://a.test"]\n\tuseHttpPath = true\n',
+            ".git-credentials": "https://work:made-up-2@a.test/b.git\nhttps://ada:made-up-1@a.test/a.git\n",
+        },
+        [GIT_A, GIT_B],
+        is_in_ci=True,
+    ),
+    Case(
+        "git-cache-beside-a-revoked-login",
+        {".gitconfig": "[credential]\n\thelper = cache\n", ".git-credentials": "https://ada:made-up-revoked@a.test\n"},
+        [GIT_A],
+        prepare="git ls-remote https://ada:made-up-1@a.test/a.git",
+        says=r"`(git -c .*?) push`",
+        advice=r"\1 ls-remote https://a.test/a.git",
+        has_same_files=False,  # the working login has replaced the revoked one
+        is_in_ci=True,
+    ),
+    Case(
         "git-account-by-username-for-a-path",
         {
             ".gitconfig": f'{GIT_STORE}[credential "https://a.test/b.git"]\n\tusername = work\n'
@@ -177,6 +197,14 @@ CASES = [
         },
         [GIT_A],
         GIT_LOGIN,
+    ),
+    Case(
+        "git-account-by-path-in-a-wildcard-section",
+        {
+            ".gitconfig": f'{GIT_STORE}[credential "https://*.test"]\n\tuseHttpPath = true\n',
+            ".git-credentials": "https://work:made-up-2@a.test/b.git\nhttps://ada:made-up-1@a.test/a.git\n",
+        },
+        [GIT_A, GIT_B],
     ),
     Case(
         "git-account-by-path-in-a-path-section",
@@ -237,6 +265,20 @@ CASES = [
         is_in_ci=True,
     ),
     Case(
+        # Docker sends the session's tokens only to the real Docker Hub, so the files show where they end up.
+        "docker-hub-browser-login",
+        _format_docker(
+            {
+                "a.test": "ada:made-up-1",
+                HUB: "ada:made-up-2",
+                f"{HUB}access-token": "ada:made-up-access",
+                f"{HUB}refresh-token": "ada:made-up-refresh",
+            }
+        ),
+        [DOCKER],
+        is_in_ci=True,
+    ),
+    Case(
         "docker-new-account",
         _format_docker({"a.test": "bob:made-up-1", "a.test:8443": "bob:made-up-2"}),
         [DOCKER, "docker manifest inspect a.test:8443/team/app:1"],
@@ -274,6 +316,7 @@ CASES = [
     ),
     # --- cargo ----------------------------------------------------------------------------------
     Case("cargo-ordinary", CARGO_FILES, [CARGO], CARGO_LOGIN, is_in_ci=True),
+    Case("cargo-token-in-a-variable", CARGO_FILES, [f"CARGO_REGISTRIES_CO_TOKEN=made-up-2 {CARGO}"], is_in_ci=True),
     Case(
         "cargo-two-registries",
         {
@@ -323,6 +366,11 @@ CASES = [
         ["botocore https://a.test"],
         stays=["made-up-two"],
     ),
+    Case(
+        "aws-comma-in-the-secret-key",
+        {".aws/credentials": "[default]\naws_access_key_id = AKIAONE\naws_secret_access_key = made-up-1,made-up-2\n"},
+        ["botocore https://a.test"],
+    ),
     # --- kubectl --------------------------------------------------------------------------------
     Case(
         "kubectl-ordinary",
@@ -348,6 +396,12 @@ CASES = [
         [KUBECTL],
         status=REFUSED,
         stays=["made-up-1", "made-up-2"],
+    ),
+    Case(
+        "kubectl-spare-token-in-a-comment",
+        {".kube/config": _format_kubeconfig(ada="# token: made-up-spare\n    token: made-up-1")},
+        [KUBECTL],
+        stays=["made-up-spare"],
     ),
     # --- npm and pnpm ---------------------------------------------------------------------------
     Case(
@@ -385,6 +439,14 @@ CASES = [
         stays=["made-up-2"],
     ),
     Case(
+        "pnpm-project-with-its-own-token",
+        {".npmrc": NPMRC, "app/package.json": "{}", "app/.npmrc": "//a.test/:_authToken=made-up-2\n"},
+        ["cd app; pnpm whoami"],
+        says="project",
+        stays=["made-up-2"],
+        agrees=False,
+    ),
+    Case(
         "pnpm-ordinary",
         {".npmrc": "registry=https://a.test/\n", ".config/pnpm/auth.ini": "//a.test/:_authToken=made-up-1\n"},
         ["pnpm whoami"],
@@ -401,12 +463,74 @@ CASES = [
         is_in_ci=HAS_NEW_PIP,
     ),
     Case(
+        "pip-proxy",
+        {
+            PIP_CONF: "[global]\nproxy = http://ada:made-up-1@proxy.test:3128\nindex-url = http://a.test/simple\n"
+            "trusted-host = a.test\n"
+        },
+        [PIP],
+        says=STAYS,
+        stays=["made-up-1"],
+    ),
+    Case("pip-at-sign", {PIP_CONF: "[global]\nindex-url = https://ada:made-up-1@made-up-2@a.test/simple\n"}, [PIP]),
+    Case(
+        "pip-two-passwords-on-a-host",
+        {
+            PIP_CONF: "[global]\nindex-url = https://ada:made-up-1@a.test/simple\n"
+            "extra-index-url = https://ada:made-up-2@a.test/other\n# https://ada:made-up-0@a.test/simple\n"
+        },
+        [PIP],
+        says="another index",
+        stays=["made-up-0"],
+        agrees=False,
+    ),
+    Case(
+        "pip-server-that-answers-403",
+        {PIP_CONF: "[global]\nindex-url = https://ada:made-up-1@a.test/strict\n"},
+        [PIP],
+        says="403",
+        agrees=False,
+        is_in_ci=HAS_NEW_PIP,
+    ),
+    Case(
+        "pip-netrc",
+        {
+            PIP_CONF: "[global]\nindex-url = https://ada:made-up-1@a.test/simple\n",
+            ".netrc": "machine a.test login ada password made-up-2\n",
+        },
+        [PIP],
+        says="netrc",
+        stays=["made-up-2"],
+        agrees=False,
+    ),
+    Case(
         "pip-two-users-on-a-host",
         {
             PIP_CONF: "[global]\nindex-url = https://ada:made-up-1@a.test/simple\n"
             "extra-index-url =\n    https://bob:made-up-2@a.test/other\n    https://bob:made-up-3@a.test:8443/other\n"
         },
         [PIP],
+    ),
+    Case(
+        "pip-find-links",
+        {PIP_CONF: "[global]\nno-index = true\nfind-links = https://ada:made-up-1@a.test/wheels/\n"},
+        [PIP],
+        says=STAYS,
+        stays=["made-up-1"],
+    ),
+    Case(
+        "uv-host-in-capitals",
+        {UV_TOML: _format_uv_index("co", "https://ada:made-up-1@A.test/simple")},
+        [UV],
+        says=STAYS,
+        stays=["made-up-1"],
+    ),
+    Case(
+        "uv-default-port",
+        {UV_TOML: _format_uv_index("co", "https://ada:made-up-1@a.test:443/simple")},
+        [UV],
+        says=STAYS,
+        stays=["made-up-1"],
     ),
     Case(
         "uv-encoded-user",
@@ -439,6 +563,68 @@ CASES = [
         [UV],
         _replace_password(UV_TOML),
         is_in_ci=True,
+    ),
+    Case(
+        "uv-proxy",
+        {UV_TOML: 'http-proxy = "http://ada:made-up-1@proxy.test:3128"\nindex-url = "http://a.test/simple"\n'},
+        [UV],
+        says=STAYS,
+        stays=["made-up-1"],
+        is_in_ci=True,
+    ),
+    Case(
+        "uv-at-sign",
+        {UV_TOML: _format_uv_index("co", "https://ada:made-up-1@made-up-2@a.test/simple")},
+        [UV],
+        is_in_ci=True,
+    ),
+    Case(
+        "uv-second-index-added-later",
+        {UV_TOML: _format_uv_index("co", "https://__token__:made-up-1@a.test/a")},
+        [f"{UV} --index-strategy unsafe-best-match"],
+        f"""printf '[[index]]\nname = "lab"\nurl = "https://__token__:made-up-2@a.test/b"\n' >> {UV_TOML}""",
+        is_in_ci=True,
+    ),
+    Case(
+        "uv-one-of-two-indexes-renewed",
+        {
+            UV_TOML: _format_uv_index("co", "https://ada:made-up-1@a.test/simple")
+            + '[[index]]\nname = "lab"\nurl = "https://ada:made-up-1@a.test/lab/simple"\n'
+        },
+        [f"{UV} --index-strategy unsafe-best-match"],
+        _replace_password(UV_TOML),
+    ),
+    Case(
+        "uv-index-replaced",
+        {UV_TOML: _format_uv_index("co", "https://ada:made-up-1@a.test/simple")},
+        [UV],
+        f"sed -i -E 's|https://.*/simple|https://ada:made-up-new@a.test/new/simple|' {UV_TOML}",
+    ),
+    Case(
+        "uv-token-as-the-user",
+        {UV_TOML: _format_uv_index("co", "https://made-up-7Kq9x3Lm2Zt80vRw16C7e42F@a.test/simple")},
+        [UV],
+        stays=["made-up-7Kq9x3Lm2Zt80vRw16C7e42F"],
+        is_in_ci=True,
+    ),
+    Case(
+        "uv-email-as-the-user",
+        {UV_TOML: _format_uv_index("co", "https://ada@corp.test:made-up-1@a.test/simple")},
+        [UV],
+        says=STAYS,
+        stays=["made-up-1"],
+        is_in_ci=True,
+    ),
+    Case(
+        "uv-netrc",
+        {
+            UV_TOML: _format_uv_index("co", "https://ada:made-up-1@a.test/simple"),
+            ".netrc": "machine a.test login ada password made-up-2\n",
+        },
+        [UV],
+        says="netrc",
+        stays=["made-up-2"],
+        agrees=False,
     ),
 ]
 
