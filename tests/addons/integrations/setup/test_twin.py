@@ -32,7 +32,7 @@ class Trial:
         self.driver = DRIVERS[case.tool]
         self._servers = Servers(machine, self.driver)
         self.user, self.twin = Account(machine, "user", self.driver), Account(machine, "twin", self.driver)
-        self._fw = self.user.install_fw()
+        self.user.install_fw()
         for account in (self.user, self.twin):
             account.write(case.files)
             if case.prepare:
@@ -51,7 +51,7 @@ class Trial:
 
     def integrate(self, arguments: str, status: int = 0) -> str:
         """Return all that `fw integrate TOOL` prints, which must not include a secret."""
-        done = self._fw("integrate", self.case.tool, *arguments.split())
+        done = self.user.run(f"fw integrate {self.case.tool} {arguments}")
         screen = done.out.decode() + done.err
         print(screen)  # shown if the test fails
         assert done.status == status

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from contrib.index import WHEEL, wheel
-from harness.command_line import CommandLine, Done
+from harness.command_line import Done
+from harness.default_store import dismiss_fallback_notice
 from harness.isolated import Isolated
 from harness.parts import node_home, require
 from harness.servers.web_server import WebServer
@@ -182,20 +183,12 @@ class Account:
             "npm_config_update_notifier": "false",
         }
 
-    def install_fw(self) -> CommandLine:
-        """Link our programs as `uv tool install` does, since the test's environment also has another `keyring`.
-
-        Returns:
-            `fw` for this home, but outside the machine. It starts faster there, and a setup needs no server.
-        """
+    def install_fw(self) -> None:
+        """Link our programs as `uv tool install` does, since the test's environment also has another `keyring`."""
         scripts = Path(sys.executable).parent
         for program in (scripts / "fw", *scripts.glob("*factorywager*")):
             (self._programs / program.name).symlink_to(program)
-
-        fw = CommandLine(self.home)
-        inherited = {name: value for name, value in fw.env.items() if not name.startswith(("FACTORYWAGER_", "XDG_"))}
-        fw.env = inherited | self._env
-        return fw
+        dismiss_fallback_notice({**self._machine.env, **self._env})
 
     def write(self, files: Mapping[str, str]) -> None:
         for name, text in files.items():
