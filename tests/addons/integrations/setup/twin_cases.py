@@ -327,6 +327,7 @@ CASES = [
         },
         [CARGO, CARGO.replace(" co ", " my-bot ")],
         CARGO_LOGIN,
+        has_same_files=False,  # `cargo login` writes the tables in random order
     ),
     Case("cargo-token-as-an-option", CARGO_FILES, [f"{CARGO} --token made-up-2"]),
     # --- AWS ------------------------------------------------------------------------------------
